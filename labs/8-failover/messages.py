@@ -65,9 +65,14 @@ def views_in(frames: Sequence[Any]) -> List[Tuple[Any, View]]:
             if frame.msg and "view" in frame.msg]
 
 
-def _command_in_words(command: bytes) -> str:
+def command(*words: str) -> bytes:
+    """A client's words, as Execute has them."""
+    return b"".join(struct.pack("<I", len(one)) + one.encode() for one in words)
+
+
+def _command_in_words(spans: bytes) -> str:
     """A client's words: "INCR n"."""
-    reader = Reader(command)
+    reader = Reader(spans)
     words = []
     while not reader.ended:
         words.append(reader.value("span"))

@@ -67,7 +67,7 @@ async def late_checkpoint(c):
     await asked
 
 
-@test("Who was deposed changes no backup any more", part="C", points=2, nodes=4,
+@test("Who was deposed changes no backup any more", part="C", points=1, nodes=4,
       peers=[1, 3, 4], config={"detect_ms": 1000}, rule=ORDER,
       hint="The old primary's number may be the higher one. What comes before "
            "the number?")
@@ -142,10 +142,10 @@ async def answer_lost(c):
     await monitor.set(THREE)
     view = await monitor.set(THREE, me)
     await three.tell(view)
-    c.check(not await three.update(view, 1000, TWO, sent), node=2,
+    c.check(not await three.update(view, three.ahead(), TWO, sent), node=2,
             expected="node 2 refuses what is meant for its former life",
             observed="it takes it", rule=JOINING)
-    c.check(await three.update(view, 1000, me, sent), node=2,
+    c.check(await three.update(view, three.ahead(), me, sent), node=2,
             expected="node 2, in its next life, takes the state",
             observed="it refuses it")
     three.holding = True
@@ -182,8 +182,8 @@ async def leads_again(c):
     monitor.silent = True
     await monitor.set(THREE)
     view = await monitor.set(THREE, TWO)
-    call = await three.send(Method.UPDATE, view=view.span(), number=1000,
-                            held=999, to=TWO.life, is_state=True,
+    call = await three.send(Method.UPDATE, view=view.span(), number=three.ahead(),
+                            held=three.ahead() - 1, to=TWO.life, is_state=True,
                             content=state["content"])
     view = await monitor.set(TWO)
     await three.send(Method.HEARTBEAT, life=THREE.life, view=view.span())

@@ -220,17 +220,18 @@ async def limited_patience(c):
       nodes=3, rule=ACCURATE,
       hint="Whoever is heard lives, whatever was believed before.")
 async def trusts_again(c):
-    """Node 2 is paused until the others suspect it, and goes on; twice."""
+    """Node 2 is paused until the others suspect it, and goes on; three times."""
     async def is_suspected() -> bool:
         return not any([(await beliefs(c, node))[2].trusted
                         for node in (1, 3)])
 
     await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust all")
-    for turn in (1, 2):
+    for turn in (1, 2, 3):
         await c.pause(2)
         await c.until(is_suspected, what="nodes 1 and 3 suspect node 2, which is "
                       "silent", rule=COMPLETE)
-        await beat_on(c, [1, 3])
+        if turn == 2:
+            await beat_on(c, [1, 3])
         await c.resume(2)
         await until_trusted(c, [2], [1, 3], ACCURATE, "node 2 is trusted again")
         count = await mistakes(c, 1)

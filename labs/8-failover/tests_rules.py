@@ -146,10 +146,12 @@ def beyond(c: Any) -> Optional[Breach]:
     """A View call is answered by a view above the caller's number."""
     after: Dict[Tuple[int, int], int] = {}
     for frame in c.frames:
+        if frame.method != Method.VIEW:
+            continue
         call, msg = (frame.stream, frame.call_id), frame.msg or {}
-        if frame.method == Method.VIEW and "after" in msg:
+        if "after" in msg:
             after[call] = msg["after"]
-        elif frame.method == Method.VIEW and "view" in msg and frame.frm in c.nodes \
+        elif "view" in msg and frame.frm in c.nodes \
                 and view_in(msg["view"]).number <= after.get(call, -1):
             return Breach(f"a view above {after[call]}", str(view_in(msg["view"])),
                           [frame.n], frame.frm)

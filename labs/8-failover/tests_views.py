@@ -5,8 +5,8 @@ from __future__ import annotations
 from conclave import coroutines, test
 
 from .messages import Method
-from .tests_words import (CALM, TOLD, VIEWS, Member, View, around, changed,
-                          restart, view_in, view_of)
+from .tests_words import (CALM, REFUSED, TOLD, VIEWS, Member, Monitor, View, around,
+                          changed, restart, view_in, view_of)
 
 TWO, THREE, FOUR = (Member(node, 1) for node in (2, 3, 4))
 
@@ -70,7 +70,7 @@ async def accuser_leads(c):
 
 
 @test("The last member stays, and its next life does not take its place",
-      part="B", points=2, nodes=3, peers=[2, 3], config=CALM,
+      part="B", points=1, nodes=3, peers=[2, 3], config=CALM,
       needs="members_only", rule=VIEWS,
       hint="Only that member ever had the state. Nobody can bring it back; a "
            "group that begins anew would lie about it.", about="heirs")
@@ -88,8 +88,7 @@ async def last_stays(c):
 async def remembers(c):
     """Each time that a subscriber has heard of a view, the monitor's power
     fails. Its disk is slow. In the simulated world it refuses a sync as the monitor
-    starts, and then a view. At last two members accuse each other at once, and wait
-    (there) for a view that is not noted either. Whoever asks again is heard."""
+    starts, and then a view. At last several changes come at once, again and again."""
     two, three = await around(c, 1, 2, 3)
     members = ()
     for number, (adds, who) in enumerate(
@@ -124,35 +123,63 @@ async def remembers(c):
         now = view_in((await two.ask(Method.VIEW, after=3))["view"])
         c.check(told == now, expected=f"{told}, which was told when the note had "
                 "failed, is there after a restart", observed=f"{now} is", node=1)
-    calls = []
-    if c.proxy.name == "sim":  # they wait for one that is not noted
+    for turn in range(24 if c.proxy.name == "sim" else 2):
+        await crowd(c, turn, two, three)
+
+
+async def crowd(c, turn, *seats):
+    """Both ask for changes of one view while a note is being written, and some give up;
+    in every other turn that note fails. Then the power may fail, and a change that comes
+    alone is obeyed."""
+    is_sim = c.proxy.name == "sim"
+    view = view_in((await seats[0].ask(Method.VIEW, after=0))["view"])
+    if is_sim and turn % 2:
         await c.disk.set(1, fail_at=1)
-        calls.append((two, await accuse(two, THREE)))
-        await c.sleep(5)
-    calls += [(seat, await accuse(seat, other))
-              for seat, other in ((three, TWO), (two, THREE))]
+    calls, may_follow = [], {view}
+    for _ in range(4):
+        seat, who = any_change(c, view, seats)
+        may_follow.add(changed(view, view.number, seat.me, who not in view.members, who))
+        call = await seat.send(Method.CHANGE, expected=view.number, by=seat.me.life,
+                               id=who.id, life=who.life, adds=who not in view.members)
+        gives_up = c.rng.random() < 0.3
+        c.note(f"{seat.me} asks to {'remove' if who in view.members else 'add'} {who}, "
+               f"meant for {view}" + ", and gives up soon" * gives_up)
+        await c.sleep(c.rng.randint(1, 10))
+        if gives_up:
+            await seat.ask_on.send("CANCEL", call_id=call)
+        else:
+            calls.append((seat, call))
     replies = [await seat.outcome_of(call) for seat, call in calls]
-    c.check(all(msg["outcome"] == 0 for msg in replies[-2:]), node=1,
+    told = {view_in(msg["view"]) for msg in replies if msg["outcome"] == 0}
+    failed = sum(msg["outcome"] != 0 for msg in replies)
+    c.check(failed <= 1, node=1, observed=f"{failed} changes were answered by an error",
             expected="who has waited for a note is answered, also if that has failed",
-            observed=f"{sum(msg['outcome'] != 0 for msg in replies[-2:])} of two were not",
             hint="A disk that refuses a note ends that change alone. Who waits for its "
                  "turn is woken, and compares with the view as it is.")
-    told = {view_in(msg["view"]) for msg in replies if msg["outcome"] == 0}
-    await restart(c, 1, two, three)
-    now = view_in((await two.ask(Method.VIEW, after=3))["view"])
-    told = {one for one in told if one.number > 4}  # who is refused may get 4
-    c.check(told <= {now}, expected="one view 5, before and after a restart",
-            observed=" and ".join(sorted(map(str, told | {now}))), node=1)
-    if c.proxy.name == "sim":
-        seat, other = (two, THREE) if TWO in now.members else (three, TWO)
-        change = now.number, other not in now.members, other
-        await c.disk.set(1, fail_at=1)
-        await seat.outcome_of(await seat.send(
-            Method.CHANGE, expected=change[0], by=1, adds=change[1], id=other.id,
-            life=1))
-        after = changed(now, change[0], seat.me, *change[1:])
-        expect(c, await seat.change(*change), after.number, *after.members,
-               hint="A note has failed. What waits for it still?")
+    await c.sleep(300)      # the notes of those who have given up are written
+    if is_sim:
+        await c.disk.set(1, fail_at=0)
+    if turn % 3:
+        await restart(c, 1, *seats)
+    now = view_in((await seats[0].ask(Method.VIEW, after=0))["view"])
+    c.check(told - {view} <= {now} <= may_follow, node=1,
+            expected=f"one view {view.number + 1}, in all answers and after a restart",
+            observed=" and ".join(sorted(map(str, told - {view} | {now}))),
+            hint="One note is written at a time, whoever gives up waiting meanwhile.")
+    seat, who = any_change(c, now, seats)
+    change = now.number, who not in now.members, who
+    after = changed(now, now.number, seat.me, *change[1:])
+    expect(c, await seat.change(*change), after.number, *after.members,
+           hint="A note has failed, or somebody has given up. What waits for it still?")
+
+
+def any_change(c, view, seats):
+    """A member's seat, and whom it may add or remove: the other node, in some life."""
+    lives = dict(view.members)
+    for one in seats:
+        one.me = Member(one.id, lives.get(one.id) or c.rng.randint(1, 9))
+    seat = c.rng.choice([one for one in seats if one.id in lives])
+    return seat, next(one.me for one in seats if one != seat)
 
 
 async def accuse(seat, other):
@@ -197,6 +224,49 @@ async def subscribers(c):
             expected="a View call after 0 is answered by view 2 at once: who has missed a "
                      "view waits for none", hint="Any higher number will do.")
     expect(c, view_in(msg["view"]), 2, TWO, THREE)
+
+
+class Source(Monitor):
+    """A monitor that tells of views by its answers to View alone, and has troubles."""
+
+    def __init__(self, c):
+        super().__init__(c, 1, 2)
+        self.is_mute = self.idle = True
+        self.troubles = []      # what becomes of the next View calls
+
+    async def take(self, frame):
+        if frame.method != Method.VIEW or not self.troubles:
+            await super().take(frame)
+        elif self.troubles.pop() == "is refused":
+            await self.asked_on.reply(frame, outcome=REFUSED, text="busy")
+        else:
+            await self.hang_up()
+
+
+@test("A subscription outlasts silence, errors and broken streams", part="B", points=1,
+      nodes=3, peers=[1, 3], config=CALM, worlds=("sim",),
+      rule="labs/8-failover/view.h, view_start: subscribes to the monitor's views",
+      hint="A View call that has ended is made anew, whatever has ended it.")
+async def subscribes(c):
+    """Node 2 hears of views by its View calls alone. Between two of them its calls fail,
+    or there is nothing new for twenty seconds."""
+    monitor = Source(c)
+    await monitor.sit()
+    monitor.begin()
+    for life, trouble in enumerate(("is refused", "breaks its stream", "", ""), 1):
+        monitor.troubles = [trouble] * 2 if trouble else []
+        monitor.view = View(monitor.view.number + 1, ())    # nobody hears of that one
+        view = await monitor.set(Member(3, life))
+
+        async def is_known():
+            return await view_of(c, 2) == view
+
+        await c.until(is_known, what=f"node 2 hears of {view}")
+        if trouble:
+            c.note(f"node 2's next View call {trouble}, and so does the one after it")
+            await c.until(lambda: not monitor.troubles, what="node 2 makes two View calls")
+        elif life == 3:
+            await c.sleep(20_000)
 
 
 async def all_members(c, after=0):

@@ -13,6 +13,7 @@ from .messages import (  # noqa: F401 (tests take views_in from here, too)
 from .tests_causes import explained, not_accused, not_joining
 
 HOUR_MS = 3_600_000
+REFUSED = -5      # RPC_REFUSED: docs/protocol.md, Frames
 _MOST_LEFT = 30   # coroutines more than before
 # Nobody is suspected while the test plays the others.
 CALM = {"detect_ms": HOUR_MS}
@@ -207,6 +208,11 @@ class Place(Seat):
         for frame in held:
             await self.asked_on.reply(frame, taken=True, view=self.view.span())
 
+    async def hang_up(self) -> None:
+        """In take: the stream on which it is asked breaks, and the node dials again."""
+        self.asked_on.reset()
+        self.asked_on = await self.peer.accept(self.node, HOUR_MS)
+
     # What it does itself
 
     async def tell(self, view: View) -> None:
@@ -250,6 +256,10 @@ class Place(Seat):
                     + ("taken" if msg["taken"] else "refused"))
         self.view = max(self.view, view_in(msg["view"]))
         return bool(msg["taken"])
+
+    def ahead(self) -> int:
+        """A number far above those of all updates that came."""
+        return 1000 + max(one.msg["number"] for one in self.updates)
 
     def latest(self, is_state: bool = True) -> Dict[str, Any]:
         """The last state that came, or the last list of requests."""
