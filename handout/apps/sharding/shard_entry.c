@@ -50,16 +50,23 @@ uint32_t shards_of(const struct kv_command *command)
  * though their bounds may differ.
  */
 static size_t bound_bytes[SHARDS];
+static size_t locks_bytes[SHARDS]; /* when they were measured last */
+
+static size_t measure_locks(int shard)
+{
+    struct buf locks = {0};
+
+    locks_put(shard, &locks);
+    locks_bytes[shard] = locks.len;
+    buf_free(&locks);
+    return locks_bytes[shard];
+}
 
 static size_t count_bytes(int shard)
 {
-    struct buf locks = {0};
     size_t count;
     const struct pair **pairs = shard_pairs(shard, &count);
-
-    locks_put(shard, &locks);
-    size_t bytes = locks.len;
-    buf_free(&locks);
+    size_t bytes = measure_locks(shard);
 
     for (size_t i = 0; i < count; i++)
         bytes += PAIR_HEAD_BYTES + pairs[i]->node.key.len + pairs[i]->value.len;
@@ -80,6 +87,15 @@ bool shard_has_room(int shard, size_t more)
 void shard_count_anew(int shard)
 {
     bound_bytes[shard] = 0;
+}
+
+void shard_count_locks(int shard)
+{
+    size_t before = locks_bytes[shard];
+    size_t now = measure_locks(shard);
+
+    if (bound_bytes[shard] > 0 && now > before)
+        bound_bytes[shard] += now - before;
 }
 
 static bool has_room(const struct shard_part *part)

@@ -68,6 +68,7 @@ static void take_step(const struct txn_entry *step, struct buf *answer)
         txn_forget(step->shard, step->stamp);
         break;
     }
+    shard_count_locks(step->shard);
 }
 
 /* ---- Commands ------------------------------------------------------------ */
