@@ -12,7 +12,8 @@ from .tests_words import HOUR_MS, SERVED, ask, ask_together, key_in
 
 Command = Tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
-_LIFE_MS = 3000 * HOUR_MS              # no 32 bits hold it
+_LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
+_LEEWAY_MS = 500                       # a command takes less
 BESIDE = "its keys are served here, whatever stands beside it"
 EACH = ("Each command is looked at for itself, with all of its keys, and has "
         "an answer of its own.")
@@ -56,12 +57,13 @@ class Keys:
         if word == "GET":
             return word, key
         if word == "PEXPIRE":
-            return word, key, _LIFE_MS
+            return word, key, self.rng.choice(_LIVES_MS)
         if word == "INCRBY":
             return word, key, self.rng.choice((1, 8))
         value = self.rng.choice((b"5", b"", b"\0x"))
-        lives = word == "SET" and self.rng.random() < 0.4
-        return (word, key, value, *(("PX", _LIFE_MS) if lives else ()))
+        if word == "SET" and self.rng.random() < 0.5:
+            return word, key, value, "PX", self.rng.choice(_LIVES_MS)
+        return word, key, value
 
     def hint_at(self, node: int) -> Optional[str]:
         """Where to look if that node is wrong."""
@@ -69,7 +71,7 @@ class Keys:
 
     async def write(self, node: int, without: Iterable[str] = ()) -> None:
         """A client's command, unless it is about one of some keys."""
-        words = self.command()
+        words, self.store.now_ms = self.command(), self.c.now_ms()
         if not set(keys_of(words)) & set(without):
             check_same(self.c, self.rule, describe(words),
                        self.store.answer(words),
@@ -85,7 +87,6 @@ class Keys:
                 (word, key) for key in names for word in ("GETM", "PTTL")])
         for key, reply, left_ms in zip(names, replies[::2], replies[1::2]):
             pair = self.store.keys.get(key)
-            mortal = pair is not None and pair.goes_ms is not None
             counted, version = self.versions.get(key, (0, 0))
             if pair and pair.version != counted and \
                     isinstance(reply, list) and reply[1] > version:
@@ -96,13 +97,25 @@ class Keys:
                        pair and [pair.value, version],
                        reply, why or "a value keeps its version, and a new "
                        "one has a higher", hint or self.hint_at(node))
-            self.c.check(
-                mortal == (left_ms > _LIFE_MS - HOUR_MS), rule=self.rule,
-                expected=f"PTTL {key} is answered by "
-                f"{f'nearly {_LIFE_MS}' if mortal else 'less than 0'}: "
-                f"{why or 'a key keeps its time to live'}",
-                observed=f"the answer is {left_ms}", hint=hint or
-                "What is left of it in milliseconds may need 64 bits.")
+            self.check_life(key, left_ms, why, hint)
+
+    def check_life(self, key: str, left_ms: Any, why: str,
+                   hint: Optional[str]) -> None:
+        """PTTL was answered so. While a shard moves, or its node is down, its
+        keys may grow no older: that is stood_ms."""
+        pair = self.store.keys.get(key)
+        wanted, is_so = "less than 0", isinstance(left_ms, int) and left_ms < 0
+        if pair and pair.goes_ms is not None:
+            least_ms = pair.goes_ms - self.c.now_ms()
+            wanted = f"about {least_ms:.0f}"
+            is_so = isinstance(left_ms, int) and -_LEEWAY_MS \
+                < left_ms - least_ms < self.store.stood_ms + _LEEWAY_MS
+        self.c.check(
+            is_so, rule=self.rule, observed=f"the answer is {left_ms}",
+            expected=f"PTTL {key} is answered by {wanted}: "
+            f"{why or 'a key keeps its time to live'}", hint=hint or
+            "Each key has its own, or none. What is left of it in "
+            "milliseconds may need 64 bits.")
 
     def why(self, key: str) -> Tuple[str, Optional[str]]:
         """Why a key is what it is; and a hint, if any."""

@@ -10,11 +10,10 @@ import asyncio
 
 from conclave import test
 
-from .tests_words import (ALONE, CONTENTS, HOUR_MS, ONES, STEPS, ask,
+from .tests_words import (ALONE, CONTENTS, HOUR_MS, MAX_BYTES, ONES, STEPS, ask,
                           ask_together, carry, delete, freeze, install, key_in,
                           refuses, says, state_bytes, word_of)
 
-_MAX_BYTES = 900_000     # shard_entry.h, SHARD_MAX_BYTES
 _HEAD_BYTES = 24         # of each key that count, too
 
 
@@ -57,12 +56,43 @@ async def moves(c):
     await says(c, 2, 6, "REQ", sessions[0], 2, "INCRBY", key, 1, rule=CONTENTS)
 
 
+async def side_by_side(c, shards):
+    """Shards leave group 1 by one map; their steps are taken in any order, and each
+    Freeze twice. Their keys live for other times, or stay."""
+    lives_ms = {key_in(shard, name): c.rng.choice((0, HOUR_MS, 3000 * HOUR_MS))
+                for shard in shards for name in "abcdef"}
+    reads = {shard: [(word, key_in(shard, name)) for name in "abcdef"
+                     for word in ("GETM", "PTTL")] for shard in shards}
+    with c.story.quiet():
+        await ask_together(c, 1, [("SET", key, key, *(("PX", life_ms) if life_ms else ()))
+                                  for key, life_ms in lives_ms.items()])
+        had = {shard: await ask_together(c, 1, reads[shard]) for shard in shards}
+    steps, contents = {shard: [freeze, freeze, install, delete] for shard in shards}, {}
+    for shard in [*shards, *c.rng.sample(3 * shards, 3 * len(shards))]:
+        step = steps[shard].pop(0)
+        if step is freeze:
+            contents[shard] = await freeze(c, 1, shard, 2, hint="A step is about one "
+                                           "shard, though others have the same number.")
+        else:
+            await (install(c, 2, shard, 2, contents[shard]) if step is install
+                   else delete(c, 1, shard, 2))
+    for shard in shards:
+        with c.story.quiet():
+            has = await ask_together(c, 2, reads[shard])
+        for (word, key), before, now in zip(reads[shard], had[shard], has):
+            is_near = word == "PTTL" and before > 0 and abs(now - before) < HOUR_MS / 2
+            c.check(now == before or is_near, node=2, rule=CONTENTS, observed=repr(now),
+                    expected=f"{word} {key} is answered as it was at group 1: {before!r}",
+                    hint="Each key has its own value, version and time to live.")
+
+
 @test("A Delete removes what was frozen for its own move", part="B", points=3,
       groups=ONES, config=ALONE, rule=STEPS)
 async def not_frozen_not_deleted(c):
     """One comes without a Freeze, and one with another number than the Freeze's.
     The right one has not come yet when the shard is brought back, without a key
-    that was deleted elsewhere."""
+    that was deleted elsewhere. One map moves five shards, each at its own pace."""
+    await side_by_side(c, (7, 8, 9, 10, 11))
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "value")
     for number in (1, 2):
@@ -171,7 +201,7 @@ async def full(c):
     it comes again, though there is room by then. Then the shard moves."""
     key = key_in(3, "")
     many = [f"{{{key}}}{number}" for number in range(10_000, 100_000)]
-    del many[(_MAX_BYTES - 5_000) // (_HEAD_BYTES + len(many[0])):]
+    del many[(MAX_BYTES - 5_000) // (_HEAD_BYTES + len(many[0])):]
     session = await ask(c, 1, "SESSION", key)
     with c.story.quiet():
         replies = await ask_together(c, 1, [

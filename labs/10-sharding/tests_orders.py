@@ -29,6 +29,7 @@ class Shard(Sessions):
     def __init__(self, c, number):
         super().__init__(c, number, STEPS)
         self.shard = number
+        self.store.stood_ms = 60_000    # it may be frozen all the while
         self.at = 1          # the group that has it by the latest map
         self.phases = {1: "served", 2: "absent", 3: "absent"}
         self.numbers = {1: 1, 2: 0, 3: 0}   # the latest map they know
@@ -42,8 +43,10 @@ class Shard(Sessions):
                 "numbers and sessions in its snapshot, those of absent shards "
                 "too?") if node in self.anew else _COMPARE
 
-    def wants_map(self, number):
-        """The next map, for two controllers, if the last is carried out."""
+    def wants_map(self, latest):
+        """The next map, for two controllers, if the last is carried out. It
+        may be the latest that moves another shard."""
+        number = max(latest, max(self.numbers.values()) + 1)
         if self.phases[self.at] == "served" and \
                 "frozen" not in self.phases.values():
             whence = [one.old for one in self.controllers[-1:]]
@@ -178,9 +181,10 @@ async def any_order(c):
     steps, and take them again when others have long gone on. Clients ask all
     groups; these take snapshots, and start anew."""
     shards = [Shard(c, number) for number in (3, 4)]
-    for turn in range(200, 330):
+    for _ in range(130):
         one, what = c.rng.choice(shards), c.rng.random()
-        one.wants_map(turn)
+        one.wants_map(max([254, *(other.controllers[-1].number
+                                  for other in shards if other.controllers)]))
         if what < 0.5:
             await one.step(*one.draw())
             if one.phases[one.at] == "served":

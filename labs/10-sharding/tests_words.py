@@ -13,6 +13,7 @@ from conclave.language.client import describe, describe_reply
 from .rules import left_behind, never_came, newest
 
 SHARDS = 16
+MAX_BYTES = 900_000     # shard_entry.h, SHARD_MAX_BYTES
 HOUR_MS = 3_600_000
 
 # Three groups of one node, each with the number of its group.

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (rules, tests_cluster, tests_coordinator, tests_deaths,
-               tests_orders, tests_shard)
+from . import (rules, tests_at_once, tests_cluster, tests_coordinator,
+               tests_deaths, tests_orders, tests_shard)
 from .messages import MESSAGES
 
 LAB = Lab(
@@ -25,4 +25,5 @@ LAB = Lab(
     rules=(rules.one_stamp, rules.one_by_one))
 
 # In the order of the parts.
-FILES = (tests_shard, tests_orders, tests_coordinator, tests_deaths, tests_cluster)
+FILES = (tests_shard, tests_orders, tests_coordinator, tests_deaths, tests_at_once,
+         tests_cluster)

@@ -10,9 +10,9 @@ from conclave_lab_10_sharding.tests_words import (ALONE, ask, key_in, says,
                                                   word_of)
 
 from .messages import PREPARE
-from .tests_words import (FIVE, HELD, HIGH, LAST, SPREAD, WHOLE, abort, asked, at_rest, becomes,
-                          gets, sent, spread, transact, transacting, until_sent,
-                          votes_yes)
+from .tests_words import (FIVE, HELD, HIGH, LAST, SHARD, SPREAD, WHOLE, abort, asked,
+                          at_rest, becomes, gets, sent, spread, transact, transacting,
+                          until_sent, votes_yes)
 
 
 @test("Keys of three groups are written together, or not at all", part="B",
@@ -148,7 +148,8 @@ async def both_ways(c):
 async def one_moment(c):
     """It reads three keys, or watches two and reads the third. Its last Prepare is held
     back, while a client writes one of the first two, as soon as it has lost its
-    patience, and then the third."""
+    patience, and then the third. At last a key that it watches is locked by a write that
+    will be undone."""
     await spread(c)
     for turn, (watched, early) in enumerate(itertools.product((0, 2), (0, 1))):
         keys = [key_in(shard, f"{turn}-") for shard in SPREAD]
@@ -168,3 +169,10 @@ async def one_moment(c):
                 else seen[2] == b"old" or seen[early] == b"new", rule=WHOLE,
                 expected="no third value that is newer than what was read, or found "
                 "unchanged, before", observed=repr(seen))
+    client = await c.client(4)
+    for words in (["WATCH", keys[1]], ["MULTI"], ["SET", keys[0], "last"]):
+        await client.cmd(*words)
+    await votes_yes(c, SPREAD[1], HIGH, ["SET", keys[1], "undone"])
+    await gets(c, asyncio.ensure_future(client.cmd("EXEC", timeout_s=600)), "EXEC", [b"OK"],
+               SHARD, hint="The watched key has never changed. A Prepare that only "
+               "compares a key meets its lock like any other.")

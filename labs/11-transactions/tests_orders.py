@@ -107,7 +107,7 @@ class Shard(Keys):
     def draw(self, turn):
         """A new transaction, or one that is known: often a prepared one."""
         if not self.known or self.rng.random() < 0.5:
-            return turn // 10 + self.rng.randint(1, 2), turn
+            return turn // 3 + self.rng.randint(1, 3), self.rng.randint(1, 3)
         is_held = self.held and self.rng.random() < 0.5
         return self.rng.choice(list(self.held if is_held else self.known))
 
@@ -117,7 +117,10 @@ class Shard(Keys):
             names = self.rng.sample(self.names, self.rng.randint(1, 2))
             self.known[stamp] = self.rng.choice((2, self.number)), [
                 self.command(names) for _ in range(self.rng.randint(1, 4))]
+        elif stamp in self.held and self.rng.random() < 0.5:
+            await self.c.sleep(2000)    # its keys grow old meanwhile
         home, commands = self.known[stamp]
+        self.store.now_ms = self.c.now_ms()
         wanted, (why, hint) = self.vote(stamp, commands)
         reply = await prepare(self.c, self.number, stamp[0], *commands,
                               home=home, writer=stamp[1])
@@ -142,19 +145,29 @@ class Shard(Keys):
             check_same(self.c, SHARD, "End %d %d" % stamp,
                        b"COMMITTED" if became else b"ABORTED", reply, why,
                        self.hint(hint))
-        if became and home == self.number and self.rng.random() < 0.3:
-            await ask(self.c, self.at, "TXN", "FORGET", self.number, *stamp)
-            del self.known[stamp]
+
+    async def forgets(self):
+        """Home forgets any one that has committed, and remembers the others."""
+        stamp = self.rng.choice(sorted(self.committed))
+        await ask(self.c, self.at, "TXN", "FORGET", self.number, *stamp)
+        self.committed.remove(stamp)
+        self.promised.remove(stamp)
+        del self.known[stamp]
+        for other in sorted(self.committed):
+            await self.ends(other)
 
     async def breaks(self):
         """A snapshot and a new start, or another group. Then all that is
         prepared is asked again, others meet its locks, and one is ended."""
+        begun_ms = self.c.now_ms()
         if self.rng.random() < 0.5:
             await ask(self.c, self.at, "SNAPSHOT")
             await self.c.restart(self.at)
         else:
             self.at = self.at % 3 + 1
             await move(self.c, 1, self.at, self.number)
+        await ask(self.c, self.at, "DBSIZE")    # it leads
+        self.store.stood_ms += self.c.now_ms() - begun_ms
         for stamp in list(self.held):
             await self.prepares(stamp)
             wants = "EXISTS", *self.held[stamp][1]
@@ -181,6 +194,8 @@ async def take_steps(c, breaks, number=3):
         elif what < 0.85:
             await shard.ends(c.rng.choice(list(
                 shard.held if shard.held and what < 0.75 else shard.known)))
+        elif len(shard.committed) > 1:
+            await shard.forgets()
         else:
             await shard.write(shard.at, shard.locked())
         await shard.look(shard.at, shard.locked())

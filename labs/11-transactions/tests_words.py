@@ -79,7 +79,7 @@ def asked(c: Any, node: int, *words: Any) -> "asyncio.Task[Any]":
 
 
 async def gets(c: Any, task: "asyncio.Task[Any]", what: str, wanted: Any,
-               rule: str = SHARD) -> None:
+               rule: str = SHARD, hint: Optional[str] = None) -> None:
     """What was asked must be answered so by now, or soon."""
     with c.story.quiet():
         await c.until(task.done, what=f"{what} is answered", rule=rule)
@@ -87,7 +87,7 @@ async def gets(c: Any, task: "asyncio.Task[Any]", what: str, wanted: Any,
     c.note(f"{what} is answered by {reply!r}")
     c.check(not isinstance(reply, RespError) and reply == wanted, rule=rule,
             expected=f"{what} is answered by {wanted!r}",
-            observed=f"it was answered by {reply!r}")
+            observed=f"it was answered by {reply!r}", hint=hint)
 
 
 # ---- Coordinators ------------------------------------------------------------
@@ -147,10 +147,10 @@ async def becomes(c: Any, task: "asyncio.Task[Any]", wanted: Any,
 
 
 def sent(c: Any, frm: int, act: int, shard: int) -> List[Step]:
-    """Steps of that kind that a node has sent for a shard."""
+    """Steps of that kind that a node has sent for a shard of SPREAD, to its group."""
     steps = [step_of(frame.msg["entry"]) for frame in c.frames
              if frame.frm == frm and frame.type == "REQUEST" and frame.msg
-             and frame.method == PROPOSE]
+             and frame.method == PROPOSE and frame.to == 1 + SPREAD.index(shard)]
     return [step for step in steps
             if step and (step.act, step.shard) == (act, shard)]
 

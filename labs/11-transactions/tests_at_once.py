@@ -1,0 +1,121 @@
+"""Transactions, part C: many at once, each at another of its steps."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, List, Sequence, Tuple
+
+from conclave import test
+from conclave_lab_10_sharding.tests_words import ALONE, key_in, move, word_of
+
+from .messages import END, PREPARE
+from .rules import UNTOLD, sent
+from .tests_words import (ENDS, FIVE, HIGH, SPREAD, WHOLE, abort, asked,
+                          commit, gets, spread, transact, transacting,
+                          votes_yes)
+
+# Of each shard, the node that serves it.
+AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
+      SPREAD[2]: 3}
+CUT_MS = 11_000     # longer than anybody would choose to wait
+TASK_7 = "labs/11-transactions/README.md, Task 7"
+Key = Tuple[int, str]   # its shard, and its name
+
+
+def drawn_keys(c: Any, name: str, least: int = 2) -> List[Key]:
+    """Of a transaction: one in each of some shards, the lowest first."""
+    shards = sorted(c.rng.sample(sorted(AT), c.rng.randint(least, 3)))
+    return [(shard, key_in(shard, name)) for shard in shards]
+
+
+async def left_behind(c: Any, counter: int) -> List[Tuple[Key, Any]]:
+    """A dead coordinator has prepared some shards, or all: its keys, each with
+    the End that home is to get from it, if any."""
+    keys = drawn_keys(c, f"dead{counter}-")
+    home = keys[0][0]
+    fate = c.rng.choice((commit, commit, abort, None))
+    for shard, key in keys if fate else keys[:c.rng.randint(2, 3)]:
+        await votes_yes(c, shard, counter, ["SET", key, "new"], home=home)
+    return [(key, fate) for key in keys]
+
+
+async def meet_the_dead(c: Any, first: int) -> None:
+    """Clients meet the locks of five dead coordinators at the same moment:
+    where the keys are served, or by way of node 5."""
+    left = [await left_behind(c, first + turn) for turn in range(5)]
+    for turn, ((home, _), fate) in enumerate(keys[0] for keys in left):
+        if fate:
+            await fate(c, home, first + turn)
+    reads = []
+    for (shard, key), fate in sum(left, []):
+        wanted = b"new" if fate is commit else None
+        reads.append((key, wanted, asked(c, AT[shard], "GET", key))
+                     if c.rng.random() < 0.7 else
+                     (key, [wanted], transacting(c, 5, ["GET", key])))
+    for key, wanted, task in reads:
+        await gets(c, task, f"a read of {key}", wanted, ENDS, hint=(
+            "Its shard is told what its home has answered. Several locks are "
+            "being resolved on one node: what do the callers share?"))
+
+
+async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
+                ) -> None:
+    """A transaction at node 4, of which the last shard may refuse its part."""
+    await c.sleep(after_ms)
+    commands = [["INCR", key] for _, key in keys]
+    if refuses:
+        commands.append(["CAS", keys[-1][1], 0, "no"])
+    reply = await transact(c, 4, *c.rng.sample(commands[:len(keys)], len(keys)),
+                           *commands[len(keys):])
+    wanted = None if refuses else [1] * len(keys)
+    c.check(reply == wanted and not word_of(reply), rule=WHOLE,
+            expected=f"EXEC is answered by {wanted}", observed=repr(reply))
+    home, name = keys[0][0], keys[0][1].encode()
+    attempts = [told for _, step, told in sent(c) if name in step.rest
+                and (step.act, step.shard) == (PREPARE, home)]
+    c.check(not attempts or attempts[-1].get((END, home), UNTOLD) != UNTOLD
+            or refuses and len(keys) == 1, rule=TASK_7,
+            expected="the client is answered when home has decided",
+            observed=f"EXEC is answered by {reply!r}, and shard {home} has "
+                     "answered no End",
+            hint="That holds for a transaction that is refused, too, unless "
+                 "home itself has refused it.")
+
+
+async def outlast_a_cut(c: Any, node: int) -> None:
+    """Eight transactions are under way when their coordinator loses a group
+    for long, one way. Each is done once, or is refused and leaves nothing."""
+    plans = [(drawn_keys(c, f"cut{node}.{turn}-", 1), turn % 3 == 0)
+             for turn in range(8)]
+    tasks = asyncio.gather(*(lives(c, keys, refuses, 15 * turn)
+                             for turn, (keys, refuses) in enumerate(plans)))
+    await c.sleep(110)
+    await c.cut_one_way(*c.rng.choice(((4, node), (4, node), (node, 4))))
+    await c.sleep(CUT_MS)
+    await c.heal()
+    await c.until(tasks.done, what="all transactions are answered", rule=WHOLE)
+    await tasks
+    for keys, refuses in plans:
+        for shard, key in keys:
+            await gets(c, asked(c, AT[shard], "GET", key), f"a read of {key}",
+                       None if refuses else b"1", ENDS, hint=(
+                           "Home remembers until all other shards have been "
+                           "told, however long that takes."))
+
+
+@test("Many transactions at once are each done whole, or not at all",
+      part="C", points=2, groups=FIVE, config={**ALONE, "lock_ms": 100},
+      worlds=("sim",), seeds=2, needs="all_or_nothing", about="one_by_one",
+      behind=("dies_anywhere", "asked_again"), rule=ENDS)
+async def many_at_once(c):
+    """Clients meet the locks of several dead coordinators, of which some have
+    committed. Then a living one loses each group in turn for eleven seconds,
+    while it has transactions at all of their steps."""
+    await spread(c)
+    await move(c, 4, 2, SPREAD[1] + 1)
+    await c.link("*", "*", delay_ms=5, jitter_ms=10)
+    for first in (HIGH, HIGH + 10**12):     # above what coordinators take
+        await meet_the_dead(c, first)
+    for node in (1, 2, 3):
+        await c.link("*", "*", delay_ms=5, jitter_ms=10)
+        await outlast_a_cut(c, node)
