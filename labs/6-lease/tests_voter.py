@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 
 from conclave import Method, sit, test
 
@@ -175,10 +176,10 @@ async def snapshot_counts(c):
 async def in_any_role(c):
     """Another has won the term in which node 1 stands for election; and then, node 1
     having won one, the next. Node 3 answers the old candidate late, in a later term,
-    and asks for a vote in the one after that."""
+    and asks for a vote in the one after that. Then both again, and node 1 restarts."""
     two, three = await sit(c, 2, 3)
     term = 0
-    for wins in (False, True):
+    for restarts, wins in itertools.product((False, True), repeat=2):
         asked = [await _stands(seat, term) for seat in (two, three)]
         term = asked[0].msg["term"]
         if wins:
@@ -187,7 +188,11 @@ async def in_any_role(c):
             term += 1
         await two.append(term)
         await refused(c, three, term + 1, f"the leader of term {term} has spoken")
-        await three.asked_on.reply(asked[1], term=term + 3, granted=False)
+        if restarts:
+            await c.restart(1)
+            two, three = await sit(c, 2, 3)
+        else:
+            await three.asked_on.reply(asked[1], term=term + 3, granted=False)
         await c.sleep(NEAR_MS)
         term += 4
         await refused(c, three, term, "the leader was heard a moment ago")

@@ -357,6 +357,8 @@ async def says_what_it_knows(c):
             "would take effect twice.")
     for words in (("SET", "x", "3"), ("GET", "x")):
         two.holds = three.holds = {LOCAL_READ, LOCAL_WRITE}
+        two.held = []
+        two.cells["x"] = Cell((2**61 + 9 * (words[0] == "GET"), 7), b"to be written back")
         asked = Asked(c, *words)
         await c.sleep(LIMIT_MS - 1000)
         await two.release()

@@ -5,6 +5,8 @@ After every test the rules of rules.py are judged, too.
 
 from __future__ import annotations
 
+import asyncio
+
 from conclave import power_cut, test
 
 from .tests_words import (NEWER, REPLICA, SLOW_DISK, SYNC_MS, Cell, check_copy,
@@ -104,6 +106,13 @@ async def late_waits(c):
                 observed=f"its stamp is {cell.stamp}", node=1)
 
 
+async def writes_on(c, seat, counter):
+    """Newer values come, one at least during each of the next five syncs."""
+    for writer in range(8, 15):
+        await seat.send_write("x", counter, writer, b"of writer %d" % writer)
+        await c.sleep(0.8 * SYNC_MS)
+
+
 @test("What was shown outlives a power cut", part="A", points=3, nodes=2,
       peers=[2], config=SLOW_DISK, worlds=("sim",), needs="survives",
       rule=REPLICA,
@@ -112,7 +121,7 @@ async def late_waits(c):
       about="replica_keeps")
 async def shown_stays(c):
     """A value is on its way to a slow disk when LocalRead comes, and while that
-    waits another value comes. As soon as it is answered, the power fails. The last
+    waits other values come. As soon as it is answered, the power fails. The last
     time another register's value has just become durable."""
     two, = await replicas(c, 2)
     for turn in range(4):
@@ -123,8 +132,9 @@ async def shown_stays(c):
         await c.sleep(0.6 * SYNC_MS if turn == 3 else 0.4 * SYNC_MS * turn)
         call = await two.send_read("x")
         await c.sleep(100)
-        await two.send_write("x", 2 * turn + 1 + turn % 2, 8, b"second")
+        more = asyncio.ensure_future(writes_on(c, two, 2 * turn + 1 + turn % 2))
         before = await two.shown_by(call)
+        more.cancel()
         await power_cut(c, two)
         after = await two.read("x")
         c.check(after.stamp >= before.stamp, expected="the copy is as new as "

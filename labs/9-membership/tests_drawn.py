@@ -11,8 +11,8 @@ from typing import Any, Iterable, List, Set
 from conclave import Follower, leads, test
 from conclave.common.resp import encode_command
 
-from .tests_words import (ANSWERS, EAGER, IN_FORCE, NO_OP_FIRST, STEPS, Change,
-                          led, members)
+from .tests_words import (ANSWERS, EAGER, IN_FORCE, NO_OP_FIRST, ROUNDS, STEPS,
+                          Change, led, members)
 
 OTHERS = {2, 3, 4, 5}
 MOST = 8    # proposals that may wait at once
@@ -111,6 +111,37 @@ class Model:
             await change.says(b"OK", why="now all have stored it")
         self.voters = after
 
+    async def two_newcomers(self, falls: bool) -> None:
+        """Nodes 4 and 5 are to be added at once, and one of them is dead.
+        While that one is waited for, node 1 may fall, and lead again."""
+        c = self.c
+        dead, other = c.rng.sample(self.seats[2:], 2)
+        dead.holding = True
+        await c.cmd(1, "SET", "x", f"without node {dead.id}")
+        changes = {}
+        for one in (dead, other) if falls else (other, dead):
+            changes[one] = Change(c, "ADD", one.id)
+            await c.sleep(c.rng.choice((0, 10, 100)))
+        if not await changes[other].is_refused():
+            await changes[other].says(b"OK", ROUNDS, "it keeps up")
+            self.voters |= {other.id}
+        if falls:
+            two = self.seats[0]
+            await c.until(lambda: two.told_commit() == len(two.log),
+                          what="node 2 hears that all is committed")
+            await self.fall()
+        await changes[dead].says(
+            "-SLOW or -BUSY" + " or -MOVED or -CLUSTERDOWN or -LOST" * falls,
+            ROUNDS, "it is silent", "Each newcomer has rounds of its own.")
+        await dead.release()
+        await self.level()
+        await Change(c, "ADD", dead.id).says(
+            b"OK", why="it keeps up now, and nothing is under way",
+            hint="What is left of a wait that has ended, however it has?")
+        for one in (dead, other):
+            await Change(c, "REMOVE", one.id).says(b"OK")
+        self.voters = {1, 2, 3}
+
     async def fall(self) -> None:
         """Another leads, and cuts off what only node 1 has, or a newcomer.
         Then node 1 leads again, and at first nobody stores its entry."""
@@ -137,9 +168,12 @@ class Model:
       hint="What does node 1 remember of a change that was cut off, and of "
            "one that is committed by now? Nothing else holds the next up.")
 async def change_after_change(c):
-    """Changes and writes are stored by some, by all, or cut off by the next
-    leader; once there is no room for a change."""
+    """Two newcomers come at once, one of them dead. Then changes and writes
+    are stored by some, by all, or cut off by the next leader; once there is no
+    room for a change."""
     model = Model(c, await led(c, 2, 3, 4, 5, spares=[4, 5]))
+    for falls in (False, True):
+        await model.two_newcomers(falls)
     for fate in ("never", "at once", "later", "full", "at once", "never",
                  "at once"):
         await model.turn(fate)

@@ -5,6 +5,7 @@ comes when it is due."""
 from __future__ import annotations
 
 import asyncio
+import itertools
 
 from conclave import Method, power_cut, sit, test
 
@@ -117,40 +118,85 @@ async def removal_known(c):
             "given it its vote back. After a restart its old removal is applied again.")
 
 
+class Log:
+    """Node 1's log, which leaders write, and what follows from it."""
+
+    def __init__(self, c, seats):
+        self.c, self.seats = c, seats
+        self.entries = []
+        self.commit = 0         # by its leaders
+        self.known = 0          # that node 1 knows of
+        self.snapshot = 0       # the last entry in it
+
+    def voters(self, last=None):
+        """The last ones up to an entry, or those of the file."""
+        return next(filter(None, (voters_in(data) for _, data in self.entries[:last][::-1])),
+                    frozenset([1, 2, 3]))
+
+    async def grows(self, term):
+        """A leader cuts off what it may, and brings entries; in one turn of three none
+        with voters. Node 2 keeps its vote, and gives it to nobody."""
+        rng, log = self.c.rng, self.entries
+        del log[rng.randint(self.commit, len(log)):]
+        prev, former = len(log), log[-1][0] if log else 0
+        often = rng.choice((0, 0.3, 0.6))
+        for _ in range(rng.randint(2, 5)):
+            changed = self.voters() ^ {rng.choice((1, 1, 3, 4, 5))}
+            log.append((term, entry(*sorted(changed)) if rng.random() < often else b""))
+        self.commit = self.known = rng.choice((self.commit, len(log),
+                                               rng.randint(self.commit, len(log))))
+        await rng.choice(self.seats).give(term, prev, former, log[prev:], self.commit)
+
+    async def check_campaigns(self):
+        """Who has a vote stands for election, and so does who loses it by the latest
+        voters, until that is committed. Of an earlier removal that is not known to be
+        committed the assignment says nothing."""
+        c, asked = self.c, self.seats[0].vote_requests
+        since = [self.voters(last) for last in range(self.known, len(self.entries) + 1)]
+        since = [one for one, _ in itertools.groupby(since)]
+        await c.sleep(20)       # what it had sent before has arrived
+        before = len(asked)
+        if any(1 in one for one in since[-2:]):
+            await c.until(lambda: len(asked) > before, rule=MAY_LEAD, limit_s=5,
+                          what="node 1 stands for election: " + (
+                              "it has a vote" if 1 in since[-1] else
+                              "its removal is not known to be committed"))
+        elif not any(1 in one for one in since):
+            await c.sleep(c.config["election_max_ms"] + 100)
+            c.check(len(asked) == before, rule=MAY_LEAD, node=1, observed="it does",
+                    expected="node 1 does not stand for election: it knows that the voters "
+                             f"are {sorted(since[-1])}",
+                    hint="members_may_lead is a function of the log as it is now, "
+                         "whether or not somebody has asked for the voters since.")
+
+
 @test("Whatever becomes of the log, the latest voters in it count", part="A", points=3,
-      ids=[1, 2, 3, 4, 5], peers=[2, 3], spares=[4, 5], config=WATCH, worlds=("sim",),
+      ids=[1, 2, 3, 4, 5], peers=[2, 3], spares=[4, 5], config=EAGER, worlds=("sim",),
       seeds=4, rule=IN_FORCE)
 async def follows_the_log(c):
     """Entries come and are cut off, some of them with voters; some are committed. The
-    node takes snapshots, and loses its power."""
-    seats = await voters(c, 2, 3)
-    log, commit = [], 0
-
-    def latest():
-        """The last voters in the log, or those of the file."""
-        return next(filter(None, (voters_in(data) for _, data in reversed(log))),
-                    frozenset([1, 2, 3]))
-
-    for turn in range(TERM, TERM + 25):
+    node takes snapshots, and loses its power. At times it is asked for the voters, and
+    at times left alone until its timeout has passed."""
+    log = Log(c, await voters(c, 2, 3))
+    for turn in range(1, 31):
         hint = ("What do you remember of the log, and when is it old? Entries are cut "
                 "off, and others take their place, perhaps as many.")
-        del log[c.rng.randint(commit, len(log)):]
-        prev, former = len(log), log[-1][0] if log else 0
-        for _ in range(c.rng.randint(2, 5)):
-            changed = latest() ^ {c.rng.randint(2, 5)} | {1}
-            log.append((turn, c.rng.choice((b"", entry(*sorted(changed))))))
-        commit = c.rng.choice((commit, c.rng.randint(commit, len(log))))
-        await seats[turn % 2].give(turn, prev, former, log[prev:], commit)
-        if commit and c.rng.random() < 0.3:
+        await log.grows(TERM * turn)
+        if log.commit and c.rng.random() < 0.4:
             await c.cmd(1, "SNAPSHOT")
-        if c.rng.random() < 0.2:
-            await power_cut(c, *seats)
+            log.snapshot = log.commit
+        if c.rng.random() < 0.35:
+            await power_cut(c, *log.seats)
+            log.known = log.snapshot
             hint = ("The node has just started: the latest voters in its log count, or "
-                    "else those of its snapshot, which are the last that were applied.")
-        found = await members(c, 1)
-        c.check(found == sorted(latest()), node=1, expected=f"MEMBERS is answered by "
-                f"{sorted(latest())}, the latest in its log", observed=str(found),
-                hint=hint)
+                    "else those of its snapshot: the last that were applied, or restored.")
+        if c.rng.random() < 0.4:
+            await log.check_campaigns()
+        if c.rng.random() < 0.8:
+            found = await members(c, 1)
+            c.check(found == sorted(log.voters()), node=1, expected="MEMBERS is answered "
+                    f"by {sorted(log.voters())}, the latest in its log",
+                    observed=str(found), hint=hint)
 
 
 @test("Voters come back with a snapshot, as its last entry left them", part="A",

@@ -129,6 +129,13 @@ def hold(*seats: Follower) -> None:
         one.most = len(one.log)
 
 
+async def fall_silent(c: Any, *seats: Follower) -> None:
+    """They answer no more, for so long that no lease is left."""
+    for one in seats:
+        one.holding = True
+    await c.sleep(2 * c.config["election_max_ms"])
+
+
 class Change:
     """MEMBER ADD or MEMBER REMOVE, under way."""
 
