@@ -161,11 +161,13 @@ class Sessions(Keys):
             "snapshot, and in what a Freeze gives?")
 
     async def look(self, node: int, without: Iterable[str] = ()) -> None:
-        """The keys; and each session's last request once more."""
+        """The keys; and each session's last request once more, and a read with
+        the number of one of them."""
         await super().look(node, without)
         again = [("REQ", session, done, *self.asked[session, done])
                  for session, (done, _) in self.store.sessions.items()
                  if done > 0]
+        again += [(*words[:3], "GET", self.names[0]) for words in again[:1]]
         if again:
             for words, reply in zip(again, await ask_together(
                     self.c, node, again)):

@@ -173,6 +173,13 @@ async def starts_anew(c, node, shards):
     await ask(c, node, "SHARD", "DELETE", 0, 0)
 
 
+def latest(shards):
+    """The number of the latest map; the first ones are the last that fit in a
+    byte."""
+    return max([252, *(one.number for shard in shards
+                       for one in shard.controllers)])
+
+
 @test("Steps of moves, in any order, leave one group that serves", part="B",
       points=5, groups=ONES, config={**ALONE, "sessions_max": SESSIONS_MAX},
       worlds=("sim",), seeds=5, needs="moves", rule=STEPS)
@@ -181,10 +188,14 @@ async def any_order(c):
     steps, and take them again when others have long gone on. Clients ask all
     groups; these take snapshots, and start anew."""
     shards = [Shard(c, number) for number in (3, 4)]
-    for _ in range(130):
+    for one in 3 * shards:      # so that there are steps that can come late
+        await one.write(one.at)
+        one.wants_map(latest(shards))
+        for act in (FREEZE, INSTALL, DELETE):
+            await one.step(one.controllers[-1], act)
+    for _ in range(110):
         one, what = c.rng.choice(shards), c.rng.random()
-        one.wants_map(max([254, *(other.controllers[-1].number
-                                  for other in shards if other.controllers)]))
+        one.wants_map(latest(shards))
         if what < 0.5:
             await one.step(*one.draw())
             if one.phases[one.at] == "served":

@@ -156,6 +156,16 @@ class Shard(Keys):
         for other in sorted(self.committed):
             await self.ends(other)
 
+    async def is_overtaken(self):
+        """One more is prepared, and again when a later one has ended."""
+        for stamp in list(self.held):
+            await self.ends(stamp)
+        for counter in (98, 99):
+            self.known[counter, 1] = self.number, [("GET", self.names[0])]
+        await self.prepares((98, 1))
+        await self.ends((99, 1))
+        await self.prepares((98, 1))
+
     async def breaks(self):
         """A snapshot and a new start, or another group. Then all that is
         prepared is asked again, others meet its locks, and one is ended."""
@@ -199,6 +209,7 @@ async def take_steps(c, breaks, number=3):
         else:
             await shard.write(shard.at, shard.locked())
         await shard.look(shard.at, shard.locked())
+    await shard.is_overtaken()
 
 
 @test("Steps in any order are answered by the shard's state", part="A",

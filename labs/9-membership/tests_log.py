@@ -133,17 +133,17 @@ class Log:
         return next(filter(None, (voters_in(data) for _, data in self.entries[:last][::-1])),
                     frozenset([1, 2, 3]))
 
-    async def grows(self, term):
-        """A leader cuts off what it may, and brings entries; in one turn of three none
-        with voters. Node 2 keeps its vote, and gives it to nobody."""
+    async def grows(self, term, is_calm):
+        """A leader cuts off what it may, and brings entries. In calm times voters are
+        rare, and much is committed. Node 2 keeps its vote, and gives it to nobody."""
         rng, log = self.c.rng, self.entries
         del log[rng.randint(self.commit, len(log)):]
         prev, former = len(log), log[-1][0] if log else 0
-        often = rng.choice((0, 0.3, 0.6))
+        often = rng.choice((0, 0.3)) if is_calm else 0.6
         for _ in range(rng.randint(2, 5)):
             changed = self.voters() ^ {rng.choice((1, 1, 3, 4, 5))}
             log.append((term, entry(*sorted(changed)) if rng.random() < often else b""))
-        self.commit = self.known = rng.choice((self.commit, len(log),
+        self.commit = self.known = rng.choice((len(log) if is_calm else self.commit,
                                                rng.randint(self.commit, len(log))))
         await rng.choice(self.seats).give(term, prev, former, log[prev:], self.commit)
 
@@ -178,21 +178,22 @@ async def follows_the_log(c):
     node takes snapshots, and loses its power. At times it is asked for the voters, and
     at times left alone until its timeout has passed."""
     log = Log(c, await voters(c, 2, 3))
-    for turn in range(1, 31):
+    for turn in range(1, 37):
+        is_calm = turn > 24
         hint = ("What do you remember of the log, and when is it old? Entries are cut "
                 "off, and others take their place, perhaps as many.")
-        await log.grows(TERM * turn)
-        if log.commit and c.rng.random() < 0.4:
+        await log.grows(TERM * turn, is_calm)
+        if log.commit and c.rng.random() < (0.7 if is_calm else 0.2):
             await c.cmd(1, "SNAPSHOT")
             log.snapshot = log.commit
-        if c.rng.random() < 0.35:
+        if c.rng.random() < (0.6 if is_calm else 0.15):
             await power_cut(c, *log.seats)
             log.known = log.snapshot
             hint = ("The node has just started: the latest voters in its log count, or "
                     "else those of its snapshot: the last that were applied, or restored.")
-        if c.rng.random() < 0.4:
+        if c.rng.random() < 0.3:
             await log.check_campaigns()
-        if c.rng.random() < 0.8:
+        if c.rng.random() < 0.9:
             found = await members(c, 1)
             c.check(found == sorted(log.voters()), node=1, expected="MEMBERS is answered "
                     f"by {sorted(log.voters())}, the latest in its log",
