@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, List, Sequence, Tuple
 
 from conclave import test
-from conclave_lab_10_sharding.tests_words import ALONE, key_in, move, word_of
+from conclave_lab_10_sharding.tests_words import ALONE, key_in, move
 
 from .messages import END, PREPARE
 from .rules import UNTOLD, sent
@@ -62,13 +62,12 @@ async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
                 ) -> None:
     """A transaction at node 4, of which the last shard may refuse its part."""
     await c.sleep(after_ms)
-    commands = [["INCR", key] for _, key in keys]
+    commands = [["INCR", key] for _, key in c.rng.sample(keys, len(keys))]
     if refuses:
         commands.append(["CAS", keys[-1][1], 0, "no"])
-    reply = await transact(c, 4, *c.rng.sample(commands[:len(keys)], len(keys)),
-                           *commands[len(keys):])
+    reply = await transact(c, 4, *commands)
     wanted = None if refuses else [1] * len(keys)
-    c.check(reply == wanted and not word_of(reply), rule=WHOLE,
+    c.check(reply == wanted, rule=WHOLE,
             expected=f"EXEC is answered by {wanted}", observed=repr(reply))
     home, name = keys[0][0], keys[0][1].encode()
     attempts = [told for _, step, told in sent(c) if name in step.rest

@@ -147,7 +147,7 @@ class Shard(Keys):
                        self.hint(hint))
 
     async def forgets(self):
-        """Home forgets any one that has committed, and remembers the others."""
+        """Home forgets one that has committed, and remembers the others."""
         stamp = self.rng.choice(sorted(self.committed))
         await ask(self.c, self.at, "TXN", "FORGET", self.number, *stamp)
         self.committed.remove(stamp)

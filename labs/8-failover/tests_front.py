@@ -51,7 +51,8 @@ class Server(Place):
 
     async def answer(self, frame: Any, stream: Any) -> None:
         await self.c.sleep(self.group.delay_ms + self.c.rng.randint(0, 20))
-        await stream.reply(frame, answer=b"+%s\r\n" % frame.msg["command"][-2:])
+        key = frame.msg["command"][-2:]
+        await stream.reply(frame, answer=b"+%s\r\n" % key)
 
 
 class Group:
