@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 
 from conclave import test
+from conclave.language.client import describe
 
 from .tests_words import (ALONE, CONTENTS, HOUR_MS, MAX_BYTES, ONES, STEPS, ask,
                           ask_together, carry, delete, freeze, install, key_in,
@@ -17,13 +18,34 @@ from .tests_words import (ALONE, CONTENTS, HOUR_MS, MAX_BYTES, ONES, STEPS, ask,
 _HEAD_BYTES = 24         # of each key that count, too
 
 
+async def did_nothing(c, shard):
+    """Each has a session and a key of its own: what that holds before, and after."""
+    cases = [(None, "DEL"), (None, "PEXPIRE", HOUR_MS), ("word", "INCR"),
+             ("word", "SETNX", "new"), ("word", "CAS", 0, "new"), (None, "GETDEL")]
+    told = {}
+    for number, (before, word, *rest) in enumerate(cases):
+        key = key_in(shard, f"{number}-")
+        if before:
+            await says(c, 1, b"OK", "SET", key, before)
+        request = ("REQ", await ask(c, 1, "SESSION", key), 1, word, key, *rest)
+        told[request] = await ask(c, 1, *request)
+        await ask(c, 1, *(("DEL", key) if before else ("SET", key, "after")))
+    await carry(c, shard, 1, 3, 2)
+    for request, first in told.items():
+        again = await ask(c, 3, *request)
+        c.check(str(again) == str(first), node=3, observed=repr(again),
+                expected=f"{describe(request)} has its first answer: {first!r}",
+                hint="A write that was refused, or found nothing to do, is remembered like "
+                     "any other.")
+
+
 @test("Values, versions and sessions arrive with their shard", part="B", points=3,
       groups=ONES, config=ALONE, rule=CONTENTS)
 async def moves(c):
     """Shard 0 goes from group to group and back, twice in a row. Its client repeats
     its last INCRBY everywhere; a client of shard 4 does so with a session of the
     same number. Another key of shard 0 is long, and so is its value, and one is
-    empty."""
+    empty. At last writes that did nothing come again where they would do something."""
     once = "Sessions of two groups may have equal numbers: a session is its " \
         "shard's, and in its contents."
     key, other, long = key_in(0), key_in(4), key_in(0, "long" * 64)
@@ -54,6 +76,7 @@ async def moves(c):
         await says(c, 2, 7, "REQ", sessions[1], 1, "INCRBY", other, 7,
                    rule=CONTENTS, hint=once)
     await says(c, 2, 6, "REQ", sessions[0], 2, "INCRBY", key, 1, rule=CONTENTS)
+    await did_nothing(c, 9)
 
 
 async def side_by_side(c, shards):

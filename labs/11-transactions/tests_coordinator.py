@@ -101,6 +101,10 @@ async def begins_again(c):
     task = transacting(c, 4, *(["APPEND", key, "a" * size]
                                for size, key in enumerate(keys, 1)))
     await c.sleep(6000)
+    c.check(not task.done(), rule="labs/11-transactions/README.md, Task 7: if the vote is "
+            "VOTE_LOCKED, call await_lock", observed="it has been answered",
+            expected="the transaction waits for that lock: lock_ms is an hour",
+            hint="Who holds locks may wait for more: see Task 8.")
     await abort(c, SPREAD[2], HIGH, writer=LAST)
     await becomes(c, task, [1, 2, 3])
     await at_rest(c, *keys)

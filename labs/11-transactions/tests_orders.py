@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+
 from conclave import test
 from conclave_lab_10_sharding.shard_model import Keys, check_same, keys_of
 from conclave_lab_10_sharding.tests_words import ONES, ask, move
@@ -132,10 +134,10 @@ class Shard(Keys):
         if wanted == "REFUSED":
             await self.ends(stamp)
 
-    async def ends(self, stamp):
+    async def ends(self, stamp, commits=False):
         """Home may be asked for both; the others are told what it has said."""
         home = self.known[stamp][0]
-        commits = stamp in self.promised and (
+        commits = commits or stamp in self.promised and (
             stamp[0] % 2 == 0 if home == 2 else self.rng.random() < 0.5)
         is_first = stamp in self.held
         became, (why, hint) = self.becomes(stamp, commits)
@@ -156,10 +158,18 @@ class Shard(Keys):
         for other in sorted(self.committed):
             await self.ends(other)
 
-    async def is_overtaken(self):
-        """One more is prepared, and again when a later one has ended."""
+    async def closes(self):
+        """Four commit whose stamps are nearly the same, and are forgotten.
+        One more is prepared, and again when a later one has ended."""
         for stamp in list(self.held):
             await self.ends(stamp)
+        self.committed.clear()
+        for stamp in itertools.product((90, 91), (1, 2)):
+            self.known[stamp] = self.number, [("GET", self.names[0])]
+            await self.prepares(stamp)
+            await self.ends(stamp, commits=True)
+        while self.committed:
+            await self.forgets()
         for counter in (98, 99):
             self.known[counter, 1] = self.number, [("GET", self.names[0])]
         await self.prepares((98, 1))
@@ -209,7 +219,7 @@ async def take_steps(c, breaks, number=3):
         else:
             await shard.write(shard.at, shard.locked())
         await shard.look(shard.at, shard.locked())
-    await shard.is_overtaken()
+    await shard.closes()
 
 
 @test("Steps in any order are answered by the shard's state", part="A",

@@ -120,6 +120,7 @@ async def hears(c, two, three, what, term, leads=True, ahead=0):
     await c.sleep(PROMISE_MS + NEAR_MS)   # and no longer: it might campaign
     term += ahead if leads else -1
     await c.disk.set(1, sync_us=20_000)
+    sent_ms = c.now_ms()
     if what == SNAPSHOT:
         call = await two.send(Method.INSTALL_SNAPSHOT, term=term, leader=2,
                               last_included_index=30, last_included_term=6,
@@ -135,15 +136,16 @@ async def hears(c, two, three, what, term, leads=True, ahead=0):
                            "that says, and before its handler waits for the disk."
                            + " One of a new term is from that term's leader." * ahead)
     await two.answer_to(call)
-    for above, after_ms in (0, 0), (1, 0), (5, PROMISE_MS - 2 * NEAR_MS):
+    answered_ms = c.now_ms()
+    for above, after_ms in (0, 0), (1, 0), (5, PROMISE_MS - NEAR_MS):
         if not leads:
             break
-        await c.sleep(after_ms)
+        await until_ms(c, sent_ms + after_ms)
         told = await refused(c, three, term + above,
                              f"the leader of term {term} has sent {what}")
         c.check(told == term, expected=f"a refusal in term {term}, the leader's",
                 observed=f"in term {told}", node=1)
-    await c.sleep(3 * NEAR_MS)
+    await until_ms(c, answered_ms + PROMISE_MS * leads + NEAR_MS)
     await granted(c, three, term + 9, "no leader was heard for longer than "
                                       f"election_min_ms, but {what} of term {term}")
 

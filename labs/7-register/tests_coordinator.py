@@ -15,13 +15,37 @@ from .tests_words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
                           check_copy, replicas, shown, stamp_of)
 
 
+async def overtaken(c, seats, counter, first, second):
+    """A second command at node 1 comes after what others have written meanwhile,
+    whatever the first one has found."""
+    def asks(word, value):
+        return Asked(c, word, "x", *[value] * (word == "SET"))
+
+    for one in seats:
+        one.cells["x"], one.holds = Cell((counter, 7), b"before"), {LOCAL_WRITE}
+    hangs = asks(first, "first")
+    await c.until(lambda: hangs.is_answered or any(one.held for one in seats),
+                  what=f"{hangs.text} is in its second phase")
+    for one in seats:
+        one.cells["x"] = Cell((counter + 99, 7), b"meanwhile")
+    asked = asks(second, "second")
+    await c.sleep(100)
+    for one in seats:
+        await one.release()
+    await hangs.reply()
+    await asked.gives(b"OK" if second == "SET" else b"meanwhile")
+    if second == "SET":
+        await Asked(c, "GET", "x").gives(b"second")
+
+
 @test("A Set's counter is above all that a majority has told", part="B",
       points=1, nodes=3, peers=[2, 3], rule=UNIQUE,
       hint="Phase 1 asks what the newest stamp is; phase 2 writes with a higher "
            "counter.")
 async def above_all(c):
     """The others have a value with counter 41, and then one whose counter needs
-    more than 32 bits. At last one of them has the very value that is to be set."""
+    more than 32 bits. At last one of them has the very value that is to be set.
+    Then a Set or a Get hangs in its second phase, while others write newer values."""
     seats = await replicas(c, 2, 3)
     for counter in (41, 5_000_000_000, 5_000_000_009):
         for one in seats:
@@ -36,6 +60,8 @@ async def above_all(c):
                 expected=f"LocalWrite with a counter above {counter}",
                 observed=f"stamps {sorted(set(sent))}" if sent else "none",
                 node=1)
+    for turn, words in enumerate(itertools.product(("SET", "GET"), repeat=2), 1):
+        await overtaken(c, seats, 10**10 * turn, *words)
 
 
 @test("Of four nodes three must have a value before its client hears of it",

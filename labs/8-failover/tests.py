@@ -10,7 +10,8 @@ from __future__ import annotations
 from conclave import Lab
 
 from . import (tests_active, tests_backup, tests_cluster, tests_detector,
-               tests_drawn, tests_front, tests_primary, tests_rules, tests_views)
+               tests_drawn, tests_equal, tests_front, tests_primary, tests_rules,
+               tests_views)
 from .messages import MESSAGES
 
 LAB = Lab(
@@ -23,4 +24,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (tests_detector, tests_views, tests_primary, tests_drawn, tests_backup,
-         tests_front, tests_cluster, tests_active)
+         tests_front, tests_cluster, tests_active, tests_equal)

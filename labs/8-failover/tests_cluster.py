@@ -8,15 +8,16 @@ views there were, or who leads.
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from typing import Any, Sequence
 
 from conclave import Clients, coroutines, exploration, test
 
 from .tests_causes import explained, not_accused
-from .tests_words import (HELD, JOINING, ONCE, Member, nothing_left, others,
-                          says, until_group, view_of)
+from .tests_words import (HELD, JOINING, ONCE, Member, others, says, until_group,
+                          view_of)
 
 WORDS = ("get", "get", "set", "append", "incr")
+_MOST_LEFT = 30   # coroutines more than before
 _AGAIN = "replica_execute: a request is new if its number is above the client's last " \
          "one. What becomes of an equal one, and of one below?"
 
@@ -32,6 +33,21 @@ async def finish(c: Any, clients: Clients, least: int) -> None:
                       what=f"{least} operations were answered", rule=ONCE)
     await clients.stop()
     c.note(f"{clients.done} operations in all")
+
+
+async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float = 1
+                       ) -> None:
+    """The clients have ended, and soon so have the coroutines that served them;
+    before: how many there were on each node."""
+    for node, count in zip(c.ids, before):
+        async def is_tidy() -> bool:
+            return await coroutines(c, node) <= count + _MOST_LEFT
+
+        await c.until(is_tidy, limit_s=limit_s, what=f"node {node} has about as many "
+                      f"coroutines as before {done} commands came",
+                      rule="labs/8-failover/README.md, Task 14: nothing of an "
+                           "answered command stays behind",
+                      hint="co list, in make debug, shows what they wait for.")
 
 
 @test("Any node takes any command", part="C", points=1, nodes=4, rule=ONCE,
@@ -67,8 +83,12 @@ async def words(c):
 
 @test("A request that comes again is done once", part="C", points=1, nodes=4, rule=ONCE)
 async def asked_again(c):
-    """A session asks for everything twice, at two nodes. Nothing is broken."""
+    """A session asks for everything twice, at two nodes. Nothing is broken. Of fifty
+    commands more nothing is left."""
     await ask_twice(c)
+    before = [await coroutines(c, node) for node in c.ids]
+    await asyncio.gather(*(c.cmd(1, "INCR", "n") for _ in range(50)))
+    await nothing_left(c, before, 50)
 
 
 async def ask_twice(c: Any) -> None:
@@ -170,7 +190,8 @@ async def wrong_suspicion(c):
             await (c.resume(node) if turn == 0 else c.heal())
     await finish(c, clients, 40)
     await once.stop()
-    await nothing_left(c, before, clients.done + once.done)
+    # Heartbeats that were lost may be waited for as long as a stage likes.
+    await nothing_left(c, before, clients.done + once.done, limit_s=15)
 
 
 @exploration("Whatever breaks, and whoever accuses whom", part="C", points=1,

@@ -23,12 +23,15 @@ LONG_MS = 2400      # of a round: the dead are suspected, and calls have ended
 SHORT_MS = 500      # of one in which nobody is cut off
 MOST_MS = 35_000    # of all rounds, so that a slow design ends in time
 
+# A read, and an error, rest on the state as a write does.
+WRITE = ("INCR", "n")
+WORDS = (WRITE, WRITE, ("GET", "n"), ("INCR", "word"))
 # What the monitor does with a change during a round.
 PROMPT = "answers changes"
 SILENT = "obeys changes, and its answers are lost"
 BROKEN = "obeys changes, and its stream breaks before it answers"
 LATE = "gets just one change, and that late"
-LOST = "gets no change"
+LOST = "gets no change, or cannot note it"
 # What a server does with updates during a round.
 TAKES = "takes updates"
 SLOW = "takes updates late, and in any order"
@@ -47,7 +50,7 @@ class Asked(NamedTuple):
     """A client's request."""
 
     client: int
-    is_read: bool
+    words: Tuple[str, str]
     sent_ms: float      # for the first time
 
 
@@ -143,6 +146,7 @@ class Decider(Monitor):
         self.fate = fate
         self.is_mute = self.silent = fate != PROMPT
         self.idle = fate in (LATE, LOST)
+        self.fails = fate == LOST and self.c.rng.random() < 0.5
 
     async def take(self, frame: Any) -> None:
         await super().take(frame)
@@ -195,6 +199,7 @@ class Group:
         await self.c.until(
             lambda: TWO in self.monitor.view.members,
             what="node 2 asks the monitor to be the first member")
+        await self.c.cmd(2, "SET", "word", "no number")
 
     def judge(self) -> None:
         """Notes a member that lacks what was answered. A life that has ended
@@ -206,7 +211,7 @@ class Group:
                 continue
             made_ms, came_ms = self.holds.get(one, (-1.0, -1.0))
             for asked in self.answered:
-                if (came_ms if asked.is_read else made_ms) < asked.sent_ms:
+                if (made_ms if asked.words == WRITE else came_ms) < asked.sent_ms:
                     self.lack = self.lack or (one, asked, view)
 
     def check(self) -> None:
@@ -229,15 +234,14 @@ class Group:
         """A new request, or one that was made before."""
         if asked is None:
             self.clients += 1
-            asked = Asked(self.clients, self.c.rng.random() < 0.3,
+            asked = Asked(self.clients, self.c.rng.choice(WORDS),
                           self.c.now_ms())
-        word = "GET" if asked.is_read else "INCR"
-        self.c.note(f"client {asked.client} asks for {word} n")
+        self.c.note(f"client {asked.client} asks for {' '.join(asked.words)}")
         call = next(self.calls)
         self.waiting[call] = asked
         await self.front.request(
             Method.EXECUTE, call, budget_ms=60_000, client=asked.client,
-            sequence=1, command=command(word, "n"))
+            sequence=1, command=command(*asked.words))
 
     async def hear(self) -> None:
         """Takes node 2's answers as they come. Who is refused asks again."""
@@ -250,7 +254,7 @@ class Group:
             elif asked not in self.answered:
                 self.c.note(f"client {asked.client} is answered")
                 self.answered.append(asked)
-                self.sums += [] if asked.is_read else [frame.msg["answer"]]
+                self.sums += [frame.msg["answer"]] * (asked.words == WRITE)
                 self.judge()
             del self.waiting[frame.call_id]
 

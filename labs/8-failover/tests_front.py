@@ -10,7 +10,8 @@ from typing import Any, Dict, List, Set, Tuple
 from conclave import test
 
 from .messages import Method, View, command
-from .tests_words import CALM, REFUSED, Place, around
+from .tests_drawn import DETECT_MS
+from .tests_words import REFUSED, Place, around
 
 AGAIN = "labs/8-failover/README.md, Task 14: again and again, until it is " \
     "answered, with the same client and sequence"
@@ -105,43 +106,51 @@ class Group:
                     expected=f"GET {key} is answered by {key}, as node "
                              f"{self.serves} says", observed=repr(reply),
                     hint="Is view_now() read again for each attempt? Is one "
-                         "ever given more time than the one before? And what "
-                         "do two commands share?")
+                         "ever given more time than the one before? What do "
+                         "two commands share? And a suspicion is no reason "
+                         "to leave a member out.")
             ids = sorted(self.ids[command("GET", key)])
             c.check(len(ids) == 1, node=2, rule=AGAIN, observed=str(ids),
                     expected=f"all attempts of GET {key} have the same client "
                              "and sequence")
 
     async def serve_nobody(self) -> None:
-        """Views come and go, and no member answers."""
+        """No member answers. Views come and go, once there is a first one."""
         c = self.c
         self.serves, self.refuses = 0, c.rng.choice((0, 0.5))
         begun_ms = c.now_ms()
         asked = asyncio.ensure_future(c.cmd(2, "GET", "none", timeout_s=60))
         while not asked.done() and c.now_ms() < begun_ms + 10_000:
             await asyncio.wait({asked}, timeout=0.7)
-            await self.next_view()
+            if self.monitor.view.number > 0:
+                await self.next_view()
         reply = asked.result() if asked.done() else "it waits after 10 s"
         c.check(str(reply).startswith("LOST"), node=2, rule=LIMIT,
                 expected="no member answers: LOST, after five seconds",
                 observed=str(reply), hint="The limit is one for all attempts "
-                "together, whichever views come meanwhile.")
+                "together, whichever views come meanwhile, or none.")
 
 
 async def asks(c: Any) -> None:
-    """Commands that are answered in the end, and one that is not."""
+    """Commands that are answered in the end, and two that are not."""
     group = Group(c)
     await group.begin()
+    await group.serve_nobody()
     await group.next_view()
     for turn, case in enumerate(itertools.product(TROUBLES, (0, 300))):
         await group.serve([f"{turn}{letter}" for letter in "abc"], *case)
+    c.note("from now on nodes 3 and 4 send and answer no heartbeats")
+    for one in group.servers:
+        one.is_mute = True
     await group.serve_nobody()
+    await group.serve(["zz"], TROUBLES[0], 0)
 
 
 @test("A command is brought to whoever leads, until it is answered", part="C",
-      points=1, nodes=4, peers=[1, 3, 4], config=CALM, worlds=("sim",),
-      rule=AGAIN, about="patient")
+      points=1, nodes=4, peers=[1, 3, 4], config={"detect_ms": DETECT_MS},
+      worlds=("sim",), rule=AGAIN, about="patient")
 async def brought(c):
     """Three clients ask at once. Attempts are refused or lost, streams break,
-    answers are slow, and the primary changes. At last nobody answers."""
+    answers are slow, and the primary changes. Twice nobody answers. At last
+    the members are suspected, and serve all the same."""
     await asks(c)

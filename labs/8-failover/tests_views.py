@@ -249,7 +249,7 @@ class Source(Monitor):
       hint="A View call that has ended is made anew, whatever has ended it.")
 async def subscribes(c):
     """Node 2 hears of views by its View calls alone. Between two of them its calls fail,
-    or there is nothing new for twenty seconds."""
+    or there is nothing new for twenty seconds. Then heartbeats tell of views."""
     monitor = Source(c)
     await monitor.sit()
     monitor.begin()
@@ -267,6 +267,13 @@ async def subscribes(c):
             await c.until(lambda: not monitor.troubles, what="node 2 makes two View calls")
         elif life == 3:
             await c.sleep(20_000)
+    for life in (7, 6):
+        view = View(view.number + 2, (Member(3, life),))
+        msg = await monitor.ask(Method.HEARTBEAT, life=life, view=view.span())
+        c.check(await view_of(c, 2) == view, rule=TOLD, node=2,
+                expected=f"node 2 hears of {view} from node 1's life {life}",
+                observed=f"it answers {view_in(msg['view'])}",
+                hint="Who tells of a view does not matter, not even if that life is over.")
 
 
 async def all_members(c, after=0):

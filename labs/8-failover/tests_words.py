@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence
+from typing import Any, Dict, List, NamedTuple, Optional
 
-from conclave import Failure, RespError, Seat, coroutines
+from conclave import Failure, RespError, Seat
 
 from .messages import (  # noqa: F401 (tests take views_in from here, too)
     NO_VIEW, Member, Method, View, view_in, views_in)
 from .tests_causes import explained, not_accused, not_joining
 
 HOUR_MS = 3_600_000
-REFUSED = -5      # RPC_REFUSED: docs/protocol.md, Frames
-_MOST_LEFT = 30   # coroutines more than before
+REFUSED, FAILED = -5, -6   # outcomes of calls: docs/protocol.md, Frames
 # Nobody is suspected while the test plays the others.
 CALM = {"detect_ms": HOUR_MS}
 
@@ -82,23 +81,6 @@ async def until_group(c: Any, count: int) -> View:
         await c.until(is_whole, rule=JOINING,
                       what=f"the group has {count} members")
     return found
-
-
-async def nothing_left(c: Any, before: Sequence[int], done: int) -> None:
-    """The clients have ended, and so have the coroutines that served them;
-    before: how many there were on each node."""
-    for node, count in zip(c.ids, before):
-        left = _MOST_LEFT + 1
-        for _ in range(100):    # they may need a moment
-            if left > _MOST_LEFT:
-                left = await coroutines(c, node) - count
-                await c.sleep(10)
-        c.check(left <= _MOST_LEFT, node=node,
-                rule="labs/8-failover/README.md, Task 14: nothing of an "
-                     "answered command stays behind",
-                expected=f"as many coroutines as before {done} commands came",
-                observed=f"{left} more on node {node}",
-                hint="co list, in make debug, shows what they wait for.")
 
 
 def others(c: Any, *left_out: int) -> List[int]:
@@ -280,6 +262,7 @@ class Monitor(Place):
         self.changes: List[Dict[str, Any]] = []  # what it was asked for
         self.silent = False      # it obeys, and says nothing
         self.idle = False        # it neither obeys nor answers
+        self.fails = False       # while idle, it answers: its disk has refused
         self.is_brief = False    # it answers who asks for a change, and no View
         self._waiting: List[Any] = []            # View calls
 
@@ -289,6 +272,8 @@ class Monitor(Place):
             await self.show()
         elif frame.method == Method.CHANGE:
             self.changes.append(frame.msg)
+            if self.idle and self.fails:
+                await self.asked_on.reply(frame, outcome=FAILED, text="not noted")
             if self.idle:
                 return
             await self.obey(frame.msg)

@@ -12,7 +12,7 @@ from conclave import Follower, leads, test
 from conclave.common.resp import encode_command
 
 from .tests_words import (ANSWERS, EAGER, IN_FORCE, NO_OP_FIRST, ROUNDS, STEPS,
-                          Change, led, members)
+                          Change, led, members, voters_in)
 
 OTHERS = {2, 3, 4, 5}
 MOST = 8    # proposals that may wait at once
@@ -42,7 +42,10 @@ class Model:
     def another(self, now: Set[int], but: int = 0) -> Change:
         """A change that would be one, if these are the voters."""
         node = self.c.rng.choice([one for one in sorted(OTHERS - {but})
-                                  if now - {one, 1}])
+                                  if now - {one, 1}
+                                  and not self.seats[one - 2].holding])
+        if node not in now:     # it may be made to catch up before all else
+            self.seats[node - 2].most = None
         return Change(self.c, "REMOVE" if node in now else "ADD", node)
 
     async def turn(self, fate: str) -> None:
@@ -133,14 +136,29 @@ class Model:
         await changes[dead].says(
             "-SLOW or -BUSY" + " or -MOVED or -CLUSTERDOWN or -LOST" * falls,
             ROUNDS, "it is silent", "Each newcomer has rounds of its own.")
-        await dead.release()
-        await self.level()
-        await Change(c, "ADD", dead.id).says(
-            b"OK", why="it keeps up now, and nothing is under way",
-            hint="What is left of a wait that has ended, however it has?")
+        await self.comes_late(dead)
         for one in (dead, other):
             await Change(c, "REMOVE", one.id).says(b"OK")
         self.voters = {1, 2, 3}
+
+    async def comes_late(self, seat: Follower) -> None:
+        """Three clients wait for one newcomer, which then keeps up."""
+        c, changes, since = self.c, [], len(self.seats[0].log)
+        for _ in range(3):
+            changes.append(Change(c, "ADD", seat.id))
+            await c.sleep(8)
+        await seat.release()
+        await asyncio.wait({one.task for one in changes}, timeout=10)
+        changes.sort(key=lambda one: one.task.done()
+                     and one.task.result() != b"OK")
+        await changes[0].says(
+            b"OK", why="it keeps up now, and nothing else is under way",
+            hint="What is left of a wait that has ended, however it has?")
+        for _, data in self.seats[0].log[since:]:
+            c.check(seat.id in (voters_in(data) or [seat.id]), rule=ANSWERS,
+                    expected=f"node {seat.id} gets a vote, and keeps it",
+                    observed=f"an entry has the voters {list(data[2:])}",
+                    hint="Who has waited may find that it is so already.")
 
     async def fall(self) -> None:
         """Another leads, and cuts off what only node 1 has, or a newcomer.

@@ -7,7 +7,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from conclave import Method, power_cut, sit, test
+from conclave import SNAPSHOT, Method, power_cut, sit, test
 
 from .tests_words import (ANYBODY, EAGER, IN_FORCE, KEPT, LEAVES, MAY_LEAD, TERM,
                           WATCH, entry, is_elected, is_quiet, leads_no_more, members,
@@ -147,6 +147,13 @@ class Log:
                                                rng.randint(self.commit, len(log))))
         await rng.choice(self.seats).give(term, prev, former, log[prev:], self.commit)
 
+    async def takes_a_snapshot(self):
+        """Of what it has applied, at once or a little later."""
+        await self.c.sleep(self.c.rng.choice((0, 4)) * self.c.config["apply_ms"])
+        await self.c.cmd(1, "SNAPSHOT")
+        self.snapshot = max((act.index for act in self.c.log.acts(1)
+                             if act.kind == SNAPSHOT), default=0)
+
     async def check_campaigns(self):
         """Who has a vote stands for election, and so does who loses it by the latest
         voters, until that is committed. Of an earlier removal that is not known to be
@@ -171,12 +178,12 @@ class Log:
 
 
 @test("Whatever becomes of the log, the latest voters in it count", part="A", points=3,
-      ids=[1, 2, 3, 4, 5], peers=[2, 3], spares=[4, 5], config=EAGER, worlds=("sim",),
-      seeds=4, rule=IN_FORCE)
+      ids=[1, 2, 3, 4, 5], peers=[2, 3], spares=[4, 5], worlds=("sim",), seeds=4,
+      config=dict(EAGER, apply_ms=150), rule=IN_FORCE)
 async def follows_the_log(c):
-    """Entries come and are cut off, some of them with voters; some are committed. The
-    node takes snapshots, and loses its power. At times it is asked for the voters, and
-    at times left alone until its timeout has passed."""
+    """Entries come and are cut off, some of them with voters; some are committed, and
+    applied slowly. The node takes snapshots, and loses its power. At times it is asked for
+    the voters, and at times left alone until its timeout has passed."""
     log = Log(c, await voters(c, 2, 3))
     for turn in range(1, 37):
         is_calm = turn > 24
@@ -184,8 +191,7 @@ async def follows_the_log(c):
                 "off, and others take their place, perhaps as many.")
         await log.grows(TERM * turn, is_calm)
         if log.commit and c.rng.random() < (0.7 if is_calm else 0.2):
-            await c.cmd(1, "SNAPSHOT")
-            log.snapshot = log.commit
+            await log.takes_a_snapshot()
         if c.rng.random() < (0.6 if is_calm else 0.15):
             await power_cut(c, *log.seats)
             log.known = log.snapshot
