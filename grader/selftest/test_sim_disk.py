@@ -83,6 +83,18 @@ class Faults(Base):
         self.assertEqual([world.ask(1, "D.SYNC", "f") for _ in range(4)],
                          ["0", "-42", "0", "0"])
 
+    def test_operations_of_any_kind_fail_and_have_no_effect(self):
+        world = self.world()
+        self.synced(world)
+        before = int(world("diskcount", 1)[3])
+        world("disk", 1, "error_at=2,2", "op_us=1000")
+        self.assertEqual([world.ask(1, "D.APPEND", "f", "d"),
+                          world.ask(1, "D.APPEND", "f", "e"),
+                          world.ask(1, "D.SYNC", "f"),
+                          world.ask(1, "D.READ", "f")],
+                         ["4", "-42", "-42", "abc"])
+        self.assertEqual(int(world("diskcount", 1)[3]), before + 4)
+
     def test_room_is_for_so_many_more(self):
         world = self.world()
         self.synced(world)
@@ -152,7 +164,7 @@ class Looking(Base):
                       ("D.SYNC", "f"), ("D.SYNCDIR",), ("D.SYNC", "none")):
             world.ask(1, *words)
         world("kill", 1)
-        self.assertEqual(world("diskcount", 1), ["2", "4", "2"])
+        self.assertEqual(world("diskcount", 1)[:3], ["2", "4", "2"])
 
 
 class Regions(unittest.TestCase):

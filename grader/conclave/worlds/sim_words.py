@@ -206,6 +206,9 @@ def _setting(word: str) -> str:
     if name == "fail_at":
         return "no sync is to fail" if value == "0" \
             else f"sync no. {value} from now fails"
+    if name == "error_at":
+        return "no operation is to fail" if "0" in (first, second) \
+            else f"from operation no. {first} on, {second} in a row fail"
     if name == "torn_at":
         return "no crash is to tear it" if value == "-1" \
             else f"the next crash tears it after {value} bytes"

@@ -40,8 +40,9 @@ static void answer_counts(FILE *out, const struct disk *disk)
 {
     struct disk_counts counts = disk_counts(disk);
 
-    fprintf(out, "ok %llu %llu %llu\n", (unsigned long long)counts.writes,
-            (unsigned long long)counts.bytes, (unsigned long long)counts.syncs);
+    fprintf(out, "ok %llu %llu %llu %llu\n", (unsigned long long)counts.writes,
+            (unsigned long long)counts.bytes, (unsigned long long)counts.syncs,
+            (unsigned long long)counts.operations);
 }
 
 void drive_disk(struct world *world, FILE *out, char **words, size_t len)

@@ -6,7 +6,7 @@
  *     file ID NAME          a file's bytes: `ok HEX` ("-" for none)
  *     put ID NAME HEX       they are these now
  *     drop ID NAME          the file is gone
- *     diskcount ID          so far: `ok WRITES BYTES SYNCS`
+ *     diskcount ID          so far: `ok WRITES BYTES SYNCS OPERATIONS`
  *
  * put and drop are for a node that is down.
  */

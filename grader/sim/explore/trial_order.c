@@ -104,7 +104,7 @@ bool trial_has_bad_disk(const struct run *run, int id)
 {
     const struct disk_faults *faults = disk_faults(world_disk(run->world, id));
 
-    return faults->fail > 0 || faults->fail_at > 0 ||
+    return faults->fail > 0 || faults->fail_at > 0 || faults->errors > 0 ||
            faults->full_bytes < DISK_MAX_BYTES;
 }
 

@@ -48,8 +48,11 @@ struct disk_faults {
     double slow;         /* probability that a sync takes slow_ms more */
     uint32_t slow_ms;    /* the longest such delay */
     uint32_t sync_us;    /* least time of a sync; up to twice that */
+    uint32_t op_us;      /* time of any other operation */
     uint64_t full_bytes; /* what its files may hold in all */
     uint32_t fail_at;    /* 1: the next sync fails, 2: the one after; 0: none */
+    uint32_t error_at;   /* the same for operations of any kind */
+    uint32_t errors;     /* how many fail in a row, from that one on */
     bool is_torn_at;     /* the next crash leaves all that was done, in its
                             order, up to the torn_at-th byte written */
     uint64_t torn_at;    /* bytes that are left, if is_torn_at */
@@ -58,9 +61,10 @@ struct disk_faults {
 
 /* What was done to a disk so far. */
 struct disk_counts {
-    uint64_t writes; /* and appends, those too that found no room */
-    uint64_t bytes;  /* written by them */
-    uint64_t syncs;  /* issued, of files and of the folder */
+    uint64_t writes;     /* and appends, those too that found no room */
+    uint64_t bytes;      /* written by them */
+    uint64_t syncs;      /* issued, of files and of the folder */
+    uint64_t operations; /* issued, of any kind */
 };
 
 /* An operation under way, and then its result. */
@@ -70,7 +74,7 @@ struct disk_work {
     bool is_sync;         /* of a file or of the folder */
     uint64_t file;        /* sync: the file's number; 0: the folder */
     uint64_t covers;      /* sync: changes up to this one */
-    bool will_fail;       /* sync: it is fated to */
+    bool will_fail;       /* it is fated to */
     int outcome;          /* OK or a DISK_ outcome */
     uint64_t sync_number; /* sync of a file: its number for the judge */
     uint64_t size;        /* for DISK_SIZE, DISK_APPEND, DISK_WRITE */
@@ -96,6 +100,9 @@ struct disk_faults *disk_faults(struct disk *disk);
  *                          was written before: nothing is lost
  *     full=N   room=N      room for N bytes, or for N more than there are now
  *     fail_at=N            the N-th sync from now on fails; 0: none
+ *     error_at=N,K         K operations of any kind fail, from the N-th on; one
+ *                          that is no sync has no effect then. 0,0: none
+ *     op_us=N              what all but a sync take; 0: as at first
  *     torn_at=N            the next crash tears at the N-th byte; -1: it does
  *                          not, unless torn=P says so
  */
