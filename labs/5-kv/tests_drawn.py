@@ -28,9 +28,10 @@ class Drawn:
         self.given: List[int] = []                       # sessions
         self.asked: Dict[Tuple[int, int], Words] = {}    # their requests
         self.is_restored = False      # and nobody has looked since
+        self.was_left_out = False     # the last transaction's commands
 
-    async def send(self, commands: Sequence[Words]) -> None:
-        """Commands in one packet, when keys that are about to go have gone."""
+    async def pass_expiries(self) -> None:
+        """Waits until keys that are about to go have gone."""
         ends = [pair.goes_ms for pair in self.model.keys.values()
                 if pair.goes_ms and pair.goes_ms < self.c.now_ms() + 500]
         if ends:
@@ -38,6 +39,10 @@ class Drawn:
                                + self.model.late_ms())
         self.model.now_ms = self.c.now_ms()
         self.model.expire()
+
+    async def send(self, commands: Sequence[Words]) -> None:
+        """Commands in one packet."""
+        await self.pass_expiries()
         client = await self.c.client(self.node)
         await client.send(b"".join(encode_command(*one) for one in commands))
         replies = [await client.reply() for _ in commands]
@@ -48,6 +53,45 @@ class Drawn:
                         f"{describe_reply(reply)}")
         for words, reply in zip(commands, replies):
             self.judge(words, reply)
+
+    def versions(self, keys: Sequence[str]) -> List[int]:
+        """Of some keys; 0: there is no such key."""
+        return [self.model.keys[key].version if key in self.model.keys else 0
+                for key in keys]
+
+    async def transact(self) -> None:
+        """WATCH, perhaps another client's command, MULTI, commands and EXEC:
+        an entry with checks, on some of which others hang."""
+        client = await self.c.client(self.node)
+        keys = self.rng.sample(KEYS, self.rng.randint(1, 2))
+        await self.pass_expiries()
+        await client.cmd("WATCH", *keys)
+        self.c.note(f"WATCH {' '.join(keys)}")
+        watched = self.versions(keys)
+        if self.rng.random() < 0.6:
+            await self.send([draw(self.rng, self.model, keys * 2, WRITES)])
+        commands = [draw(self.rng, self.model, KEYS, words) for words in
+                    (("MSETNX", "SET"), ("MSETNX", "GET"), WRITES, WRITES)]
+        await self.pass_expiries()
+        await client.send(b"".join(encode_command(*one) for one in
+                                   (("MULTI",), *commands, ("EXEC",))))
+        replies = [await client.reply() for _ in range(len(commands) + 2)][-1]
+        client.close()
+        self.model.answered(self.c.now_ms())
+        self.c.note(f"MULTI, {', '.join(map(describe, commands))}, EXEC -> "
+                    f"{describe_reply(replies)}")
+        is_done = watched == self.versions(keys)
+        self.c.check(
+            isinstance(replies, list) if is_done else replies is None,
+            expected="EXEC is done: the watched keys have their versions"
+            if is_done else
+            "EXEC is answered by nil: a watched key has another version",
+            observed=describe_reply(replies), node=self.node, rule=COMMANDS)
+        for words, reply in zip(commands, replies or ()):
+            self.judge(words, reply)
+        self.was_left_out = not is_done
+        await self.send([("GETM", key) for key in KEYS])
+        self.was_left_out = False
 
     def judge(self, words: Words, reply: Any) -> None:
         """A command's answer is the model's."""
@@ -66,6 +110,10 @@ class Drawn:
         """Whose rule a wrong answer breaks."""
         if words[0] == "SESSION":
             return VERSIONS, "A session's number is a version, the next one."
+        if self.was_left_out:
+            return COMMANDS, ("EXEC was refused: all commands that hang on "
+                              "its KV_CHECK are left out, a KV_CHECK among "
+                              "them too.")
         if self.is_restored:
             return STATE, ("The node has started again since. What does its "
                            "snapshot leave out, what does it count anew?")
@@ -134,13 +182,18 @@ async def drawn(c: Any) -> Drawn:
 async def any_commands(c):
     """Packets of up to six drawn commands on three keys, with numbers of up to
     64 bits and times to live; the node starts again in between, or time
-    passes. A model says what each is answered."""
+    passes; and transactions, of which some are refused. A model says what each
+    is answered."""
     one = await drawn(c)
     for turn in range(10):
         for _ in range(c.rng.randint(1, 4)):
             await one.send([one.command() for _ in range(c.rng.randint(1, 6))])
+        await one.transact()
         if c.rng.random() < 0.3:
             await one.restart()
         else:
             await c.sleep(1200)
         await one.look(turn)
+    for first in READS.index("DBSIZE"), c.rng.randrange(len(READS)):
+        await one.send([("SET", "a", b"x", "PX", 100)])
+        await one.look(first)

@@ -2,10 +2,35 @@
 
 from __future__ import annotations
 
+import asyncio
+from typing import Any
+
 from conclave import test
 
 from .tests_words import (ALONE, COMMANDS, EXPIRY, HOUR_MS, STATE, leader,
                           number, says, version_of)
+
+
+async def read_when_gone(c: Any, node: int, key: str, wait_ms: int) -> None:
+    """GET of a key, when its time has come."""
+    await c.sleep(wait_ms)
+    reply = await c.cmd(node, "GET", key)
+    c.check(reply is None, expected=f"GET {key} is answered by nil: it has expired",
+            observed=f"{reply!r}, while other clients read too", node=node,
+            hint="Each read waits until the state's time is the one that it has "
+                 "found, whoever proposes it. An entry under way may have an "
+                 "earlier one.")
+
+
+async def readers_at_once(c: Any, node: int) -> None:
+    """Keys expire one after the other, faster than the disk stores the time. Two
+    clients ask for each soon after."""
+    keys = {f"mortal {life_ms}": life_ms for life_ms in range(200, 440, 40)}
+    for key, life_ms in keys.items():
+        await says(c, node, b"OK", "SET", key, "1", "PX", life_ms)
+    await c.disk.set(node, sync_us=50_000)
+    await asyncio.gather(*(read_when_gone(c, node, key, life_ms + 20)
+                           for key, life_ms in keys.items() for _ in range(2)))
 
 
 @test("A key with an expiry goes when its time has come", part="A", points=3,
@@ -13,7 +38,9 @@ from .tests_words import (ALONE, COMMANDS, EXPIRY, HOUR_MS, STATE, leader,
       hint="A read that finds the time come by its own clock, but not yet by "
            "the state's, puts the time into the log first.")
 async def expires(c):
-    """SET with EX and PX, and TTL; nothing is written while time passes."""
+    """SET with EX and PX, and TTL; nothing is written while time passes. At last,
+    in the simulated world, many clients read at once.
+    """
     one = await leader(c)
     await says(c, one, b"OK", "SET", "long", "1", "EX", 1000)
     await c.sleep(200)
@@ -37,6 +64,8 @@ async def expires(c):
     await says(c, one, 0, "DEL", "short", rule=EXPIRY)
     await says(c, one, b"OK", "SET", "short", "2")
     await says(c, one, -1, "TTL", "short", rule=EXPIRY)
+    if c.proxy.name == "sim":   # a machine that stalls lets keys live longer
+        await readers_at_once(c, one)
 
 
 @test("The state's time never goes back, not over a snapshot either", part="A",
