@@ -54,6 +54,14 @@ int await_snapshot_turn(void);
 void snapshot_give_back_turn(void);
 
 /*
+ * Makes an empty file with a durable name, for a snapshot to be written to. A file
+ * whose removal has failed may be in its place. And a failed sync of the folder
+ * loses every name that is not durable: the next write would begin another file,
+ * with zeros in front. OK or a DISK_ outcome.
+ */
+int await_snapshot_file_begin(const char *path);
+
+/*
  * Writes the snapshot of entry id->index that the machine has begun under a name
  * of its own, and syncs it; id->size_bytes is filled in. OK, TOO_LARGE,
  * CANCELLED (machine_snapshot_next), or a DISK_ outcome.

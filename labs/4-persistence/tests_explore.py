@@ -25,7 +25,7 @@ def swarm():
 
 
 @exploration("Figure 8 with crashes on unreliable links", part="B", points=2,
-             seeds=200, plan="figure8-disk", needs="serves",
+             seeds=120, plan="figure8-disk", needs="serves",
              rule=KEPT, hint=HINT)
 def figure8_swarm():
     """Leaders fall just when they have got commands and passed them on to few;

@@ -11,8 +11,8 @@ from conclave import RESTORE, SNAPSHOT, Failure, Method, test, try_start
 from .tests_seat import Seat, sit, sit_again
 from .tests_words import (ALONE, CALM, COMPACT, DISK, DURABLE, HELD, KEPT,
                           SLOW_US, SOON_S, back, beginning, commands, has_all,
-                          latest_life, leads, nothing_left, snapshot_soon,
-                          state_of, states_kept, take_snapshot, write)
+                          latest_life, leads, leads_again, nothing_left,
+                          snapshot_soon, state_of, states_kept, take_snapshot, write)
 
 FILES = {**CALM, "segment_bytes": 4096}
 ROOM = 1 << 30
@@ -173,7 +173,7 @@ async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A snapshot that the disk did not take is not there", part="B", points=2,
+@test("A snapshot that the disk did not take is not there", part="B", points=1,
       nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT,
       hint="When an installation fails, nothing of the transfer is worth "
            "anything: the next chunk is answered with next_offset 0.")
@@ -317,14 +317,17 @@ async def propose_soon(c: Any, data: bytes, wait_s: float) -> None:
 
 async def crash_among(c: Any, *tasks: Any) -> None:
     """Does these things; somewhere in them node 1 dies, or it is killed when
-    they are done; it comes back with all that it has promised."""
+    they are done; it comes back, and as far as it has promised. What it has
+    applied is on record, for has_all at the test's end."""
     await asyncio.gather(*tasks)
     await c.power_cut(1)
-    await back(c)
+    await leads_again(c)
+    if c.log.acts(1)[-1].index <= max([0, *(one.index for one in c.log.proposals)]):
+        await has_all(c, [1])
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash while files of the log come and go", part="B", points=2, nodes=1,
+@test("A crash while files of the log come and go", part="B", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=KEPT,
       needs="serves",
       hint="A disk takes in any order what no sync has put in order. A file "
@@ -345,6 +348,7 @@ async def crash_among_files(c):
             *(propose_soon(c, b"%d.%d" % (number, one)
                            + bytes(c.rng.randrange(500, 2000)),
                            0.001 * c.rng.randrange(30)) for one in range(6)))
+    await has_all(c, [1])
 
 
 async def syncs(c: Any) -> int:
@@ -356,7 +360,7 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
     """PROPOSE as soon as the disk has begun so many syncs, or the snapshot, which
     may take fewer than the first one, is there."""
     while c.alive(1) and not snapshot.done() and await syncs(c) < number:
-        await asyncio.sleep(0.0002)
+        await asyncio.sleep(0.0005)
     if c.alive(1):
         await c.log.propose(1, data, SOON_S)
 
@@ -391,3 +395,4 @@ async def crash_at_the_cut(c):
         await crash_among(
             c, snapshot, propose_at_sync(c, b"%d" % number + bytes(size),
                                          begun + late, snapshot))
+    await has_all(c, [1])

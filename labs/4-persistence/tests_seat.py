@@ -14,6 +14,19 @@ from .tests_words import DAMAGE, HELD, SOON_S
 class Seat(conclave.Seat):
     """The kit's, that sends snapshots too, and is asked request by request."""
 
+    def __init__(self, c: Any, number: int, node: int):
+        super().__init__(c, number, node)
+        self._reading = asyncio.Lock()
+
+    async def outcome_of(self, call: int) -> Dict[str, Any]:
+        """The kit's, for which several tasks may wait at once."""
+        while call not in self._replies:
+            async with self._reading:
+                if call not in self._replies:
+                    reply = await self.ask_on.recv_of("REPLY")
+                    self._replies[reply.call_id] = reply
+        return await super().outcome_of(call)
+
     async def install(self, term: int, last: int, last_term: int, data: bytes,
                       offset: int = 0, done: bool = True) -> Dict[str, Any]:
         """One InstallSnapshot."""

@@ -4,13 +4,14 @@ is in its followers' place."""
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Tuple
+from typing import Any, List, Sequence, Tuple
 
-from conclave import SNAPSHOT, Method, test
+from conclave import SNAPSHOT, Failure, Method, test
 
-from .tests_seat import Seat, sit
+from .tests_seat import Seat, sit, sit_again
 from .tests_words import (COMPACT, INSTALL, PATIENT, PAST_TAIL, SOON_S,
-                          commands, state_of, take_snapshot)
+                          commands, snapshot_soon, state_of, stopped,
+                          take_snapshot)
 
 LED = commands("led", PAST_TAIL, size=10)
 PIECE = len(state_of(LED)) // 3  # the last one is as long as the others
@@ -18,10 +19,11 @@ CHUNKS = {**PATIENT, "snapshot_chunk_bytes": PIECE}
 LATE = 30  # requests; after more it never happens
 
 
-async def lead_with_snapshot(c: Any) -> Tuple[Seat, List[Any], Any]:
+async def lead_with_snapshot(c: Any, seats: Sequence[Seat] = ()
+                             ) -> Tuple[Seat, List[Any], Any]:
     """Node 1 leads, has committed commands with node 2, and has them in a
     snapshot: node 3's seat, the commands in order, who follows beside."""
-    two, three = await sit(c, 2, 3)
+    two, three = seats or await sit(c, 2, 3)
     await two.accept(await two.elect())
     following = asyncio.ensure_future(two.follow())
     made = await asyncio.gather(*(c.log.propose(1, one, SOON_S)
@@ -134,15 +136,40 @@ async def send_in_chunks(c):
         following.cancel()
 
 
+async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
+    """No chunk leaves in the term of node 1's successor."""
+    await c.disk.set(1, op_us=20_000)
+    frame = await next_chunk(c, three)
+    later = frame.msg["term"] + 100
+    await three.reply(frame, next_offset=frame.msg["offset"]
+                      + len(frame.msg["data"]))
+    await c.sleep(10)
+    await two.append(later)
+    for _ in range(LATE):
+        frame = await three.asked()
+        if frame.msg["term"] >= later:
+            break
+    c.check(frame.msg["term"] != later
+            or frame.method != Method.INSTALL_SNAPSHOT,
+            expected=f"no chunk in term {later}, which node 2 leads",
+            observed="node 1 sent one", node=1,
+            rule="labs/4-persistence/README.md, Task 14: stop when you lead "
+                 "no longer",
+            hint="A read of the disk is an await_: send in the term for which "
+                 "the transfer was begun, if you still lead it.")
+
+
 @test("A higher term in the answer to a snapshot deposes the leader", part="B",
-      points=2, peers=[2, 3], config=CHUNKS,
+      points=1, peers=[2, 3], config=CHUNKS,
       rule="Raft paper, Figure 2, Rules for Servers, All Servers 2",
       hint="election_saw_term(answer.term), as after every other call.",
       about="steps-down")
 async def deposed_by_chunk(c):
     """A follower that is sent a snapshot is in a later term, and says so.
-    Node 1 must campaign in a term above that: it leads no more."""
-    three, _, following = await lead_with_snapshot(c)
+    Node 1 must campaign in a term above that: it leads no more. When it leads
+    again, another leader's heartbeat comes while it reads a chunk."""
+    two, three = await sit(c, 2, 3)
+    _, _, following = await lead_with_snapshot(c, (two, three))
     try:
         frame = await next_chunk(c, three)
         later = frame.msg["term"] + 100
@@ -151,7 +178,7 @@ async def deposed_by_chunk(c):
         for _ in range(LATE):
             frame = await three.asked()
             if frame.msg["term"] > later:
-                return
+                return await deposed_while_reading(c, two, three)
             c.check(frame.method != Method.INSTALL_SNAPSHOT,
                     expected="no more of the snapshot from a leader that was "
                              f"told of term {later}",
@@ -194,7 +221,7 @@ async def transfer_broken_off(c):
         following.cancel()
 
 
-@test("A follower that takes no piece is not pressed", part="B", points=2,
+@test("A follower that takes no piece is not pressed", part="B", points=1,
       peers=[2, 3], rule=INSTALL,
       config={**CHUNKS, "snapshot_log_bytes": 4096},
       hint="An answer that takes a transfer no further is no reason to hurry: "
@@ -226,3 +253,132 @@ async def patient_sender(c):
                      "is cut.")
     finally:
         following.cancel()
+
+
+async def whole_snapshot(c: Any, three: Seat, led: List[Any]) -> None:
+    """Node 3 is sent each piece of a snapshot, and the last one is not
+    answered."""
+    for _ in range(LATE):
+        frame = await next_chunk(c, three)
+        end = check_piece(c, frame.msg, led)
+        if frame.msg["done"]:
+            return
+        await three.reply(frame, next_offset=end)
+    c.check(False, expected="all of a snapshot",
+            observed=f"{LATE} pieces, no end")
+
+
+async def follow_to_its_end(two: Seat) -> None:
+    """Says yes to a node that may end itself."""
+    try:
+        await two.follow()
+    except Failure:
+        pass
+
+
+async def send_after_fault(c: Any, n: int, led: List[Any]) -> bool:
+    """Node 1 starts and leads; it takes a snapshot and sends one, and the n-th
+    operation of its disk fails: whether there were so many."""
+    two, three = await sit_again(c, 2, 3)
+    await two.accept(await two.elect())
+    following = asyncio.ensure_future(follow_to_its_end(two))
+    try:
+        led.append(await c.log.propose(1, b"before fault %d" % n, SOON_S))
+        frame = await next_chunk(c, three)
+        c.may_give_up(1)
+        before = (await c.disk.counts(1)).operations
+        await c.disk.set(1, error_at=(n, 1))
+        reply = await snapshot_soon(c, 0)
+        c.note(f"node 1: SNAPSHOT -> {reply!r}")
+        taken = (await c.disk.counts(1)).operations - before
+        try:
+            await three.reply(frame, next_offset=0)
+            await whole_snapshot(c, three, led)
+        except Failure:
+            if c.alive(1) or not c.last_words(1):
+                raise
+        await c.disk.set(1, error_at=(0, 0))
+        return n <= taken + 1
+    finally:
+        await stopped([following])
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("A chunk is of the snapshot that it names, whatever becomes of the file",
+      part="B", points=1, peers=[2, 3], config=CHUNKS, worlds=("sim",),
+      rule=INSTALL, needs="send_in_chunks",
+      hint="Which snapshot would a read of the file give now: after the "
+           "rename, after a step that has failed? A node that cannot know "
+           "ends with a sentence.")
+async def sends_what_it_names(c):
+    """A follower takes a byte of each chunk, while the leader takes the next
+    snapshot on a slow disk. Then the n-th operation of the leader's disk
+    fails, for every n of a snapshot and the first chunks after it."""
+    three, led, following = await lead_with_snapshot(c)
+    try:
+        led.append(await c.log.propose(1, b"one more", SOON_S))
+        frame = await next_chunk(c, three)
+        await c.disk.set(1, sync_us=10_000, op_us=5000)
+        taking = asyncio.ensure_future(take_snapshot(c))
+        while not taking.done():
+            await three.reply(
+                frame, next_offset=min(frame.msg["offset"] + 1, PIECE))
+            frame = await next_chunk(c, three)
+            check_piece(c, frame.msg, led)
+        await taking
+        await c.disk.set(1, sync_us=0, op_us=0)
+    finally:
+        await stopped([following])
+    for n in range(1, 2 * LATE):
+        if not await send_after_fault(c, n, led):
+            break
+    return f"{n} faults"
+
+
+async def take_piece(c: Any, seat: Seat, most: int) -> Any:
+    """A follower takes so many bytes of the next chunk: its fields."""
+    frame = await next_chunk(c, seat)
+    await seat.reply(frame, next_offset=frame.msg["offset"]
+                     + min(most, len(frame.msg["data"])))
+    return frame.msg
+
+
+# In the simulated world only: each chunk has to be answered in time.
+@test("The next snapshot waits for the slower of two transfers", part="B",
+      points=1, nodes=5, peers=[2, 3, 4, 5], worlds=("sim",),
+      config={**CHUNKS, "snapshot_log_bytes": 65536}, needs="send_in_chunks",
+      rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
+           "snapshot while a transfer gets on",
+      hint="Several peers may be sent the snapshot at once. That one of them "
+           "has it all says nothing of the others.")
+async def two_transfers(c):
+    """Two followers are sent a snapshot, and the log grows a little beyond
+    snapshot_log_bytes. One has it all, and a command is committed before the
+    other answers again. If the next snapshot has waited so far, it waits on.
+    """
+    two, three, four, five = await sit(c, 2, 3, 4, 5)
+    tasks = [asyncio.ensure_future(four.follow())]
+    try:
+        tasks.append((await lead_with_snapshot(c, (two, three)))[2])
+        for command in commands("much ", 12, size=6000):
+            for seat in three, five:
+                await take_piece(c, seat, 1)
+            await c.log.propose(1, command, SOON_S)
+        await c.sleep(10)
+        slow = await take_piece(c, five, 1)
+        taken = len(snapshots(c))
+        for _ in range(LATE):
+            if (await take_piece(c, three, PIECE))["done"]:
+                break
+        c.note("node 3 has all of the snapshot, node 5 a few bytes")
+        await c.log.propose(1, b"one more", SOON_S)
+        await c.sleep(10)
+        for _ in range(2):
+            msg = await take_piece(c, five, 1)
+        c.check(len(snapshots(c)) == taken or msg["last_included_index"]
+                == slow["last_included_index"], node=1,
+                expected="node 5's transfer, which gets on, is not begun anew",
+                observed="when node 3's had ended, node 1 took the next "
+                         "snapshot, and sent node 5 that")
+    finally:
+        await stopped(tasks)

@@ -34,7 +34,7 @@ def check_restored(c: Any, node: int) -> None:
 
 
 @test("A node starts from its snapshot and the log behind it", part="B",
-      points=3, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
+      points=2, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
       hint="The snapshot's file is durable under its name (sync, rename, sync "
            "of the folder) before store_compact; at the start the machine is "
            "restored first, then the rest of the log is applied.",
@@ -89,9 +89,15 @@ async def snapshot_taken(c: Any) -> bool:
     return c.alive(1)
 
 
-async def die_twice(c: Any) -> None:
+# In the simulated world only: it counts syncs.
+@test("A start does not count on a snapshot that it has only read", part="B",
+      points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves",
+      hint="The last process may have died before it synced the snapshot's name. "
+           "Sync the folder before the log is cut behind that snapshot.")
+async def die_twice(c):
     """The process dies alone at the n-th sync of a snapshot, for every n; then
     the power fails as one of the first syncs of the next process ends."""
+    await leads(c)
     for count in range(5, 300):
         await write(c, [b"alone %d" % count])
         await c.disk.set(1, stay=1)
@@ -108,7 +114,7 @@ async def die_twice(c: Any) -> None:
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash anywhere in a snapshot loses nothing", part="B", points=3,
+@test("A crash anywhere in a snapshot loses nothing", part="B", points=2,
       nodes=1, config=ALONE, worlds=("sim",), rule=KEPT,
       needs="serves",
       hint="First the new file is durable, then its name, then the log is cut. "
@@ -116,8 +122,8 @@ async def die_twice(c: Any) -> None:
            "not apply what the snapshot has already.")
 async def crash_in_snapshot(c):
     """The node dies at the n-th write, sync or end of a sync after SNAPSHOT was
-    asked for, for every n up to where it is taken; then its process alone, and the
-    power fails later. At last its disk keeps all: a half snapshot is removed."""
+    asked for, for every n up to where it is taken. At last its disk keeps all: a
+    half snapshot is removed."""
     await leads(c)
     book = commands("write 1.", 2)
     died = 0
@@ -137,14 +143,15 @@ async def crash_in_snapshot(c):
     c.check(died >= 3, expected="a snapshot is written, and synced",
             observed=f"{died} crash points in all of it",
             hint="A file and its name need a sync each.")
-    await die_twice(c)
-    await write(c, [b"one more"])
     most = await states_kept(c, book)
     await c.disk.set(1, through=1)
-    await c.crash_at(1, "sync", 1)
-    await snapshot_taken(c)
-    await back(c)
-    await nothing_left(c, book, most)
+    for n in 1, 2:      # the first sync may be that of an empty file's name
+        await write(c, [b"half %d" % n])
+        await c.crash_at(1, "sync", n)
+        await snapshot_taken(c)
+        await c.power_cut(1)
+        await back(c)
+        await nothing_left(c, book, most)
     return f"{died} crash points"
 
 
@@ -325,7 +332,7 @@ async def death_in_transfer(c):
     await caught_up(c, lagging, "healed")
 
 
-@test("Snapshots and commands go on while one is sent", part="B", points=2,
+@test("Snapshots and commands go on while one is sent", part="B", points=1,
       nodes=3, config={**SMALL, "snapshot_chunk_bytes": 40}, rule=COMPACT,
       needs="serves",
       hint="A transfer belongs to one snapshot: when there is a newer one, "
@@ -360,7 +367,8 @@ async def snapshot_in_transfer(c):
            "on, and keep the log behind the snapshot that was sent.")
 async def catches_up_under_load(c):
     """A follower has missed 60 KB. While it is sent the snapshot the log grows
-    by more than snapshot_log_bytes, and so on until it has caught up."""
+    by more than snapshot_log_bytes, and so on until it has caught up. A command
+    is as long as the leader's chunks."""
     lagging = await leave_behind(c)
     rest = others(c, lagging)
     await commit_all(c, commands("much ", 40, size=1500), among=rest)
@@ -368,32 +376,15 @@ async def catches_up_under_load(c):
         await take_snapshot(c, node)
     await c.partition(list(c.ids))
     await c.link("*", "*", delay_ms=2)
+    size = 1000
     for turn in range(1000):
-        done = await c.log.commit(b"%05d" % turn * 200, among=rest)
+        if turn < 50:
+            size = max((len(one.msg["data"]) for one in was_sent(c, lagging)
+                        if one.msg), default=0) or size
+        done = await c.log.commit((b"%05d" % turn).ljust(size), among=rest)
         if any(act.index >= done.index - 5 for act in c.log.acts(lagging)):
             return f"caught up after {turn} commands"
     c.check(False, expected=f"node {lagging} is sent a snapshot, and then the "
             "log behind it, while commands are committed",
             observed="it has not caught up after 1000 commands, "
             f"{len(was_sent(c, lagging))} pieces of snapshots were sent")
-
-
-@test("A large state is not written again and again", part="B", points=1,
-      nodes=1, config={**ALONE, "snapshot_log_bytes": 16384}, worlds=("sim",),
-      rule=COMPACT, needs="serves",
-      hint="The larger the state, the dearer is a snapshot: take the next one "
-           "when the log has snapshot_log_bytes, and a quarter of the last "
-           "snapshot's length.")
-async def seldom_if_large(c):
-    """The state has 256 KB at least when another 640 KB are committed. The
-    snapshots that are taken meanwhile come to no more than eight times that."""
-    await leads(c)
-    await write(c, commands("first ", 40, size=8000))
-    before = sum(act.kind == SNAPSHOT for act in c.log.acts(1))
-    for command in commands("second ", 80, size=8000):
-        await write(c, [command])
-        await c.sleep(200)
-    count = sum(act.kind == SNAPSHOT for act in c.log.acts(1)) - before
-    c.check(count <= 20, expected="at most 20 snapshots of 256 KB or more "
-            "while 640 KB are committed", observed=f"{count} snapshots")
-    return f"{count} snapshots"

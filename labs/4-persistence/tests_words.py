@@ -64,10 +64,17 @@ async def write(c: Any, commands: Iterable[bytes], node: int = 1) -> None:
                 f"{made.shown}", observed=made.text or made.outcome)
 
 
-async def back(c: Any, node: int = 1) -> None:
-    """A node that was killed starts, leads, and has all that it promised."""
+async def leads_again(c: Any, node: int = 1) -> None:
+    """A node that was killed starts, and leads."""
     await c.start(node)
+    if c.proxy.name == "sim":   # to wait costs less there than to ask
+        await c.sleep(ALONE["election_max_ms"])
     await leads(c, node)
+
+
+async def back(c: Any, node: int = 1) -> None:
+    """The same, and it has all that it promised."""
+    await leads_again(c, node)
     await has_all(c, [node])
 
 
