@@ -28,13 +28,6 @@
 #define MAX_OUTCOMES    16   /* that differ, in one RPC.MANY */
 #define STANDARD_WINDOW 64   /* RPC.MANY: calls under way at once */
 
-/* A call that RPC.CANCEL can find. */
-struct named_call {
-    struct bytes name;    /* as its command says */
-    struct cancel *scope; /* fires it */
-    struct list link;     /* among all */
-};
-
 /* A session of the stage's, by a client's name for it. */
 struct named_session {
     struct list link;           /* among all; first, for leak checkers */
@@ -95,21 +88,32 @@ static int await_retried(const struct rpc_call *call,
     return outcome;
 }
 
+void app_scope_open(struct call_scope *scope,
+                    const struct call_options *options)
+{
+    cancel_open(&scope->token);
+    if (options->within_ms > 0)
+        cancel_after(&scope->token, (uint32_t)options->within_ms);
+    scope->name = options->name;
+    list_add(&named_calls, &scope->link);
+}
+
+void app_scope_close(struct call_scope *scope)
+{
+    list_remove(&scope->link);
+    cancel_close(&scope->token);
+}
+
 /* One call as the options say, under a scope that RPC.CANCEL can fire. */
 static int await_ordered(const struct rpc_call *call,
                          const struct call_options *options, struct buf *reply)
 {
-    struct cancel scope;
-    struct named_call named = {.name = options->name, .scope = &scope};
+    struct call_scope scope;
 
-    cancel_open(&scope);
-    if (options->within_ms > 0)
-        cancel_after(&scope, (uint32_t)options->within_ms);
-    list_add(&named_calls, &named.link);
+    app_scope_open(&scope, options);
     int outcome = options->attempt_ms > 0 ? await_retried(call, options, reply)
                                           : await_call(call, reply);
-    list_remove(&named.link);
-    cancel_close(&scope);
+    app_scope_close(&scope);
     return outcome;
 }
 
@@ -228,11 +232,11 @@ static void await_cancel_command(struct client_request *request)
     int fired = 0;
 
     list_each(at, &named_calls) {
-        struct named_call *named = list_entry(at, struct named_call, link);
+        struct call_scope *scope = list_entry(at, struct call_scope, link);
 
-        if (!bytes_equal(named->name, request->argv[1]))
+        if (!bytes_equal(scope->name, request->argv[1]))
             continue;
-        cancel_fire(named->scope, CANCELLED);
+        cancel_fire(&scope->token, CANCELLED);
         fired++;
     }
     resp_int(request->reply, fired);
