@@ -12,7 +12,8 @@ from __future__ import annotations
 from conclave import Lab
 
 from . import (tests_warmup, tests_frames, tests_calls, tests_retry,
-               tests_once, tests_drawn, tests_service, tests_many)
+               tests_once, tests_drawn, tests_service, tests_many,
+               tests_endings)
 from .messages import MESSAGES
 from .rules import RULES
 
@@ -26,4 +27,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (tests_warmup, tests_frames, tests_calls, tests_retry,
-         tests_once, tests_drawn, tests_service, tests_many)
+         tests_once, tests_drawn, tests_service, tests_many, tests_endings)

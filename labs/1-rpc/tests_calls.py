@@ -208,25 +208,30 @@ async def errors(c):
 @cluster_test("A body may be a megabyte, and not a byte more", part="A",
               points=2, nodes=2, rule="labs/1-rpc/rpc.h, RPC_MAX_BODY_BYTES")
 async def large_bodies(c):
-    """Two echoes of the largest body at once, cut into pieces, and one that is
-    one byte too long: it must not leave the node. Nor must a reply to which an
-    interceptor has added a few."""
+    """An echo of the largest body and a shorter one at once, cut into pieces;
+    and one that is one byte too long: it must not leave the node. Nor must a
+    reply to which an interceptor has added a few."""
     await linked(c, 1, 2)
     await c.link("*", "*", chunk=60000)
     body = c.rng.randbytes(MAX_BODY)
-    replies = await all_at_once(c, 1, 2 * [("RPC.CALL", 2, "echo", body)])
-    for reply in replies:
-        c.check(reply == body, expected=f"the echo of {MAX_BODY} bytes",
+    bodies = body, body[-100_000:]
+    replies = await all_at_once(c, 1, [("RPC.CALL", 2, "echo", one)
+                                       for one in bodies])
+    for sent, reply in zip(bodies, replies):
+        c.check(reply == sent, expected=f"the echo of {len(sent)} bytes",
                 observed=f"{len(reply)} other bytes"
                 if isinstance(reply, bytes) else short(reply))
-    reply = await c.cmd(1, "RPC.CALL", 2, "echo", body + b"!")
-    check_answer(c, reply, "TOO_LARGE", "a body of one byte too many")
+    for peer in 2, 1:
+        [reply] = await all_at_once(c, 1, [("RPC.CALL", peer, "echo",
+                                            body + b"!")])
+        check_answer(c, reply, "TOO_LARGE",
+                     f"a body of one byte too many, from node 1 to node {peer}")
     await c.settle()
     asked = [one for one in c.frames if one.type == "REQUEST"]
     c.check(len(asked) == 2, expected="2 requests on the wire",
             observed=f"{len(asked)}")
     await c.cmd(2, "INTERCEPT", "server-outer", "MARK")
-    reply = await c.cmd(1, "RPC.CALL", 2, "echo", body)
+    [reply] = await all_at_once(c, 1, [("RPC.CALL", 2, "echo", body)])
     check_answer(c, reply, "RPC_FAILED", "a call whose reply grows too large")
 
 

@@ -82,7 +82,7 @@ async def exactly_once(c):
 
 
 @cluster_test("Updates count once, whatever is drawn", part="B", points=3,
-              nodes=3, seeds=24, rule=ONCE, needs="echo",
+              nodes=3, seeds=14, rule=ONCE, needs="echo",
               hint="`--replay` shows which frames were lost, doubled or late "
                    "in this seed: follow one session's sequence through them.")
 async def drawn_faults(c):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import Any
 
 from conclave import Failure, test
@@ -88,6 +89,8 @@ BAD_HEADS = (
     ("a length of 0", 0, 0xC5, 1),
     ("a length of 11, shorter than a header", 11, 0xC5, 1),
     ("the wrong magic", 12, 0xC4, 1),
+    ("the wrong magic, and a length of 1000", 1000, 0xC4, 1),
+    ("the unknown type 6, and a length of 1000", 1000, 0xC5, 6),
     ("the unknown type 0", 12, 0xC5, 0),
     ("the unknown type 6", 12, 0xC5, 6),
 )
@@ -99,17 +102,19 @@ BAD_HEADS = (
                 "what follows it or make room for it; then link_close.")
 async def garbage(c):
     """Node 2's streams send headers that cannot be true, the first announcing
-    4 GiB, followed by a good request. The stream is closed at once, what came
-    after is not believed, and another stream goes on working. The stream that
-    node 1 has dialled sends such a header, too, and is dialled anew. Then a
-    stream of each direction ends within a frame."""
+    4 GiB, followed by a good request; whole, and in pieces. The stream is
+    closed at once, what came after is not believed, and another stream goes on
+    working. The stream that node 1 has dialled sends such a header, too, and is
+    dialled anew. Then a stream of each direction ends within a frame."""
     [seat] = await around(c, 1, 2)
     late = encode_frame("REQUEST", Service.ADD, 99,
                         encode_request(Service.ADD, amount=1000))
-    for what, length, magic, kind in BAD_HEADS:
+    for chunk, (what, length, magic, kind) in product((5, 0), BAD_HEADS):
+        await c.link(2, 1, chunk=chunk)
         stream = await seat.peer.dial(1)
         await seat.call(Service.ECHO, stream, body=b"all is well")
-        c.note(f"a stream of node 2 sends a header with {what}")
+        c.note(f"a stream of node 2 sends a header with {what}"
+               + ", in pieces" * bool(chunk))
         await stream.send_raw(length.to_bytes(4, "little")
                               + bytes([magic, kind, 33, 0])
                               + (7).to_bytes(8, "little") + late)

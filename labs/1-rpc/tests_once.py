@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from .messages import Service
 from .tests_retry import operation
-from .tests_words import (CALM, FAILED, MANY, ONCE, REFUSED, around,
-                          check_answer, cluster_test, linked, peer_test, served,
-                          short, until_served)
+from .tests_words import (CALM, FAILED, LONG_MS, MANY, ONCE, REFUSED, Seat,
+                          around, check_answer, cluster_test, linked, peer_test,
+                          served, short, until_served)
 
 
 @peer_test("What was done is answered, not done again", part="B", points=2,
@@ -123,7 +125,9 @@ async def table_full(c):
                                           "once_keep_ms": 100}, rule=ONCE)
 async def makes_room(c):
     """Two clients fill the table and are not heard of again; a third one tries
-    until it is served. The table never holds more than two."""
+    until it is served. The table never holds more than two. Then the requests
+    of a client end in every way; two new ones must get both places. The first
+    of them stays at work, and the second makes room for others."""
     [seat] = await around(c, 1, 2)
     for client in 1, 2:
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)
@@ -135,6 +139,52 @@ async def makes_room(c):
     count = await c.cmd(1, "ONCE.COUNT")
     c.check(count in (1, 2), observed=f"{short(count)}",
             expected="one or two clients remembered")
+    await end_in_every_way(c, seat, client=3)
+    await c.cmd(1, "SERVICE.GATE", "CLOSED")
+
+    async def both_have_room() -> bool:
+        for client in 4, 5:
+            await seat.ask(Service.HOLD, client=client, sequence=1,
+                           delay_ms=LONG_MS * (client == 4), budget_ms=100)
+        await c.sleep(50)
+        return (await served(c, 1, "hold"))[0] >= 2
+    await c.until(both_have_room, "two new clients are served at once: client "
+                  "3 is silent, and none of its requests is under way",
+                  limit_s=10, hint="A request that waited for another and gave "
+                  "up, or was refused, holds its client's record no longer.")
+    await c.sleep(150)  # client 4's copies have given up
+    await c.cmd(1, "SERVICE.GATE", "OPEN")
+
+    async def is_served(client: int, is_asking: bool) -> bool:
+        if is_asking:
+            await seat.ask(Service.HOLD, client=4, sequence=1, budget_ms=100)
+        reply = await seat.call(Service.ECHO, client=client, sequence=1)
+        return reply["outcome"] == 0
+    for client in 6, 7:
+        await c.until(lambda: is_served(client, client == 7),
+                      f"client {client} is served in the place of client "
+                      f"{client - 1}, which is silent", limit_s=10,
+                      hint="Client 4 came first and has to stay. That is no "
+                           "reason to keep those that came after it.")
+
+
+async def end_in_every_way(c: Any, seat: Seat, client: int) -> None:
+    """Copies of a running request, and later ones, give up while they wait.
+    Then one fails, and an old one is refused."""
+    await c.cmd(1, "SERVICE.GATE", "CLOSED")
+    stream = await seat.peer.dial(1)
+    for sequence in 2, 2, 3:
+        one = {"client": client, "sequence": sequence}
+        await seat.ask(Service.ECHO, stream, **one)
+        await seat.ask(Service.ECHO, budget_ms=60, **one)
+        call = await seat.ask(Service.ECHO, **one)
+        await c.sleep(50)
+        await seat.ask_on.send("CANCEL", Service.ECHO, call)
+    stream.reset()
+    await c.sleep(50)
+    await c.cmd(1, "SERVICE.GATE", "OPEN")
+    for sequence in 4, 4, 1:
+        await seat.call(Service.FAIL, client=client, sequence=sequence)
 
 
 @peer_test("A client that is being served is not forgotten", part="B",

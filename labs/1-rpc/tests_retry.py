@@ -18,7 +18,8 @@ from .tests_words import (FAILED, INTERCEPTORS, MANY_MS, REFUSED, RETRIES,
                    "{rest.next + 1}, and behind the last one the handler.")
 async def interceptors(c):
     """Two interceptors on each side put brackets around what the rest answers;
-    then one of the server's refuses, and one of the client's answers."""
+    then one of the server's refuses, and one of the client's answers. They see
+    the attempts of a retry, too, and a node's calls to itself."""
     await linked(c, 1, 2)
     for node, name in (1, "client-outer"), (1, "client-inner"), \
             (2, "server-outer"), (2, "server-inner"):
@@ -44,6 +45,16 @@ async def interceptors(c):
     asked = [one for one in c.frames if one.type == "REQUEST"]
     c.check(len(asked) == 2, observed=f"{len(asked)}", expected="2 requests on "
             "the wire: the third call was answered before it")
+    reply = await c.cmd(1, "RPC.CALL", 2, "echo", "hi", "SESSION", "a")
+    check_answer(c, reply, b"client-inner", "the interceptor's own answer to "
+                 "an attempt of await_call_retry")
+    await c.cmd(2, "INTERCEPT", "server-outer", "OFF")
+    await c.cmd(2, "INTERCEPT", "client-outer", "MARK")
+    for more in (), ("SESSION", "a"):
+        reply = await c.cmd(2, "RPC.CALL", 2, "echo", "me", *more)
+        check_answer(c, reply, b"client-outer(server-inner(me))",
+                     "a node's call to itself passes the interceptors"
+                     + ", in a session" * bool(more))
 
 
 @peer_test("A request whose time is over is not run", part="B", points=1,

@@ -2,12 +2,40 @@
 
 from __future__ import annotations
 
+from typing import Any, List
+
 from conclave import Method
 
 from .messages import Service
-from .tests_words import (CALM, LONG_MS, REFUSED, SERVICE, around, begin_all,
-                          calls_again, check_answer, cluster_test, linked,
-                          peer_test, served, short, until_served)
+from .tests_words import (CALM, FAILED, LONG_MS, REFUSED, SERVICE, Seat,
+                          around, begin_all, calls_again, check_answer,
+                          cluster_test, linked, peer_test, served, short,
+                          until_served)
+
+# Never refused. Kit 1.0 said so of these and of health, and of no others.
+VITAL = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT)
+
+
+async def ask_vital(seat: Seat) -> List[int]:
+    """Sends a request of each method that is never refused: the call ids."""
+    return [await seat.ask(method) for method in VITAL]
+
+
+async def check_vital(c: Any, seat: Seat, calls: List[int], when: str) -> None:
+    """These requests were not refused."""
+    for method, call in zip(VITAL, calls):
+        reply = await seat.answered(call)
+        c.check(reply["outcome"] != REFUSED, observed=short(reply),
+                expected=f"{method.name}, whose method is below "
+                         f"METHOD_SERVICES, is not refused {when} (here "
+                         "nobody serves it)")
+
+
+def check_refused(c: Any, reply: Any, when: str) -> None:
+    """A request was refused, and told why."""
+    c.check(reply["outcome"] == REFUSED and reply.get("text"),
+            observed=short(reply),
+            expected=f"RPC_REFUSED {when}, and a text that says why")
 
 
 @cluster_test("A node says that it is well", part="C", points=1, nodes=2,
@@ -27,19 +55,32 @@ async def health(c):
                 "every way out, whatever the handler returned.")
 async def cancelled_makes_room(c):
     """Three times four requests, as many as may be served at once, are
-    cancelled while they are being served. Then there is room again."""
+    cancelled while they are being served, or lose their stream. Others fail,
+    or come too late. Then there is room again."""
     [seat] = await around(c, 1, 2)
     for turn in range(1, 4):
-        calls = [await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
+        stream = await seat.peer.dial(1)
+        calls = [await seat.ask(Service.SLEEP, stream, delay_ms=LONG_MS)
                  for _ in range(4)]
         before = 4 * turn - 4
         await until_served(c, 1, "sleep", [before + 4, before, before],
                            "four requests are served")
-        for call in calls:
-            await seat.ask_on.send("CANCEL", Service.SLEEP, call)
+        if turn == 2:
+            stream.reset()
+        for call in calls * (turn != 2):
+            await stream.send("CANCEL", Service.SLEEP, call)
         await until_served(c, 1, "sleep", 3 * [4 * turn], "all are stopped")
         check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
                      "requests being served")
+    await seat.ask(Service.ECHO, budget_ms=0)
+    await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=50)
+    for method in Service.FAIL, 999:
+        await seat.call(method)
+
+    async def is_idle() -> bool:
+        return await c.cmd(1, "SERVICE.BUSY") == 0
+    await c.until(is_idle, "requests that have failed, found no method or run "
+                  "out of time are not counted as being served", limit_s=10)
     reply = await seat.call(Service.ECHO, body=b"in")
     c.check(reply.get("body") == b"in", observed=short(reply),
             expected="a new request is served")
@@ -58,18 +99,14 @@ async def overload(c):
              for _ in range(4)]
     await until_served(c, 1, "echo", [4, 0, 0], "four requests are served")
     for _ in range(5):
-        reply = await seat.call(Service.ECHO, body=b"out")
-        c.check(reply.get("outcome") == REFUSED and reply.get("text"),
-                observed=short(reply),
-                expected="RPC_REFUSED, and a text that says why")
+        check_refused(c, await seat.call(Service.ECHO, body=b"out"),
+                      "at serve_max")
     reply = await seat.call(Method.HEALTH)
     c.check(reply.get("status") == 1, observed=short(reply),
             expected="health is answered: serving")
-    reply = await seat.call(Method.REQUEST_VOTE, term=1, candidate=2,
-                            last_log_index=0, last_log_term=0)
-    c.check(reply.get("outcome") != REFUSED, observed=short(reply),
-            expected="RequestVote, whose method is below METHOD_SERVICES, is "
-                     "not refused (here nobody serves it)")
+    await check_vital(c, seat, await ask_vital(seat), "at serve_max")
+    check_answer(c, await c.cmd(1, "RPC.CALL", 1, "add", 1), "RPC_REFUSED",
+                 "a call of node 1 to itself, at serve_max")
     check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 4, "requests being served")
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     for call in calls:
@@ -95,15 +132,18 @@ async def rate(c):
     await c.sleep(150)  # over a second for node 1: the bucket is full
     began_ms = c.now_ms()
     calls = [await seat.ask(Service.ECHO, body=b"x") for _ in range(150)]
-    outcomes = [(await seat.answered(call))["outcome"] for call in calls]
+    vital = await ask_vital(seat)
+    replies = [await seat.answered(call) for call in calls]
+    outcomes = [reply["outcome"] for reply in replies]
     took_s = (c.now_ms() - began_ms) / 1000 * 10
     good = outcomes.count(0)
     most = 20 + int(took_s * 20) + 1
     c.check(20 <= good <= most, observed=f"{good} were served",
             expected=f"20 to {most} of 150 requests are served")
-    c.check(good + outcomes.count(REFUSED) == 150,
-            expected="all others are refused: RPC_REFUSED",
-            observed=f"outcomes {sorted(set(outcomes))}")
+    for reply in replies:
+        if reply["outcome"] != 0:
+            check_refused(c, reply, "beyond the rate")
+    await check_vital(c, seat, vital, "beyond the rate")
     reply = await seat.call(Method.HEALTH)
     c.check(reply.get("status") == 1, observed=short(reply),
             expected="health is answered: serving")
@@ -127,21 +167,16 @@ async def drain(c):
     """Node 2 serves two echoes, for whose answers it has asked node 3, when it
     is told to stop (SIGTERM). It says that it drains, refuses new requests,
     answers the two when node 3 has, one after the other, and ends with status
-    0."""
+    0. In further lives its last request does not end well."""
     one, three = await around(c, 2, 1, 3)
     await c.cmd(2, "SERVICE.FORWARD", 3)
     calls = [await one.ask(Service.ECHO, body=b"slow")
              for _ in range(2)]
     asked = [await three.asked() for _ in calls]
-    await c.terminate(2)
-
-    async def is_draining() -> bool:
-        return (await one.call(Method.HEALTH)).get("status") == 2
-    await c.until(is_draining, "health says draining", limit_s=10)
+    await begin_drain(c, one)
     for method in Service.ECHO, Service.ADD:
-        reply = await one.call(method)
-        c.check(reply["outcome"] == REFUSED, observed=short(reply),
-                expected="a new request is refused: RPC_REFUSED")
+        check_refused(c, await one.call(method), "while draining")
+    await check_vital(c, one, await ask_vital(one), "while draining")
     c.check(c.alive(2), expected="node 2 waits for what is under way",
             observed="it has ended")
     for call, request in zip(calls, asked):
@@ -153,6 +188,39 @@ async def drain(c):
     status = await c.exited(2)
     c.check(status == 0, expected="node 2 ends with status 0",
             observed=f"status {status}")
+    for how in "is cancelled", "loses its stream", "fails":
+        await drain_ends(c, one, three, how)
+
+
+async def begin_drain(c: Any, one: Seat) -> None:
+    """Tells node 2 to stop, and waits until it says so."""
+    async def is_draining() -> bool:
+        return (await one.call(Method.HEALTH)).get("status") == 2
+    await c.terminate(2)
+    await c.until(is_draining, "health says draining", limit_s=10)
+
+
+async def drain_ends(c: Any, one: Seat, three: Seat, how: str) -> None:
+    """Node 2 starts again, and leaves when its only request has ended."""
+    await c.start(2)
+    for seat in one, three:
+        await seat.link()
+    await linked(c, 2, 3)
+    await c.cmd(2, "SERVICE.FORWARD", 3)
+    call = await one.ask(Service.ECHO, body=b"the last")
+    request = await three.asked()
+    await begin_drain(c, one)
+    if how == "fails":
+        await three.answer(request, outcome=FAILED, text="no")
+    elif how == "is cancelled":
+        await one.ask_on.send("CANCEL", Service.ECHO, call)
+    else:
+        one.ask_on.reset()
+    c.check(await c.ended(2), observed="it goes on waiting",
+            expected=f"node 2 ends when its last request {how}: nothing is "
+                     "being served",
+            hint="However a request ends, the drain looks again.")
+    await c.exited(2)
 
 
 @cluster_test("A node that leaves waits no longer than drain_ms", part="C",
@@ -174,7 +242,7 @@ async def leaves_in_time(c):
     await c.exited(2)
 
 
-@cluster_test("A silent peer is noticed", part="C", points=2, nodes=2,
+@cluster_test("A silent peer is noticed", part="C", points=1, nodes=2,
               needs="health", config={"keepalive_ms": 150},
               rule=f"{SERVICE}, keepalive",
               hint="One coroutine a peer: sleep, and await_rpc_ping if the "

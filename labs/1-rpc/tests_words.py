@@ -108,8 +108,10 @@ async def begin_all(c: Any, node: int, commands: Sequence[Sequence[Any]]
     """Many commands side by side; answer() gives one reply after the other."""
     client = await c.client(node)
     await client.send(b"".join(encode_command(*one) for one in commands))
+    words = (one[:200] if isinstance(one, bytes) else one
+             for one in commands[0])
     c.note(f"node {node}: {len(commands)} commands begin, the first: "
-           f"{short(' '.join(str(one) for one in commands[0]))}")
+           f"{short(' '.join(str(one) for one in words))}")
     return Order(client)
 
 
