@@ -194,8 +194,9 @@ async def knows_its_leader(c):
            "call to the next one heartbeat_ms pass at least.")
 async def asked_together(c):
     """Four peers, of whom nobody answers. Who asks again waits first, also when
-    the last of them comes to hang up, and can be called again at once."""
-    *_, five = await sit(c, 2, 3, 4, 5)
+    two of them come to answer with errors and to hang up, and can be called
+    again at once."""
+    *_, four, five = await sit(c, 2, 3, 4, 5)
     await rounds_of_campaigns(c, [1], 3, 0)
 
     async def hang_up():
@@ -204,9 +205,14 @@ async def asked_together(c):
             five.asked_on.reset()
             five.asked_on = await five.peer.accept(1)
 
-    task = asyncio.ensure_future(hang_up())
+    async def fail():
+        while True:
+            await four.fail(await four.asked_for_vote())
+
+    tasks = [asyncio.ensure_future(one) for one in (hang_up(), fail())]
     await rounds_of_campaigns(c, [1], 6, 0)
-    task.cancel()
+    for task in tasks:
+        task.cancel()
     asked_ms: Dict[int, Dict[int, float]] = {}
     failed_ms: Dict[int, float] = {}   # when the latest call did, at least
     for frame in requests(c, Method.REQUEST_VOTE):
@@ -220,7 +226,7 @@ async def asked_together(c):
                 observed=f"{pause_ms:.0f} ms after it failed",
                 rule="labs/2-election/README.md, The message budget")
         failed_ms[frame.to] = now_ms
-        if frame.to != 5:
+        if frame.to < 4:
             failed_ms[frame.to] += frame.msg["budget_ms"]
         asked_ms[term_of(frame)].setdefault(frame.to, now_ms)
     for term in sorted(asked_ms)[:2]:
@@ -244,6 +250,8 @@ async def nothing_left_behind(c):
     await sit(c, 2, 3)
     await rounds_of_campaigns(c, [1], 10, 0)
     early = len(c.waits(1))
+    await c.sleep(45 * (c.config["election_min_ms"]
+                        + c.config["election_max_ms"]) / 2)
     await rounds_of_campaigns(c, [1], 60, 0)
     late = len(c.waits(1))
     c.check(late <= early + 20, expected="as many coroutines as after ten "

@@ -11,9 +11,9 @@ from typing import Any, Dict, List, Optional, Tuple
 
 from conclave import Frame, Method, test
 
-from .tests_words import (ALL, CANDIDATES, FOLLOWERS, LOG_CHECK, OF_FIVE,
-                          SOON_S, SPLIT, VOTE_1, VOTE_2, Seat, check_vote,
-                          requests, sit, term_of)
+from .tests_words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,
+                          OF_FIVE, SOON_S, SPLIT, VOTE_1, VOTE_2, Seat,
+                          check_vote, requests, sit, term_of)
 
 TIMES = {"heartbeat_ms": 150, "election_min_ms": 300, "election_max_ms": 350,
          "rpc_timeout_ms": 140}
@@ -36,6 +36,7 @@ class Model:
         self.reigns: Dict[int, Tuple[float, float]] = {}    # of node 1
         self.yielded: Dict[int, float] = {}  # when, in terms that it stood in
         self.waits_ms: List[float] = []      # from a leader's word to standing
+        self.checked = 0, -1                 # term and leader last asked for
 
     # What happens to it
 
@@ -61,10 +62,11 @@ class Model:
 
     # What others do
 
-    async def ask(self) -> None:
+    async def ask(self, above: Optional[int] = None) -> None:
         """Somebody wants its vote."""
         seat, since_ms = self.rng.choice(self.seats), self.c.now_ms()
-        term = self.term + self.rng.choice((-1, 0, 0, 0, 1, 1, 5))
+        term = self.term + (self.rng.choice((-1, 0, 0, 0, 1, 1, 5))
+                            if above is None else above)
         last = self.logs.setdefault((seat.id, term), self.rng.choice(LOGS))
         self.enter(term)
         why, rule = "nobody has it yet", ALL
@@ -88,7 +90,8 @@ class Model:
     async def beat(self, above: Optional[int] = None) -> None:
         """Somebody leads, or has led."""
         since_ms = self.c.now_ms()
-        term = self.term + (above or self.rng.choice((-1, 0, 0, 0, 1, 3)))
+        term = self.term + (self.rng.choice((-1, 0, 0, 0, 1, 3))
+                            if above is None else above)
         term += self.leaders.get(term) == 1
         leader = self.leaders.setdefault(term, self.rng.choice(self.seats).id)
         seat = next(one for one in self.seats if one.id == leader)
@@ -109,6 +112,14 @@ class Model:
             self.restart_timer(since_ms, f"it heard node {leader} lead")
             self.yielded.setdefault(term, self.c.now_ms())
 
+    async def ask_for_spent_vote(self) -> None:
+        """Its vote stays given, whether it has won, lost or heard a leader."""
+        if self.vote is None or self.from_ms - self.c.now_ms() < 100:
+            return
+        if not self.leads and self.rng.random() < 0.5:
+            await self.beat(above=0)
+        await self.ask(above=0)
+
     # What it does itself
 
     async def stand(self) -> None:
@@ -125,14 +136,24 @@ class Model:
         self.term, self.vote = self.term + 1, 1
         self.restart_timer(self.c.now_ms(), "it stood for election")
         self.c.note(f"node 1 asks for votes in term {self.term}")
+        await self.answer(asked)
+
+    async def answer(self, asked: Dict[int, Frame]) -> None:
+        """Some peers answer a campaign. Or all refuse it, just in time."""
         term, votes = self.term, 1
-        for seat in self.rng.sample(self.seats, self.rng.randint(0, 4)):
-            await self.c.sleep(self.rng.randint(2, 30))
+        is_lost = self.rng.random() < 0.25
+        await self.c.sleep(100 * is_lost)
+        for seat in self.rng.sample(self.seats,
+                                    4 if is_lost else self.rng.randint(0, 4)):
+            await self.c.sleep(self.rng.randint(2, 5 if is_lost else 30))
             if self.is_cancelled(asked[seat.id]):
                 continue
             later = self.term + self.rng.randint(1, 3)
-            told = self.rng.choice((0, 0, 0, later))
-            if told or self.rng.random() < 0.3:
+            told = 0 if is_lost else self.rng.choice((0, 0, 0, later))
+            if not told and self.rng.random() < 0.1:
+                self.c.note(f"node {seat.id} answers with an error")
+                await seat.fail(asked[seat.id])
+            elif told or is_lost or self.rng.random() < 0.25:
                 self.c.note(f"node {seat.id} refuses, in term {told or term}")
                 await seat.refuse(asked[seat.id], told)
             else:
@@ -146,6 +167,23 @@ class Model:
             self.enter(told)
             if self.leads != was_leader:
                 return
+
+    async def check_leader(self) -> None:
+        """Whom it names to clients: who is known to lead its term."""
+        known = self.leaders.get(self.term, -1)
+        if self.checked == (self.term, known):
+            return
+        self.checked = self.term, known
+        status = await self.c.status(1)
+        if known == 1 and status["role"] != "leader":
+            known = -1  # the last vote is still on its way
+        self.c.check(status["term"] != self.term or status["leader"] == known,
+                     expected=f"in term {self.term} node 1 names as leader "
+                     + (f"node {known}" if known >= 0 else "nobody (-1)"),
+                     observed=f"it is {status['role']}, and names "
+                              f"{status['leader']}", rule=LEADER_OF,
+                     hint="However a term begins, it has no leader yet. From "
+                          "its first heartbeat on it has one.")
 
     def is_cancelled(self, request: Frame) -> bool:
         """Whether node 1 has taken a call back: then it hears no answer."""
@@ -166,7 +204,8 @@ class Model:
                               f"{at_ms - self.since_ms:.0f} ms",
                      hint="Three things restart the timer: the current leader "
                           "speaks, you grant a vote, you start a campaign. A "
-                          "request that you refuse does not, nor a new term.")
+                          "request that you refuse does not, nor a new term, "
+                          "nor a campaign that is lost.")
         if "lead" in self.why:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]
@@ -218,14 +257,18 @@ class Model:
       about="vote-once")
 async def figure_two(c):
     """Candidates and leaders of old, present and new terms speak. The node's
-    own requests are answered yes, no, in a later term, or not at all."""
+    own requests are answered yes, no, in a later term, with an error, or not
+    at all."""
     model = Model(c, await sit(c, 2, 3, 4, 5))
     await model.beat(above=20)  # it may have stood before all were there
-    for _ in range(100):
+    for _ in range(85):
         left_ms = 300 if model.leads else model.from_ms - c.now_ms()
         if left_ms <= 0 or (not model.leads and c.rng.random() < 0.3):
             await model.stand()
-            continue
-        await c.sleep(left_ms * c.rng.random() ** 0.5)
-        await c.rng.choice((model.ask, model.ask, model.beat))()
+        else:
+            await c.sleep(left_ms * c.rng.random() ** 0.5)
+            await c.rng.choice((model.ask, model.ask, model.beat))()
+        await model.check_leader()
+        if c.rng.random() < 0.5:
+            await model.ask_for_spent_vote()
     model.check_all_requests()

@@ -26,6 +26,7 @@ OF_FIVE: Dict[str, Any] = {"ids": [1, 2, 3, 4, 5], "peers": [2, 3, 4, 5]}
 
 # For what an empty stage never does: so that its grade ends soon.
 SOON_S = 10.0
+FAILED = -6  # RPC_FAILED
 
 ALL = "Raft paper, Figure 2, Rules for Servers, All Servers"
 FOLLOWERS = "Raft paper, Figure 2, Rules for Servers, Followers"
@@ -59,6 +60,9 @@ class Seat(conclave.Seat):
     async def refuse(self, request: Frame, term: int = 0) -> None:
         await self.asked_on.reply(request, term=term or term_of(request),
                                   granted=False)
+
+    async def fail(self, request: Frame) -> None:
+        await self.asked_on.reply(request, outcome=FAILED, text="no disk")
 
     async def elect(self, above_term: int = 0) -> Frame:
         """Grants what is asked until the node leads: its first heartbeat."""
