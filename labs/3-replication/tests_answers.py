@@ -115,7 +115,7 @@ async def no_hint(c):
                   what="node 2 gets the whole log", limit_s=SOON_S)
 
 
-@test("Half of an even cluster commits nothing", part="B", points=3,
+@test("Half of an even cluster commits nothing", part="B", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
       hint="A majority of four is three.", about="apply-committed")
@@ -211,6 +211,32 @@ async def silent_peer_budget(c):
                   what="node 3's log becomes as long as node 2's, once it "
                        "answers",
                   hint="Whoever fails is no longer under way.")
+
+
+@test("A follower that fails has still confirmed what it has", part="B",
+      points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
+      needs="commits", worlds=("sim",),
+      rule="docs/protocol.md, Frames: a leader keeps what it knew",
+      hint="matchIndex never falls within a leadership, whatever becomes of "
+           "later calls.")
+async def confirmed_stays(c):
+    """Node 2 confirms a command. Then it answers with errors, or not at all.
+    Only now node 3 stores the command: that makes three of five."""
+    two, three, *rest = await follow(c, 2, 3, 4, 5)
+    await until_led(c, two, three, *rest)
+    for seat in rest:
+        seat.holding = True
+    for name in b"errors", b"silence":
+        two.failing = two.holding = False
+        three.most = len(three.log)
+        asked = asyncio.ensure_future(c.log.propose(1, name))
+        await stored(c, two, name)
+        await next_appends(c, two, 2)
+        two.failing, two.holding = True, name == b"silence"
+        await next_appends(c, two, 3)
+        three.most = None
+        await c.until(asked.done, f"'{name.decode()}' is committed: nodes 2 "
+                      "and 3 have confirmed it", limit_s=SOON_S)
 
 
 @test("A follower that makes no progress is not pressed", part="B", points=1,

@@ -8,11 +8,11 @@ frame. In the simulated world, where nobody is deposed by accident.
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Optional
+from typing import Any, List, Optional, Tuple
 
 from conclave import Follower, follow, leads, test
 
-from .tests_words import LEADERS, PROPOSE, SLOW, until_led
+from .tests_words import LEADERS, PROPOSE, READS, SLOW, until_led
 
 PLAGUED = dict(SLOW, append_window=2, apply_ms=400,
                store_sync_ms=50)
@@ -24,11 +24,37 @@ class Drawn:
     def __init__(self, c: Any, seats: List[Follower]):
         self.c, self.seats = c, seats
         self.asked: List["asyncio.Future[Any]"] = []
+        # Of this leadership: the commands of clients who never give up.
+        self.patient: List[Tuple[str, "asyncio.Future[Any]"]] = []
 
     def propose(self, within_ms: Optional[int] = None) -> None:
         """A client comes, and gives up after a time."""
         self.asked.append(asyncio.ensure_future(self.c.log.propose(
             1, b"command %d" % len(self.asked), 600, within_ms)))
+        if within_ms is None:
+            self.patient.append(("PROPOSE", self.asked[-1]))
+
+    def confirm(self, within_ms: Optional[int]) -> None:
+        """A client asks whether node 1 leads, and gives up after a time."""
+        self.asked.append(asyncio.ensure_future(self.c.log.confirm(
+            1, 600, within_ms)))
+        if within_ms is None:
+            self.patient.append(("CONFIRM", self.asked[-1]))
+
+    async def check_patient(self, term: int) -> None:
+        """While a leadership lasts, only a client that gives up hears LOST."""
+        said = [(what, getattr(one.result(), "outcome", one.result()))
+                for what, one in self.patient if one.done()]
+        wrong = [f"{what} was answered {word}" for what, word in said
+                 if word != "OK"]
+        if wrong:  # a leader that nobody answers may step down by itself
+            status = await self.c.status(1)
+            self.c.check((status["role"], status["term"]) != ("leader", term),
+                         expected="clients that do not give up wait, or hear "
+                                  f"OK: node 1 still leads in term {term}",
+                         observed=wrong[0], rule=PROPOSE, node=1,
+                         hint="A client that gives up, or a call that fails, "
+                              "ends nobody else's wait.")
 
     async def moment(self) -> None:
         """Each peer goes on as it did, or begins something else."""
@@ -43,9 +69,8 @@ class Drawn:
                 if way == "is full" else None
         for _ in range(rng.randint(0, 3)):
             self.propose(rng.choice([None, 20, 900]))
-        if rng.random() < 0.5:
-            self.asked.append(asyncio.ensure_future(self.c.log.confirm(
-                1, 600, rng.choice([None, 900]))))
+        for _ in range(rng.choice([0, 0, 1, 2])):
+            self.confirm(rng.choice([None, None, 20, 900]))
         await self.c.sleep(rng.choice([5, 100, 800, 1700]))
         for seat in self.seats:
             held, seat.held = seat.held, []
@@ -59,8 +84,9 @@ class Drawn:
             seat.failing = seat.holding = False
             seat.most = None
 
-    async def fall(self) -> None:
-        """The peer with the latest log leads; then node 1 leads again."""
+    async def fall(self) -> int:
+        """The peer with the latest log leads; then node 1 leads again, in the
+        term that is returned."""
         heir = max(self.seats, key=lambda seat: (
             seat.log[-1][0] if seat.log else 0, len(seat.log)))
         prev, old = len(heir.log), heir.log[-1][0] if heir.log else 0
@@ -80,8 +106,15 @@ class Drawn:
                               + ", ".join(lost[:5]),
                      hint="Who notices that the leadership has ended tells "
                           "those who wait; the applier may be at work.")
+        waiting = sum(what == "CONFIRM" and not one.done()
+                      for what, one in self.patient)
+        self.c.check(not waiting, rule=READS, node=1,
+                     expected="every CONFIRM is answered when the leadership "
+                              "ends", observed=f"{waiting} clients still wait")
+        self.patient.clear()
         self.heal()
-        await leads(self.c, *self.seats, above_term=term)
+        await self.c.sleep(self.c.config["election_min_ms"] - 400)
+        return await leads(self.c, *self.seats, above_term=term)
 
 
 @test("Whatever peers answer and clients do, a leader goes on", part="B",
@@ -95,13 +128,14 @@ async def any_answers(c):
     """Peers fail, are late or full, in turn; some clients give up. Twice
     another leads in between. Then all is well, but for a slow machine."""
     seats = await follow(c, 2, 3, 4, 5)
-    await until_led(c, *seats)
+    term = await until_led(c, *seats)
     drawn = Drawn(c, seats)
     for turn in range(3):
         if turn > 0:
-            await drawn.fall()
+            term = await drawn.fall()
         for _ in range(8):
             await drawn.moment()
+        await drawn.check_patient(term)
     drawn.heal()
     for _ in range(8):
         drawn.propose()

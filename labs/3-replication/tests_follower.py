@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from conclave import Method, encode_request, sit, test
 
 from .tests_words import (ALL, APPEND_1, APPEND_5, CALM, DURABLE, PROPOSE,
@@ -180,6 +182,28 @@ async def heartbeat_waits_for_disk(c):
             observed="a heartbeat behind it is refused")
 
 
+# In the simulated world only: the disk fails.
+@test("A follower whose sync fails confirms nothing", part="A", points=1,
+      peers=[2, 3], config=CALM, needs="stores_entries", worlds=("sim",),
+      rule=DURABLE, behind="stored_survives_crash",
+      hint="await_store_sync may fail. A node may then end itself, answer "
+           "with an error or try again; it may not go on as if it had synced.")
+async def sync_fails(c):
+    """Every sync fails from some moment on. An entry is sent, then a heartbeat
+    behind it, and the entry again."""
+    two, _ = await sit(c, 2, 3)
+    await two.give(2, entries=entries(2, "a"))
+    await c.disk.set(1, fail=1)
+    c.may_give_up(1)
+    for prev, names in (1, "b"), (2, ""), (1, "b"):
+        await two.send_append(2, prev, 2, entries(2, *names))
+        await c.sleep(200)
+    told = [one.n for one in c.frames if one.type == "REPLY" and one.msg
+            and one.msg.get("success") and one.msg["match_index"] > 1]
+    c.check(not told, expected="entry 2 is not confirmed: no sync of it has "
+            "succeeded", observed=f"it is, in frame {told and told[0]}", node=1)
+
+
 SLOW_TO_HEAR = {"heartbeat_ms": 100, "election_min_ms": 1000,
                 "election_max_ms": 1100, "rpc_timeout_ms": 90,
                 "store_sync_ms": 800}
@@ -214,7 +238,7 @@ async def heard_before_disk(c):
     await until_applied(c, 1, 3)
 
 
-@test("An answer is true when it leaves", part="A", points=3, peers=[2, 3],
+@test("An answer is true when it leaves", part="A", points=2, peers=[2, 3],
       config=SLOW_STORE, needs="stores_entries",
       rule="Raft paper, Figure 2, AppendEntries RPC, Results: term is "
            "currentTerm",
@@ -223,7 +247,8 @@ async def heard_before_disk(c):
 async def new_term_while_syncing(c):
     """While a follower syncs an entry of node 2, node 3 leads a later term, and
     has another entry in its place. (Who serves one request after the other has
-    not heard of that term when it answers node 2.)"""
+    not heard of that term when it answers node 2.) Then a candidate's term
+    begins during a sync. The leader of a term that is over is not named."""
     two, three = await sit(c, 2, 3)
     old = await two.send_append(2, entries=entries(2, "a"))
     await c.sleep(20)
@@ -237,6 +262,23 @@ async def new_term_while_syncing(c):
                      f"{msg['term']}")
     msg = await three.answer_to(new)
     c.check(msg["success"], expected="success for node 3", observed="refused")
+    await check_named(c, 3, f"MOVED 0 {c.address(3)}", "node 3 leads")
+    old = await three.send_append(3, 1, 3, entries(3, "y"))
+    await c.sleep(20)
+    await two.ask_vote(4, 0, 0)
+    await three.outcome_of(old)
+    await check_named(c, 4, "CLUSTERDOWN", "nobody is known to lead")
+
+
+async def check_named(c: Any, term: int, wanted: str, why: str) -> None:
+    """Where node 1 sends a proposer."""
+    made = await c.log.propose(1, b"in term %d" % term)
+    c.check(made.text.startswith(wanted),
+            expected=f"-{wanted}: {why} in term {term}",
+            observed=f"node 1 answered {made.text or made.outcome}",
+            rule="labs/2-election/election.h, election_heard_leader",
+            hint="election_heard_leader is for the current term's leader. "
+                 "After the wait for the store the request's term may be over.")
 
 
 @test("Requests that overlap are all stored", part="A", points=1,

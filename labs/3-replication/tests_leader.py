@@ -161,7 +161,7 @@ async def partial_success(c):
     c.log.check_applied()
 
 
-@test("An answer is about its own request", part="B", points=3, peers=[2, 3],
+@test("An answer is about its own request", part="B", points=2, peers=[2, 3],
       config=KEEN, needs="commits", rule=LEADERS + " 3",
       hint="By the time an answer comes the log has grown: remember what was "
            "sent with each request. It confirms match_index, but no more than "
@@ -238,7 +238,8 @@ async def backtracks_fast(c):
       about="steps-down")
 async def deposed_by_answer(c):
     """A follower refuses an AppendEntries: it is in a later term. Whoever has
-    proposed meanwhile is told that this is lost."""
+    proposed meanwhile is told that this is lost. As a candidate the node takes
+    no command, and confirms nothing."""
     two, three = await follow(c, 2, 3)
     term = await until_led(c, two, three)
     two.most = three.most = len(two.log)
@@ -257,6 +258,12 @@ async def deposed_by_answer(c):
     c.check(made.outcome == "LOST", expected="PROPOSE is answered LOST",
             observed=f"node 1 answered {made.text or made.outcome}",
             rule=PROPOSE)
+    made = await c.log.propose(1, b"b", within_ms=1000)
+    said = made.outcome, await c.log.confirm(1, within_ms=1000)
+    c.check(set(said) <= {"CLUSTERDOWN", "MOVED"}, rule=PROPOSE,
+            expected="a candidate answers PROPOSE and CONFIRM with CLUSTERDOWN "
+                     "(PROPOSED_NOT_LEADER)", observed=" and ".join(said),
+            hint="A node that is no follower need not be the leader.")
     start = len(two.appends)
     two.votes = three.votes = True
     two.most = three.most = None

@@ -45,7 +45,7 @@ async def too_many_proposals(c):
 async def leavers(c):
     """Three proposals may wait. While nobody stores anything three clients
     give up, and later three lose their leader; each time another comes after
-    them. The same with one of two who ask whether node 1 leads."""
+    them. The same with the second of three who ask whether node 1 leads."""
     two, three = await follow(c, 2, 3)
     term = await until_led(c, two, three)
     await until_applied(c, 1, 1)
@@ -72,19 +72,41 @@ async def leavers(c):
         c.check(made.ok, expected="the next one is committed: none waits any "
                 f"more, since {why}", observed=f"node 1 answered {made.text}")
     two.holding = three.holding = True
-    patient = asyncio.ensure_future(c.log.confirm(1))
-    reply = await c.log.confirm(1, within_ms=20)
+    asked = [asyncio.ensure_future(c.log.confirm(1, within_ms=within_ms))
+             for within_ms in (None, 20, None)]
+    reply = await asked[1]
     await two.release()
     await three.release()
     c.check(reply == "LOST", rule=READS,
             expected="LOST: nobody has answered since CONFIRM was asked",
             observed=f"CONFIRM was answered {reply}")
-    for reply in (await patient, await c.log.confirm(1)):
+    for reply in (await asked[0], await asked[2], await c.log.confirm(1)):
         c.check(reply == "OK", rule=READS,
-                expected="OK for who asked meanwhile, and for who asks now: "
-                         "both peers follow",
+                expected="OK for those who asked beside the client that gave "
+                         "up, and for who asks now: both peers follow",
                 observed=f"CONFIRM was answered {reply}")
     c.log.check_applied()
+
+
+# In the simulated world only: the disk fails.
+@test("A leader whose sync fails does not count itself", part="B", points=1,
+      peers=[2, 3], config=KEEN, needs="commits", worlds=("sim",),
+      rule="labs/3-replication/README.md, Task 7",
+      behind=("own_disk_counts", "sync_fails"),
+      hint="The own copy counts once a sync has returned OK.")
+async def own_sync_fails(c):
+    """Every sync of the leader fails from some moment on. Node 2 stores a
+    command, node 3 is silent."""
+    two, three = await follow(c, 2, 3)
+    await until_led(c, two, three)
+    await until_applied(c, 1, 1)
+    await c.sleep(100)
+    three.holding = True
+    await c.disk.set(1, fail=1)
+    c.may_give_up(1)
+    made = await c.log.propose(1, b"a", within_ms=500)
+    c.check(not made.ok, expected="'a' is not committed: one disk of three "
+            "has it", observed="PROPOSE was answered OK", node=1)
 
 
 @test("A command that fits into no AppendEntries is not taken", part="B",

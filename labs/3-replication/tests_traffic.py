@@ -274,7 +274,8 @@ async def requests_are_counted(c):
       needs="commits", worlds=("sim",), rule=READS,
       hint="Whoever asks before the next round is sent waits for that one.")
 async def rounds_are_shared(c):
-    """Sixty clients ask CONFIRM at once, while nobody answers."""
+    """Sixty clients ask CONFIRM at once, while nobody answers. Then one asks
+    again and again: a peer that is not needed for that gets its heartbeats."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -290,3 +291,13 @@ async def rounds_are_shared(c):
     count = len(two.appends) - start
     c.check(count <= 10, expected="a few rounds of AppendEntries for all: 10 "
             "or less", observed=f"{count} were sent to node 2")
+    before = {seat: len(seat.appends) for seat in (two, three)}
+    for _ in range(7):
+        await c.sleep(c.config["heartbeat_ms"] / 2)
+        await c.log.confirm(1)
+    for seat, start in before.items():
+        c.check(len(seat.appends) - start >= 3, rule=LEADERS + " 1",
+                expected=f"node {seat.id} is sent three AppendEntries or more "
+                         "in three and a half heartbeat intervals",
+                observed=f"{len(seat.appends) - start} were sent",
+                hint="Each peer has its own time for the next heartbeat.")

@@ -162,4 +162,6 @@ async def take_over(c: Any, seat: Follower, prev: int = 0, prev_term: int = 0,
 
 async def until_led(c: Any, *seats: Follower) -> int:
     """The node leads these seats for the first time: its term."""
+    # No timeout ends sooner, and each look costs processor time.
+    await c.sleep(max(0, c.config["election_min_ms"] - 400))
     return await leads(c, *seats, limit_s=SOON_S)
