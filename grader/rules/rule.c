@@ -210,6 +210,10 @@ static const struct rule trials[] = {
      "labs/8-failover/README.md, The idea",
      "What counts as held: that an update was sent, that it was answered, or "
      "that it was taken, by that member in that life?"},
+    {"one-view", "a view's number stands for one list of members, for ever",
+     "labs/8-failover/view.h",
+     "Does the monitor's disk know a view before anybody else does? And does a "
+     "monitor that starts know its note before it serves the first change?"},
     {"one-store",
      "each command takes effect at one moment between its call and its answer",
      "linearizability: Raft paper, section 8",

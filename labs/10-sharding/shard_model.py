@@ -41,7 +41,8 @@ class Keys:
 
     def __init__(self, c: Any, shard: int, rule: str) -> None:
         self.c, self.rng, self.rule = c, c.rng, rule
-        self.names = [key_in(shard, name) for name in "abc"]
+        # Each begins as the one before.
+        self.names = [f"{{{key_in(shard)}}}{end}" for end in ("", "1", "10")]
         self.store = Model(0)
         # As they were looked at last: the model's version, and the shard's.
         self.versions: Dict[str, Tuple[int, int]] = {}

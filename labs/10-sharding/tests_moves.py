@@ -21,7 +21,8 @@ _HEAD_BYTES = 24         # of each key that count, too
 async def did_nothing(c, shard):
     """Each has a session and a key of its own: what that holds before, and after."""
     cases = [(None, "DEL"), (None, "PEXPIRE", HOUR_MS), ("word", "INCR"),
-             ("word", "SETNX", "new"), ("word", "CAS", 0, "new"), (None, "GETDEL")]
+             ("word", "SETNX", "new"), ("word", "CAS", 0, "new"), (None, "GETDEL"),
+             ("x" * 100_000, "APPEND", "x" * 430_000)]
     told = {}
     for number, (before, word, *rest) in enumerate(cases):
         key = key_in(shard, f"{number}-")

@@ -58,6 +58,21 @@ async def meet_the_dead(c: Any, first: int) -> None:
             "being resolved on one node: what do the callers share?"))
 
 
+async def one_home_is_lost(c: Any, first: int) -> None:
+    """A node meets two locks, and does not reach the home of the first."""
+    keys = [key_in(SPREAD[2], name) for name in ("waits", "goes")]
+    for turn, home in enumerate((SPREAD[1], SPREAD[0])):
+        await votes_yes(c, SPREAD[2], first + turn, ["SET", keys[turn], "new"],
+                        home=home)
+    await c.cut(2, 3)
+    waits = asked(c, 3, "GET", keys[0])
+    await c.sleep(300)
+    await gets(c, asked(c, 3, "GET", keys[1]), f"a read of {keys[1]}", None,
+               ENDS)
+    await c.heal()
+    await gets(c, waits, f"a read of {keys[0]}", None, ENDS)
+
+
 async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
                 ) -> None:
     """A transaction at node 4, of which the last shard may refuse its part."""
@@ -115,6 +130,7 @@ async def many_at_once(c):
     await c.link("*", "*", delay_ms=5, jitter_ms=10)
     for first in (HIGH, HIGH + 10**12):     # above what coordinators take
         await meet_the_dead(c, first)
+    await one_home_is_lost(c, HIGH + 2 * 10**12)
     for node in (1, 2, 3):
         await c.link("*", "*", delay_ms=5, jitter_ms=10)
         await outlast_a_cut(c, node)

@@ -88,15 +88,21 @@ async def home_first(c):
            "the next stamp has to be.")
 async def begins_again(c):
     """Nobody ends another's transaction for an hour. The last of three shards refuses
-    a command. Then it is locked for six seconds, by a transaction with a high stamp.
+    a command, after writes and after reads. Seven shards each know a higher stamp than the
+    one before. Then a shard is locked for six seconds, by a transaction with a high stamp.
     Then somebody has home abort while the second of two shards prepares."""
     keys = await spread(c)
     await c.link("*", "*", delay_ms=5)
-    await becomes(c, transacting(c, 4, *(["CAS", key, int(key == keys[2]), "0"]
-                                         for key in keys)), None)
-    for group, key in enumerate(keys, 1):
-        await gets(c, asked(c, group, "GET", key),
-                   f"a read of {key}, when EXEC has been refused,", None, WHOLE)
+    for words in (["SET", "0"], ["GET"]):
+        await becomes(c, transacting(c, 4, *([words[0], key, *words[1:]] for key in keys[:2]),
+                                     ["CAS", keys[2], 1, "0"]), None)
+        for group, key in enumerate(keys, 1):
+            await gets(c, asked(c, group, "DEL", key),
+                       f"DEL {key}, when EXEC has been refused,", 0, WHOLE)
+    for shard in range(1, SPREAD[1]):
+        await abort(c, shard, shard * 10**14)
+    await becomes(c, transacting(c, 4, *(["INCR", key_in(shard)]
+                                         for shard in range(1, SPREAD[1]))), [1] * 7)
     await votes_yes(c, SPREAD[2], HIGH, ["SET", keys[2], "undone"], writer=LAST)
     task = transacting(c, 4, *(["APPEND", key, "a" * size]
                                for size, key in enumerate(keys, 1)))

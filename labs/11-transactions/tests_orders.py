@@ -10,6 +10,7 @@ from conclave_lab_10_sharding.tests_words import ONES, ask, move
 
 from .tests_words import HELD, HIGH, SHARD, abort, prepare
 
+WRITERS = (1, 2**32 + 1, 2**63 + 2)
 
 # What a vote rests on, and what to look at when it is another.
 PREPARED = "prepared already, and not ended", \
@@ -45,6 +46,7 @@ class Shard(Keys):
         self.promised = set()   # stamps that were answered Yes
         self.held = {}          # prepared: stamp -> replies, former values
         self.committed = set()  # of those whose home it is
+        self.base = c.rng.choice((0, 2**32 - 9, 2**61))     # of its counters
         self.floor = (0, 0)     # the highest stamp that has ended
 
     def locked(self):
@@ -109,7 +111,8 @@ class Shard(Keys):
     def draw(self, turn):
         """A new transaction, or one that is known: often a prepared one."""
         if not self.known or self.rng.random() < 0.5:
-            return turn // 3 + self.rng.randint(1, 3), self.rng.randint(1, 3)
+            counter = self.base + turn // 3 + self.rng.randint(1, 3)
+            return counter, self.rng.choice(WRITERS)
         is_held = self.held and self.rng.random() < 0.5
         return self.rng.choice(list(self.held if is_held else self.known))
 
@@ -164,21 +167,24 @@ class Shard(Keys):
         for stamp in list(self.held):
             await self.ends(stamp)
         self.committed.clear()
-        for stamp in itertools.product((90, 91), (1, 2)):
+        for stamp in itertools.product((self.base + 90, self.base + 91),
+                                       WRITERS[:2]):
             self.known[stamp] = self.number, [("GET", self.names[0])]
             await self.prepares(stamp)
             await self.ends(stamp, commits=True)
         while self.committed:
             await self.forgets()
-        for counter in (98, 99):
-            self.known[counter, 1] = self.number, [("GET", self.names[0])]
-        await self.prepares((98, 1))
-        await self.ends((99, 1))
-        await self.prepares((98, 1))
+        one, later = (self.base + 98, 1), (self.base + 99, 1)
+        for stamp in (one, later):
+            self.known[stamp] = self.number, [("GET", self.names[0])]
+        await self.prepares(one)
+        await self.ends(later)
+        await self.prepares(one)
 
     async def breaks(self):
         """A snapshot and a new start, or another group. Then all that is
-        prepared is asked again, others meet its locks, and one is ended."""
+        prepared is asked again, others meet its locks, and one is ended. The
+        latest that has ended comes late."""
         begun_ms = self.c.now_ms()
         if self.rng.random() < 0.5:
             await ask(self.c, self.at, "SNAPSHOT")
@@ -188,6 +194,8 @@ class Shard(Keys):
             await move(self.c, 1, self.at, self.number)
         await ask(self.c, self.at, "DBSIZE")    # it leads
         self.store.stood_ms += self.c.now_ms() - begun_ms
+        if self.floor in self.known:
+            await self.prepares(self.floor)
         for stamp in list(self.held):
             await self.prepares(stamp)
             wants = "EXISTS", *self.held[stamp][1]

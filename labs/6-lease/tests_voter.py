@@ -110,6 +110,7 @@ async def starts_promised(c):
 
 
 SNAPSHOT = "a part of a snapshot"
+KNOWN = "a part of a snapshot of what it has committed"
 APPENDS = ("a heartbeat", "an entry", "what does not fit its log")
 
 
@@ -121,9 +122,10 @@ async def hears(c, two, three, what, term, leads=True, ahead=0):
     term += ahead if leads else -1
     await c.disk.set(1, sync_us=20_000)
     sent_ms = c.now_ms()
-    if what == SNAPSHOT:
+    if what in (SNAPSHOT, KNOWN):
         call = await two.send(Method.INSTALL_SNAPSHOT, term=term, leader=2,
-                              last_included_index=30, last_included_term=6,
+                              last_included_index=1 if what == KNOWN else 30,
+                              last_included_term=6,
                               offset=9 * ahead, done=False, data=b"a part")
     else:
         call = await two.send_append(
@@ -165,10 +167,12 @@ async def first_words(c):
       rule=PROMISE)
 async def snapshot_counts(c):
     """The leader sends the first part of a snapshot, and is silent; then a new leader
-    sends another part."""
+    sends another part. At last the voter has all that the snapshot covers."""
     seats = await sit(c, 2, 3)
     for ahead in (0, 1):
         await hears(c, *seats, SNAPSHOT, 20 * ahead + 7, ahead=ahead)
+    await seats[0].give(47, 0, 0, [(6, b"")], commit=1)
+    await hears(c, *seats, KNOWN, 47)
 
 
 @test("Candidates and leaders hear who leads after them", part="A", points=3,

@@ -355,7 +355,8 @@ async def says_what_it_knows(c):
     """Nobody answers: CLUSTERDOWN. Nobody answers LocalWrite, not even node 1 itself,
     whose disk is slow: LOST, for a SET, and CLUSTERDOWN for a GET that has to write
     back. Then LocalRead is answered after four seconds: one more is left for
-    LocalWrite. (In the simulated world, where it costs nothing to wait.)"""
+    LocalWrite. At last either phase takes three seconds, which is in time. (In the
+    simulated world, where it costs nothing to wait.)"""
     two, three = await replicas(c, 2, 3)
     two.cells["x"] = Cell((5, 7), b"new")
     for held, words, wanted in (
@@ -394,3 +395,10 @@ async def says_what_it_knows(c):
                 f"{LIMIT_MS} ms, whatever its two phases took", rule=TRIES,
                 observed=f"it still waits after {LIMIT_MS + 1000} ms", node=1,
                 hint="The second phase has what the first has left of the time.")
+    for method in (LOCAL_READ, LOCAL_WRITE):
+        two.holds = three.holds = {method}
+        asked = Asked(c, "SET", "y", "late")
+        await c.sleep(LIMIT_MS - 2000)
+        for one in (two, three):
+            await one.release()
+        await asked.gives(b"OK")

@@ -59,7 +59,8 @@ async def ties(c):
     """Two Sets at the same moment have the same counter. Their values arrive in
     both orders, and one replica must end like the other."""
     two, = await replicas(c, 2)
-    for key, order in (("x", (2, 1)), ("y", (1, 2)), ("z", (3, 2**63 + 1))):
+    for key, order in (("x", (2, 1)), ("y", (1, 2)), ("z", (3, 2**64 - 1)),
+                       ("w", (2**64 - 1, 3))):
         for writer in order:
             await two.write(key, 5, writer, b"writer %d" % writer)
         last = max(order)

@@ -105,7 +105,10 @@ async def old_primary(c):
                 expected=f"the reply to an update of {view} tells of {known}",
                 hint="A backup learns the view of each update, and answers with the "
                      "newest that it knows.")
-        c.check(taken == wanted, node=2, observed="taken" if taken else "refused",
+        # Who has taken or made an update of a later view may say so.
+        has_later = to == TWO and view.number < max(stamp[0], *(
+            one.number for one in views if one.members[0] == TWO and one <= known))
+        c.check(taken == wanted or has_later, node=2, observed="taken" if taken else "refused",
                 expected=f"{'taken' if wanted else 'refused'}; the latest that node 2 has "
                          f"is update {stamp[1]} of view {stamp[0]}")
         if wanted and (view.number, number) > stamp:

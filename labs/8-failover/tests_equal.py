@@ -12,7 +12,7 @@ from conclave import test
 
 from .messages import Member, Method, command
 from .tests_primary import LONG_MS, places
-from .tests_words import CALM, HELD, Monitor, Place, lead, restart, says
+from .tests_words import CALM, HELD, ONCE, Monitor, Place, lead, restart, says
 
 TWO, THREE = Member(2, 1), Member(3, 1)
 EQUAL = "labs/8-failover/README.md, Part D: every member executes the " \
@@ -25,7 +25,8 @@ SHARED = ((11, 1, "APPEND", "n", "1"), (12, 1, "INCR", "long"),
           (12, 1, "INCR", "long"), (12, 3, "APPEND", "n", "3"),
           (13, 1, "APPEND", "n", "4"))
 ALONE = ((14, 1, "APPEND", "n", "5"), (15, 1, "GET", "long"),
-         (16, 1, "APPEND", "n", "6"))
+         (16, 1, "APPEND", "n", "6"), (17, 1, "INCR", "m"),
+         (18, 1, "GET", "m"), (19, 1, "SET", "m", "1"))
 
 
 async def execute(seat: Place, client: int, sequence: int, *words: str) -> int:
@@ -94,9 +95,9 @@ async def equal_again(c):
     await says(c, 2, b"OK", "SET", "long", "x" * LONG_BYTES)
     await is_deposed(c, monitor, three)
     await says(c, 2, b"OK", "SET", "m", "the view's first update is a state")
-    for together in (SHARED, *([one] for one in ALONE)):
-        for call in [await execute(three, *one) for one in together]:
-            await three.outcome_of(call)
+    for call in [await execute(three, *one) for one in SHARED]:
+        await three.outcome_of(call)
+    told = [await three.answer_to(await execute(three, *one)) for one in ALONE]
     value, updates = await c.cmd(2, "GET", "n"), since_the_state(three)
     await restart(c, 2, monitor, three)
     await monitor.set(THREE)
@@ -105,3 +106,9 @@ async def equal_again(c):
         "That is what it had as the primary that made these updates. Do they "
         "hold all that it has executed since the state, and nothing else? A "
         "member only looks up what was answered: the table may forget it."))
+    for request, first in list(zip(ALONE, told))[2:]:
+        again = await three.answer_to(await execute(three, *request))
+        c.check(again == first, node=2, observed=repr(again["answer"]),
+                expected="that request has its first answer: "
+                         f"{first['answer']!r}", rule=ONCE,
+                hint="Reads and errors are remembered by all members, too.")

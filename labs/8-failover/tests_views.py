@@ -82,13 +82,14 @@ async def last_stays(c):
 
 @test("A view that was told outlives the monitor's power", part="B", points=3,
       nodes=3, peers=[2, 3], config=dict(CALM, store_sync_ms=50),
-      needs="compares", rule=VIEWS,
+      needs="compares", rule=VIEWS, about="one_view",
       hint="Two lists of members under one number are two groups, each with a "
            "primary. When may anybody hear of a view?")
 async def remembers(c):
     """Each time that a subscriber has heard of a view, the monitor's power
     fails. Its disk is slow. In the simulated world it refuses a sync as the monitor
-    starts, and then a view. At last several changes come at once, again and again."""
+    starts, and then a view. Several changes come at once, again and again. At last one
+    comes while the monitor starts."""
     two, three = await around(c, 1, 2, 3)
     members = ()
     for number, (adds, who) in enumerate(
@@ -125,6 +126,12 @@ async def remembers(c):
                 "failed, is there after a restart", observed=f"{now} is", node=1)
     for turn in range(24 if c.proxy.name == "sim" else 2):
         await crowd(c, turn, two, three)
+    await c.restart(1)
+    early = await three.peer.dial(1)
+    c.note("node 3 asks to be the first member, as soon as node 1 can be reached")
+    for call in range(1, 11):
+        await early.request(Method.CHANGE, call, expected=0, by=1, adds=True, id=3, life=1)
+        await c.sleep(20)
 
 
 async def crowd(c, turn, *seats):

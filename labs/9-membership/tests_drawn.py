@@ -144,10 +144,13 @@ class Model:
     async def comes_late(self, seat: Follower) -> None:
         """Three clients wait for one newcomer, which then keeps up."""
         c, changes, since = self.c, [], len(self.seats[0].log)
+        seat.most = len(seat.log)   # it lives again, and is behind
+        await seat.release()
+        await c.sleep(2 * c.config["election_max_ms"])
         for _ in range(3):
             changes.append(Change(c, "ADD", seat.id))
             await c.sleep(8)
-        await seat.release()
+        seat.most = None
         await asyncio.wait({one.task for one in changes}, timeout=10)
         changes.sort(key=lambda one: one.task.done()
                      and one.task.result() != b"OK")

@@ -10,8 +10,8 @@ import itertools
 from conclave import SNAPSHOT, Method, power_cut, sit, test
 
 from .tests_words import (ANYBODY, EAGER, IN_FORCE, KEPT, LEAVES, MAY_LEAD, TERM,
-                          WATCH, entry, is_elected, is_quiet, leads_no_more, members,
-                          stands_in_vain, voters, voters_in)
+                          WATCH, Change, entry, is_elected, is_quiet, leads_no_more,
+                          members, stands_in_vain, voters, voters_in)
 
 
 @test("Voters are in force as soon as they are in the log", part="A", points=2,
@@ -82,6 +82,9 @@ async def spare_is_quiet(c):
     await is_quiet(c, "it has no vote")
     await three.give(TERM, entries=[(TERM, entry(2))])
     await is_quiet(c, "it has no vote, and never had one")
+    for words in itertools.product(("ADD", "REMOVE"), (1, 2)):
+        await Change(c, *words).says("-MOVED or -CLUSTERDOWN or -BUSY",
+                                     why="node 1 does not lead, and what it knows may be old")
     await two.give(2 * TERM, entries=[(2 * TERM, entry(1, 2, 3)), (2 * TERM, entry(2, 3))])
     since = len(c.frames)
     await c.until(lambda: any(one.frm == 1 and one.method == Method.REQUEST_VOTE
@@ -145,7 +148,7 @@ class Log:
             log.append((term, entry(*sorted(changed)) if rng.random() < often else b""))
         self.commit = self.known = rng.choice((len(log) if is_calm else self.commit,
                                                rng.randint(self.commit, len(log))))
-        await rng.choice(self.seats).give(term, prev, former, log[prev:], self.commit)
+        await self.seats[term // TERM % 2].give(term, prev, former, log[prev:], self.commit)
 
     async def takes_a_snapshot(self):
         """Of what it has applied, at once or a little later."""
@@ -153,6 +156,12 @@ class Log:
         await self.c.cmd(1, "SNAPSHOT")
         self.snapshot = max((act.index for act in self.c.log.acts(1)
                              if act.kind == SNAPSHOT), default=0)
+
+    async def check_voters(self, hint):
+        """It goes by the latest."""
+        found, wanted = await members(self.c, 1), sorted(self.voters())
+        self.c.check(found == wanted, node=1, observed=str(found), hint=hint,
+                     expected=f"MEMBERS is answered by {wanted}, the latest in its log")
 
     async def check_campaigns(self):
         """Who has a vote stands for election, and so does who loses it by the latest
@@ -189,6 +198,9 @@ async def follows_the_log(c):
         is_calm = turn > 24
         hint = ("What do you remember of the log, and when is it old? Entries are cut "
                 "off, and others take their place, perhaps as many.")
+        if c.rng.random() < 0.3:    # the new term comes before its entries
+            await log.seats[turn % 2].append(TERM * turn)
+            await log.check_voters(hint)
         await log.grows(TERM * turn, is_calm)
         if log.commit and c.rng.random() < (0.7 if is_calm else 0.2):
             await log.takes_a_snapshot()
@@ -200,10 +212,7 @@ async def follows_the_log(c):
         if c.rng.random() < 0.3:
             await log.check_campaigns()
         if c.rng.random() < 0.9:
-            found = await members(c, 1)
-            c.check(found == sorted(log.voters()), node=1, expected="MEMBERS is answered "
-                    f"by {sorted(log.voters())}, the latest in its log",
-                    observed=str(found), hint=hint)
+            await log.check_voters(hint)
 
 
 @test("Voters come back with a snapshot, as its last entry left them", part="A",

@@ -70,6 +70,7 @@ struct made {
 struct holders {
     struct told views[MOST_VIEWS]; /* by number */
     uint64_t latest;               /* the highest number */
+    uint64_t twice;                /* a number with two lists; 0: none */
     bool has_led[MAX_NODES];       /* by id */
     uint64_t lives[MAX_NODES];     /* the latest of each, by id */
     LIST(struct holder) holders;
@@ -117,6 +118,16 @@ static uint64_t take(const uint8_t **at, size_t *left, size_t bytes)
     return number;
 }
 
+/* Whether these bytes are the members of a view that was told. */
+static bool are_members(const struct told *told, const uint8_t *at, size_t left)
+{
+    for (uint32_t i = 0; i < told->count; i++)
+        if (take(&at, &left, 4) != told->members[i].id ||
+            take(&at, &left, 8) != told->members[i].life)
+            return false;
+    return left < MEMBER_BYTES;
+}
+
 /* Takes a view, and notes it if it is news: its number, 0: none. */
 static uint64_t take_view(struct holders *holders, const uint8_t **at,
                           size_t *left, uint64_t now)
@@ -129,8 +140,13 @@ static uint64_t take_view(struct holders *holders, const uint8_t **at,
 
     *at += len < *left ? len : *left;
     *left -= len < *left ? len : *left;
-    if (number == 0 || number >= MOST_VIEWS || told->first != 0)
-        return number < MOST_VIEWS ? number : 0;
+    if (number == 0 || number >= MOST_VIEWS)
+        return 0;
+    if (told->first != 0) {
+        if (!are_members(told, member, rest))
+            holders->twice = number;
+        return number;
+    }
     told->first = now;
     while (rest >= MEMBER_BYTES && told->count < MAX_NODES) {
         struct holder *one = &told->members[told->count++];
@@ -351,9 +367,20 @@ bool holders_are_gone(const struct holders *holders)
 bool holders_sent(struct holders *holders, const struct seen_frame *seen,
                   struct wrong *wrong)
 {
-    if (seen->frame->type == FRAME_REPLY)
-        return hear_reply(holders, seen, wrong);
+    if (seen->frame->type == FRAME_REPLY && hear_reply(holders, seen, wrong))
+        return true;
     if (seen->frame->type == FRAME_REQUEST)
         hear_request(holders, seen);
-    return false;
+    if (holders->twice == 0)
+        return false;
+    *wrong = (struct wrong){.rule = "one-view", .node = seen->from};
+    snprintf(wrong->expected, sizeof(wrong->expected),
+             "view %llu has one list of members",
+             (unsigned long long)holders->twice);
+    snprintf(wrong->observed, sizeof(wrong->observed),
+             "it has one in frame %llu, and another in frame %llu",
+             (unsigned long long)holders->views[holders->twice].first,
+             (unsigned long long)seen->number);
+    holders->twice = 0;
+    return true;
 }

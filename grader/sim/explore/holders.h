@@ -7,6 +7,9 @@
  * that was made since, or has sent one. A primary that is alone needs none. A read
  * changes nothing: any update that was taken since will do.
  *
+ * That rests on another rule, which is judged here too: a view's number stands for one
+ * list of members.
+ *
  * What a primary asks itself is in no frame. So only the requests of nodes that never
  * led are judged: those of the monitor always are.
  */
@@ -21,7 +24,7 @@ struct holders;
 struct holders *holders_new(void);
 void holders_free(struct holders *holders);
 
-/* A frame was sent. Whether it shows that the rule is broken: then wrong says how. */
+/* A frame was sent. Whether it shows that a rule is broken: then wrong says how. */
 bool holders_sent(struct holders *holders, const struct seen_frame *seen,
                   struct wrong *wrong);
 
