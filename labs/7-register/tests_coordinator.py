@@ -15,19 +15,26 @@ from .tests_words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
                           check_copy, replicas, shown, stamp_of)
 
 
-async def overtaken(c, seats, counter, first, second):
+async def overtaken(c, seats, first, second):
     """A second command at node 1 comes after what others have written meanwhile,
     whatever the first one has found."""
     def asks(word, value):
         return Asked(c, word, "x", *[value] * (word == "SET"))
 
+    def others_write(value):
+        """Above all that node 1 has told, however its counters leap."""
+        counter = max(*(one.cells["x"].stamp[0] for one in seats),
+                      *(msg["counter"] for one in seats for msg in one.requests(LOCAL_WRITE)))
+        for one in seats:
+            one.cells["x"] = Cell((counter + 1000, 7), value)
+
+    others_write(b"before")
     for one in seats:
-        one.cells["x"], one.holds = Cell((counter, 7), b"before"), {LOCAL_WRITE}
+        one.holds = {LOCAL_WRITE}
     hangs = asks(first, "first")
     await c.until(lambda: hangs.is_answered or any(one.held for one in seats),
                   what=f"{hangs.text} is in its second phase")
-    for one in seats:
-        one.cells["x"] = Cell((counter + 99, 7), b"meanwhile")
+    others_write(b"meanwhile")
     asked = asks(second, "second")
     await c.sleep(100)
     for one in seats:
@@ -60,8 +67,8 @@ async def above_all(c):
                 expected=f"LocalWrite with a counter above {counter}",
                 observed=f"stamps {sorted(set(sent))}" if sent else "none",
                 node=1)
-    for turn, words in enumerate(itertools.product(("SET", "GET"), repeat=2), 1):
-        await overtaken(c, seats, 10**10 * turn, *words)
+    for words in itertools.product(("SET", "GET"), repeat=2):
+        await overtaken(c, seats, *words)
 
 
 @test("Of four nodes three must have a value before its client hears of it",

@@ -126,12 +126,21 @@ async def remembers(c):
                 "failed, is there after a restart", observed=f"{now} is", node=1)
     for turn in range(24 if c.proxy.name == "sim" else 2):
         await crowd(c, turn, two, three)
+    await while_it_starts(c, two, three)
+
+
+async def while_it_starts(c, two, three):
+    """A server that knows no view asks for the first one, as soon as it can."""
+    view = view_in((await two.ask(Method.VIEW, after=0))["view"])
     await c.restart(1)
     early = await three.peer.dial(1)
-    c.note("node 3 asks to be the first member, as soon as node 1 can be reached")
+    c.note("node 3 asks to be the first member, again and again")
     for call in range(1, 11):
         await early.request(Method.CHANGE, call, expected=0, by=1, adds=True, id=3, life=1)
         await c.sleep(20)
+    await restart(c, 1, two, three)
+    expect(c, view_in((await two.ask(Method.VIEW, after=0))["view"]), view.number,
+           *view.members, hint="Requests may come whenever view_start suspends.")
 
 
 async def crowd(c, turn, *seats):
