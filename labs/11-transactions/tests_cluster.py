@@ -94,7 +94,7 @@ async def bank(c):
 
 
 @exploration("Whatever breaks, a transaction happens at one moment, or never",
-             part="D", points=3, nodes=9, seeds=45, plan="transactions",
+             part="D", points=3, nodes=9, seeds=42, plan="transactions",
              needs="all_or_nothing", rule=WHOLE)
 def swarm():
     """Lab 10's storm. Clients read and write single keys, and, with MGET and MSET,

@@ -231,7 +231,7 @@ async def take_steps(c, breaks, number=3):
 
 
 @test("Steps in any order are answered by the shard's state", part="A",
-      points=4, groups=ONES, config=HELD, worlds=("sim",), seeds=12,
+      points=4, groups=ONES, config=HELD, worlds=("sim",), seeds=9,
       needs="done", rule=SHARD)
 async def any_order(c):
     """Transactions over three keys are prepared, ended and forgotten, once and

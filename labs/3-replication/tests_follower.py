@@ -248,7 +248,8 @@ async def new_term_while_syncing(c):
     """While a follower syncs an entry of node 2, node 3 leads a later term, and
     has another entry in its place. (Who serves one request after the other has
     not heard of that term when it answers node 2.) Then a candidate's term
-    begins during a sync. The leader of a term that is over is not named."""
+    begins during a sync. The leader of a term that is over is not named. At last
+    the power fails as soon as such an answer has left."""
     two, three = await sit(c, 2, 3)
     old = await two.send_append(2, entries=entries(2, "a"))
     await c.sleep(20)
@@ -268,6 +269,16 @@ async def new_term_while_syncing(c):
     await two.ask_vote(4, 0, 0)
     await three.outcome_of(old)
     await check_named(c, 4, "CLUSTERDOWN", "nobody is known to lead")
+    old = await two.send_append(5, 1, 3, entries(5, "z"))
+    await c.sleep(20)
+    await three.send_append(6)
+    told = (await two.outcome_of(old)).get("term", 0)
+    await c.restart(1)
+    (two,) = await sit(c, 2)
+    term = (await two.append(1))["term"]
+    c.check(term >= told, expected=f"node 1 remembers term {told}, which it has told",
+            observed=f"after a power cut it is in term {term}", rule=DURABLE, node=1,
+            hint="A term that has begun during the sync is not covered by it.")
 
 
 async def check_named(c: Any, term: int, wanted: str, why: str) -> None:

@@ -324,7 +324,7 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
 async def heard_while_busy(c):
     """Nothing but chunks comes, while the disk takes longer than an election
     timeout: for a new term, for the node's own snapshot, for a chunk, for the
-    installation."""
+    installation. Then chunks of a deposed leader come, which are no sign."""
     lead = Leader(c)
     lead.term = 50      # node 1 may have campaigned
     await lead.sit()
@@ -340,3 +340,17 @@ async def heard_while_busy(c):
         await repeat_chunk(
             lead, lead.transfer(lead.top + 2, next_state(lead), chunks), why)
         await asyncio.gather(*taking)
+    await lead.two.append(lead.term + 1)
+    c.note(f"node 3 sends chunks of term {lead.term}, which is over")
+    seen = len(c.frames)
+    for _ in range(5 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]):
+        await lead.three.send(
+            Method.INSTALL_SNAPSHOT, term=lead.term, leader=3, data=b"a part",
+            last_included_index=lead.top + 9, last_included_term=ENTRY_TERM)
+        await c.sleep(PATIENT["heartbeat_ms"])
+        if any(one.method == Method.REQUEST_VOTE for one in c.frames[seen:]):
+            return
+    c.check(False, node=1, expected="node 1 stands for election",
+            observed="it has not, after five election timeouts",
+            rule="labs/2-election/election.h, election_heard_leader",
+            hint="A chunk of a term that is over is no sign of a leader.")

@@ -234,16 +234,23 @@ async def _change(c, client, turn):
            f"EXPIRE watched -> {replies[3]}")
 
 
+async def _persist(c, node):
+    """Just after a snapshot has begun: whether the key was still there."""
+    await c.sleep(1)
+    return await c.cmd(node, "PERSIST", "brief")
+
+
 @test("A snapshot shows one moment, though commands go on", part="A", points=1,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE,
       hint="Between two pieces of a snapshot entries are applied. The first "
            "piece holds all that is not read as it was then (pairs_freeze), "
            "and what changes a pair asks pair_change for it.")
 async def snapshot_of_one_moment(c):
-    """A session counts up while a snapshot of 4 MB is taken, and a transaction
-    hangs on a key that is changed behind it; and the power fails. What the log
-    holds behind the snapshot is applied again: whatever the snapshot has of
-    that already is wrong."""
+    """A session counts up while a snapshot of 4 MB is taken, a transaction
+    hangs on a key that is changed behind it, and a key that would expire
+    meanwhile is made to stay; and the power fails. What the log holds behind
+    the snapshot is applied again: whatever the snapshot has of that already is
+    wrong."""
     one = await leader(c)
     await c.disk.set(one, sync_us=0)    # entries commit while a piece is written
     for step in range(64):
@@ -252,17 +259,19 @@ async def snapshot_of_one_moment(c):
     await says(c, one, b"OK", "SET", "lock", "me", "PX", HOUR_MS)
     await says(c, one, b"OK", "SET", "watched", "x")
     count, ends_ms = 0, c.now_ms() + HOUR_MS
-    for turn, slow in enumerate(("0,0", "0,0", "0,0", "1,300")):
+    for turn, slow in enumerate(("0,0", "0,0", "1,30", "1,300")):
         client, changed = await c.client(one), None
         await client.cmd("WATCH", "watched")
+        await says(c, one, b"OK", "SET", "brief", "x", "PX", 5)
         await c.disk.set(one, slow=slow)
         taken = asyncio.ensure_future(c.cmd(one, "SNAPSHOT"))
+        stays = asyncio.ensure_future(_persist(c, one))
         while not taken.done():
             count += 1
             await says(c, one, count, "REQ", session, count, "INCR", "count")
             changed = changed or asyncio.ensure_future(
                 _change(c, client, turn))
-        await changed
+        await asyncio.gather(stays, changed)
         c.check(await taken == b"OK", expected="SNAPSHOT is answered by OK",
                 observed=f"{taken.result()!r}")
         await c.disk.set(one, slow="0,0")
@@ -272,6 +281,8 @@ async def snapshot_of_one_moment(c):
         await leader(c)
         for key, last in (("count", count), ("turn", turn)):
             await says(c, one, b"%d" % last, "GET", key, rule=STATE)
+        if stays.result() == 1:
+            await says(c, one, b"x", "GET", "brief", rule=STATE)
         left_ms = await number(c, one, "PTTL", "lock", rule=STATE)
         least_ms = int(ends_ms - c.now_ms()) - 20
         c.check(left_ms >= least_ms, observed=f"PTTL lock is {left_ms}",

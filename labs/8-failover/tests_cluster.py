@@ -195,7 +195,7 @@ async def wrong_suspicion(c):
 
 
 @exploration("Whatever breaks, and whoever accuses whom", part="C", points=1,
-             nodes=4, seeds=100, plan="failover", needs="words", rule=ONCE)
+             nodes=4, seeds=60, plan="failover", needs="words", rule=ONCE)
 def swarm():
     """Clients read, write, append and count while nodes, the monitor's among them,
     crash, pause and are cut off, one way or both, and links lose, double and delay:

@@ -73,7 +73,7 @@ async def beat_on(c: Any, among: Sequence[int]) -> None:
 
 
 @test("Nobody is suspected for twenty seconds in which nothing happens",
-      part="A", points=1, nodes=NODES, worlds=("sim",), rule=ACCURATE,
+      part="A", points=1, nodes=3, worlds=("sim",), rule=ACCURATE,
       hint="Heartbeats go out several times in detect_ms, to every node.")
 async def trusts(c):
     """Nothing is broken. (In the simulated world, where nobody is late.) That
@@ -117,7 +117,7 @@ async def notices_death(c):
 
 
 @test("A node that is back at once is known to live another life", part="A",
-      points=2, nodes=NODES, rule=LIVES, about="newest_told",
+      points=1, nodes=NODES, rule=LIVES, about="newest_told",
       hint="Nobody was silent long enough to be suspected. What else tells one "
            "life from the next?")
 async def notices_restart(c):
@@ -171,6 +171,31 @@ async def former_life(c):
             "from outside are refused", observed=f"it knows {view}",
             expected="node 2 learns no view whose members are in no configuration",
             hint="get_heartbeat returns OK or BAD_BYTES.")
+
+
+@test("The last words of a former life are no sign of life", part="A", points=1,
+      nodes=3, peers=[1, 3], config={"detect_ms": 400}, worlds=("sim",),
+      needs="former_life", rule="labs/8-failover/README.md, Task 2",
+      hint="Compare the life first. Nothing follows from a word of one that is over.")
+async def last_words(c):
+    """Node 3 dies in its life 7, and is suspected. Then heartbeats of its life 6 arrive.
+    It comes back, and dies again."""
+    async def is_suspected() -> bool:
+        return not (await beliefs(c, 2))[3].trusted
+
+    _, three = await around(c, 2, 1, 3)
+    limit_s = 10.0
+    for life in (7, 8):
+        three.me, three.is_mute = Member(3, life), False
+        await c.sleep(1000)
+        three.is_mute, died_ms = True, c.now_ms()
+        await c.until(is_suspected, what=f"node 2 suspects {three.me} as soon as any "
+                      "other", limit_s=limit_s, rule=COMPLETE)
+        limit_s = 3 * max(c.now_ms() - died_ms, c.config["detect_ms"]) / 1000
+        for _ in range(4):
+            await three.ask(Method.HEARTBEAT, life=6, view=NO_VIEW.span())
+            c.check(await is_suspected(), node=2, observed="node 2 trusts it again",
+                    expected=f"{three.me} stays suspected when a word of life 6 comes")
 
 
 @test("Who suspects wrongly learns to wait", part="A", points=1, nodes=3,

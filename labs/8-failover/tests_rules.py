@@ -15,9 +15,17 @@ _LIMIT_S = 4.9   # a bit less than GROUP_LIMIT_MS, for clocks differ
 _UPDATES = "labs/8-failover/failover.h, struct update"
 
 
+def _alike(c: Any) -> List[Tuple[Any, Any]]:
+    """The frames of nodes, not those of the test, each with the first that has
+    its bytes: most are heartbeats, and need not be read again."""
+    first: Dict[Tuple[str, int, bytes], Any] = {}
+    return [(one, first.setdefault((one.type, one.method, one.payload), one))
+            for one in c.frames if one.frm in c.nodes]
+
+
 def _told(c: Any) -> List[Tuple[Any, View]]:
-    """Views that nodes have told of, and the frames; not what a test says."""
-    return views_in([frame for frame in c.frames if frame.frm in c.nodes])
+    """Views that nodes have told of, and the frames."""
+    return views_in([one for one, first in _alike(c) if one is first])
 
 
 @rule(source=_VIEWS, hint="The monitor's disk knows a view before anybody else "
@@ -63,19 +71,20 @@ def newest_told(c: Any) -> Optional[Breach]:
     """Heartbeats, and their answers, tell in which life their sender is, and of the
     newest view that it knows."""
     newest: Dict[Tuple[int, int], Tuple[View, Any]] = {}  # by node and life
-    for frame, view in _told(c) if c.proxy.name == "sim" else ():
-        if frame.method != Method.HEARTBEAT:
+    for frame, first in _alike(c) if c.proxy.name == "sim" else ():
+        msg = first.msg if frame.method == Method.HEARTBEAT else None
+        if not msg or "view" not in msg:
             continue
-        life, lives = frame.msg["life"], c.nodes[frame.frm].lives
+        life, lives = msg["life"], c.nodes[frame.frm].lives
+        view = view_in(msg["view"])
         if not 1 <= life <= lives:
             return Breach(f"node {frame.frm}, which was started {lives} times, tells "
                           "its own life", f"it says that it lives its life {life}",
                           [frame.n], frame.frm, hint="An answer has the life of who "
                           "answers, as a request has that of who asks.")
-        known, said = newest.setdefault((frame.frm, frame.msg["life"]),
-                                        (view, frame))
+        known, said = newest.setdefault((frame.frm, life), (view, frame))
         if view.number > known.number:
-            newest[frame.frm, frame.msg["life"]] = view, frame
+            newest[frame.frm, life] = view, frame
         elif view.number < known.number and \
                 frame.time_us > said.time_us + _LATE_US:
             return Breach(f"node {frame.frm}, which has told of {known}, tells of "
