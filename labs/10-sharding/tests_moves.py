@@ -23,12 +23,15 @@ async def did_nothing(c, shard):
     cases = [(None, "DEL"), (None, "PEXPIRE", HOUR_MS), ("word", "INCR"),
              ("word", "SETNX", "new"), ("word", "CAS", 0, "new"), (None, "GETDEL"),
              ("x" * 100_000, "APPEND", "x" * 430_000)]
-    told = {}
-    for number, (before, word, *rest) in enumerate(cases):
-        key = key_in(shard, f"{number}-")
+    told, sessions = {}, [await ask(c, 1, "SESSION", key_in(shard)) for _ in cases]
+    c.check(len(set(sessions)) == len(cases), node=1, observed=str(sessions),
+            expected="each session of a shard has a number of its own",
+            hint="It is a version: nothing has had it, nothing gets it again.")
+    for session, (before, word, *rest) in zip(sessions, cases):
+        key = key_in(shard, f"{session}-")
         if before:
             await says(c, 1, b"OK", "SET", key, before)
-        request = ("REQ", await ask(c, 1, "SESSION", key), 1, word, key, *rest)
+        request = ("REQ", session, 1, word, key, *rest)
         told[request] = await ask(c, 1, *request)
         await ask(c, 1, *(("DEL", key) if before else ("SET", key, "after")))
     await carry(c, shard, 1, 3, 2)
@@ -92,7 +95,8 @@ async def side_by_side(c, shards):
                                   for key, life_ms in lives_ms.items()])
         had = {shard: await ask_together(c, 1, reads[shard]) for shard in shards}
     steps, contents = {shard: [freeze, freeze, install, delete] for shard in shards}, {}
-    for shard in [*shards, *c.rng.sample(3 * shards, 3 * len(shards))]:
+    late, *others = c.rng.sample(shards, len(shards))
+    for shard in [*shards, *c.rng.sample(3 * others, 3 * len(others)), *[late] * 3]:
         step = steps[shard].pop(0)
         if step is freeze:
             contents[shard] = await freeze(c, 1, shard, 2, hint="A step is about one "

@@ -46,7 +46,7 @@ class Shard(Keys):
         self.promised = set()   # stamps that were answered Yes
         self.held = {}          # prepared: stamp -> replies, former values
         self.committed = set()  # of those whose home it is
-        self.base = c.rng.choice((0, 2**32 - 9, 2**61))     # of its counters
+        self.base = c.rng.choice((2**32 - 3, 2**61))    # of its counters
         self.floor = (0, 0)     # the highest stamp that has ended
 
     def locked(self):

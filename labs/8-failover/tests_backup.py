@@ -13,7 +13,8 @@ from conclave import test
 from .messages import Method
 from .tests_primary import LONG_MS, places
 from .tests_words import (CALM, HELD, JOINING, NO_VIEW, ONCE, ORDER, TOLD, Member,
-                          Request, changed, lead, restart, says, until_known, view_of)
+                          Request, View, changed, lead, restart, says, until_known,
+                          view_of)
 
 TWO, THREE, FOUR = Member(2, 1), Member(3, 1), Member(4, 1)
 
@@ -113,6 +114,20 @@ async def old_primary(c):
                          f"is update {stamp[1]} of view {stamp[0]}")
         if wanted and (view.number, number) > stamp:
             value, stamp = brings, (view.number, number)
+    await two_primaries(c, three, four, monitor.view.number + 2, states)
+
+
+async def two_primaries(c, three, four, first, states):
+    """Node 4 follows node 3, with a lower number; then node 2 leads."""
+    (_, a), (_, b), (last, like) = states
+    old, new = View(first, (THREE, FOUR, TWO)), View(first + 1, (FOUR, TWO))
+    await three.update(old, 2005, TWO, a)
+    await four.tell(new)
+    c.check(not await three.update(old, 2006, TWO, b), node=2, observed="it takes it",
+            expected=f"node 2, which knows {new}, refuses an update of the view before")
+    await four.update(new, 2005, TWO, like)
+    await four.tell(View(first + 2, (TWO,)))
+    await says(c, 2, last, "GET", "x", rule=ORDER)
 
 
 async def next_view(c, monitor):

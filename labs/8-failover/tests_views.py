@@ -28,20 +28,37 @@ async def compares(c):
     await draws(c, 1)
 
 
+def any_request(c, view, nodes, lives):
+    """For which view, by whom, whether it adds, whom. Small groups grow, whole ones
+    shrink."""
+    adds = c.rng.random() >= (len(view.members) / len(nodes)) ** 3
+    strangers = [Member(node, life) for node in nodes for life in lives]
+    outside = [one for one in strangers if one.id not in dict(view.members)]
+    by, who = (c.rng.choice(strangers if c.rng.random() < 0.2 else likely or outside)
+               for likely in (view.members, outside if adds else view.members))
+    return max(0, view.number + c.rng.choice([0] * 8 + [1, -1])), by, adds, who
+
+
+def kind_of(view, asked, by, adds, who):
+    """What the monitor's rules can tell of a request."""
+    lives = dict(view.members)
+    return (asked - view.number, adds, by == who, min(len(view.members), 2), *(
+        one.id in lives and (one.life < lives[one.id], one.life > lives[one.id],
+                             one.id == view.members[0].id) for one in (by, who)))
+
+
 async def draws(c, *lives):
-    """The servers ask for changes from the first view on: it is drawn by whom, of whom,
-    in which lives, meant for which view. Small groups grow, whole ones shrink."""
+    """The servers ask for changes from the first view on: any, and rather one of a
+    kind that has not come yet."""
     seats = {seat.id: seat for seat in await around(c, 1, *list(c.ids)[1:])}
-    view = View(0, ())
+    view, met = View(0, ()), set()
     for turn in range(200):
-        adds = c.rng.random() >= (len(view.members) / len(seats)) ** 3
-        strangers = [Member(node, life) for node in seats for life in lives]
-        outside = [one for one in strangers if one.id not in dict(view.members)]
-        by, who = (c.rng.choice(strangers if c.rng.random() < 0.2 else likely or outside)
-                   for likely in (view.members, outside if adds else view.members))
+        drawn = [any_request(c, view, seats, lives) for _ in range(8)]
+        asked, by, adds, who = next(
+            (one for one in drawn if kind_of(view, *one) not in met), drawn[0])
         if turn < 10 and by == who:
             continue   # at first each asks for another one
-        asked = max(0, view.number + c.rng.choice([0] * 8 + [1, -1]))
+        met.add(kind_of(view, asked, by, adds, who))
         with c.story.quiet():
             seen = await seats[by.id].change(asked, adds, who, by)
         before, view = view, changed(view, asked, by, adds, who)
@@ -124,7 +141,7 @@ async def remembers(c):
         now = view_in((await two.ask(Method.VIEW, after=3))["view"])
         c.check(told == now, expected=f"{told}, which was told when the note had "
                 "failed, is there after a restart", observed=f"{now} is", node=1)
-    for turn in range(24 if c.proxy.name == "sim" else 2):
+    for turn in range(36 if c.proxy.name == "sim" else 2):
         await crowd(c, turn, two, three)
     await while_it_starts(c, two, three)
 
@@ -152,12 +169,12 @@ async def crowd(c, turn, *seats):
     if is_sim and turn % 2:
         await c.disk.set(1, fail_at=1)
     calls, may_follow = [], {view}
-    for _ in range(4):
+    for place in range(4):
         seat, who = any_change(c, view, seats)
         may_follow.add(changed(view, view.number, seat.me, who not in view.members, who))
         call = await seat.send(Method.CHANGE, expected=view.number, by=seat.me.life,
                                id=who.id, life=who.life, adds=who not in view.members)
-        gives_up = c.rng.random() < 0.3
+        gives_up = place == turn // 2 % 4 - 1
         c.note(f"{seat.me} asks to {'remove' if who in view.members else 'add'} {who}, "
                f"meant for {view}" + ", and gives up soon" * gives_up)
         await c.sleep(c.rng.randint(1, 10))
@@ -175,7 +192,7 @@ async def crowd(c, turn, *seats):
     await c.sleep(300)      # the notes of those who have given up are written
     if is_sim:
         await c.disk.set(1, fail_at=0)
-    if turn % 3:
+    if turn % 5:
         await restart(c, 1, *seats)
     now = view_in((await seats[0].ask(Method.VIEW, after=0))["view"])
     c.check(told - {view} <= {now} <= may_follow, node=1,
@@ -219,6 +236,7 @@ async def subscribers(c):
     before = await coroutines(c, 1)
     for after in range(1, 101):
         call = await four.send(Method.VIEW, after=after, budget_ms=100_000)
+        await c.sleep(20 * (after < 3))
         await four.ask_on.send("CANCEL", call_id=call)
     # What follows them is answered: the monitor has read them all.
     await four.answer_to(await four.send(Method.VIEW, after=0, budget_ms=100_000))

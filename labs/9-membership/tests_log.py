@@ -222,7 +222,8 @@ async def follows_the_log(c):
            "yet.")
 async def in_snapshots(c):
     """Node 4 is given a vote, which is committed and goes into a snapshot; then it
-    is to be removed, which is not committed, and is cut off after a restart."""
+    is to be removed, which is not committed, and is cut off after a restart. Then
+    another snapshot is taken."""
     two, three, four = await voters(c, 2, 3, 4)
     await two.give(TERM, entries=[(TERM, entry(1, 2, 3, 4)),
                                   (TERM, entry(1, 2, 3))], commit=1)
@@ -233,6 +234,13 @@ async def in_snapshots(c):
     two.votes = True
     await stands_in_vain(c, [two, three, four], "a majority of 1, 2, 3, 4 is "
                          "three", KEPT)
+    await three.append(3 * TERM, 2, 2 * TERM, commit=2)
+    await c.cmd(1, "SNAPSHOT")
+    await power_cut(c, three)
+    found = await members(c, 1)
+    c.check(found == [1, 2, 3, 4], node=1, observed=str(found),
+            expected="the next snapshot has the voters 1, 2, 3, 4, too",
+            hint="No entry with voters was applied since: they came with a snapshot.")
 
 
 @test("A snapshot shows one moment, though commands go on", part="A", points=1,
