@@ -227,6 +227,36 @@ class Asked:
                      hint=_why(self.text.startswith("GET"), wanted, reply))
 
 
+async def overtaken(c: Any, seats: List[Replica], first: str, second: str) -> None:
+    """A second command at node 1 comes after what others have written meanwhile,
+    whatever the first one has found."""
+    def asks(word: str, value: str) -> Asked:
+        return Asked(c, word, "x", *[value] * (word == "SET"))
+
+    def others_write(value: bytes) -> None:
+        """Above all that node 1 has told, however its counters leap."""
+        counter = max(*(one.cells["x"].stamp[0] for one in seats),
+                      *(msg["counter"] for one in seats for msg in one.requests(LOCAL_WRITE)))
+        for one in seats:
+            one.cells["x"] = Cell((counter + 1000, 7), value)
+
+    others_write(b"before")
+    for one in seats:
+        one.holds = {LOCAL_WRITE}
+    hangs = asks(first, "first")
+    await c.until(lambda: hangs.is_answered or any(one.held for one in seats),
+                  what=f"{hangs.text} is in its second phase")
+    others_write(b"meanwhile")
+    asked = asks(second, "second")
+    await c.sleep(100)
+    for one in seats:
+        await one.release()
+    await hangs.reply()
+    await asked.gives(b"OK" if second == "SET" else b"meanwhile")
+    if second == "SET":
+        await Asked(c, "GET", "x").gives(b"second")
+
+
 def said(reply: Any) -> str:
     """A client's answer, for people."""
     if reply is None:

@@ -211,7 +211,8 @@ class Group:
                 continue
             made_ms, came_ms = self.holds.get(one, (-1.0, -1.0))
             for asked in self.answered:
-                if (made_ms if asked.words == WRITE else came_ms) < asked.sent_ms:
+                holds_ms = made_ms if asked.words == WRITE else came_ms
+                if holds_ms < asked.sent_ms:
                     self.lack = self.lack or (one, asked, view)
 
     def check(self) -> None:
