@@ -110,7 +110,6 @@ class Server(Place):
         msg, stamp = frame.msg, stamp_of(frame)
         follows = stamp == (self.stamp[0], self.stamp[1] + 1)
         taken = not refuses and msg["to"] == self.me.life \
-            and stamp[0] >= self.view.number \
             and (msg["is_state"] or follows or stamp <= self.stamp)
         if taken:
             self.stamp = max(self.stamp, stamp)
@@ -205,9 +204,9 @@ class Group:
         """Notes a member that lacks what was answered. A life that has ended
         before node 2 has heard of it as a member will never lead."""
         view = self.monitor.view
+        living = [one.me for one in self.servers.values()]
         for one in view.members:
-            if one == TWO or one not in self.known.members \
-                    and one != self.servers[one.id].me:
+            if one == TWO or one not in (*self.known.members, *living):
                 continue
             made_ms, came_ms = self.holds.get(one, (-1.0, -1.0))
             for asked in self.answered:
