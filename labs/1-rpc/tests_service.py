@@ -170,9 +170,10 @@ async def drain(c):
     0. In further lives its last request does not end well."""
     one, three = await around(c, 2, 1, 3)
     await c.cmd(2, "SERVICE.FORWARD", 3)
-    calls = [await one.ask(Service.ECHO, body=b"slow")
-             for _ in range(2)]
-    asked = [await three.asked() for _ in calls]
+    calls, asked = [], []
+    for _ in range(2):  # one by one: either may be served first
+        calls.append(await one.ask(Service.ECHO, body=b"slow"))
+        asked.append(await three.asked())
     await begin_drain(c, one)
     for method in Service.ECHO, Service.ADD:
         check_refused(c, await one.call(method), "while draining")
