@@ -232,10 +232,11 @@ async def new_lease(c):
                   what="node 1 leads again, in a later term", rule=READS)
     await says(c, 1, b"OK", "SET", "x", "2", rule=READS)
     began_ms = silence(c, two, three)
-    c.node(1).late_alarms(HOUR_MS)
+    c.node(1).late_alarms(15_000)   # and no later: the round below may need that timer
     await check_held(c, "both have stored what was just written", b"2")
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
     waiting = await check_over(c, "nobody has answered anything since")
+    c.node(1).late_alarms(0)
     await two.release()
     reply = await waiting.reply()
     c.check(reply == b"2", expected="x is '2'", observed=repr(reply),
