@@ -110,6 +110,14 @@ class Judged(unittest.TestCase):
         self.assertEqual(asyncio.run(record(b"1")).judge(CHECK), [])
         self.assertNotEqual(asyncio.run(record(None)).judge(CHECK), [])
 
+    def test_a_number_that_no_store_gives_is_the_nodes_fault(self):
+        for request, reply in (("DEL x", 7), ("EXISTS x", -1),
+                               ("CAS x 1 b", 0), ("GETM x", [b"a", 0])):
+            made = history(("SET x a", b"OK"), (request, reply))
+            with self.subTest(request), self.assertRaises(Failure) as raised:
+                made.judge(CHECK)
+            self.assertIn(request.split()[0], raised.exception.observed)
+
     def test_without_the_checker_there_is_no_verdict(self):
         with self.assertRaises(GraderError):
             history(*self.STALE).judge(None)

@@ -43,6 +43,7 @@ _CPU_LIMIT_S = 60
 # An operation in the checker's explanation: its client, and when it was asked.
 _SUSPECT = re.compile(r"  client \d+ +(\d+\.\d+) s ")
 _ANSWERED = re.compile(r"Up to .*, answered at (\d+\.\d+) s, all is well")
+_NEVER_GIVEN = re.compile(r":(\d+): an answer that this request never has")
 # How the bytes are written that do not stand for themselves between quotes.
 _ESCAPES = {byte: f"\\x{byte:02x}" for byte in range(256)
             if not 32 <= byte < 127}
@@ -96,7 +97,8 @@ class History:
         return [_line(one) for one in kept]
 
     def judge(self, checker: Optional[pathlib.Path]) -> List[str]:
-        """Asks the checker: [], or its reasons why no store explains it."""
+        """Asks the checker: [], or its reasons why no store explains it. A
+        Failure if an answer is one that no store ever gives."""
         lines = self.lines()
         if not lines:
             return []
@@ -107,6 +109,12 @@ class History:
             return []
         if status == 1:
             return said[1:] or ["no order explains it"]
+        strange = _NEVER_GIVEN.search(" ".join(said))
+        if strange:
+            raise Failure("each command gets an answer that it can have",
+                          lines[int(strange[1]) - 1].split(" ", 3)[3],
+                          hint="A version is above 0, and one key counts 0 or "
+                          "1. Is this the answer of another command?")
         raise GraderError("the checker of histories gives no verdict: "
                           + " ".join(said))
 
