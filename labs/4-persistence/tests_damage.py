@@ -52,7 +52,7 @@ def places(c: Any, region: Region, every: int) -> List[int]:
 # In the simulated world only: a real disk does not tear where it is told.
 @test("A write that was torn at any byte is as if it had never been", part="A",
       points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
-      needs="serves",
+      needs="serves", about="durable",
       hint="Read the last record as anybody might have left it: a length that "
            "leads nowhere, a checksum that does not fit. Cut it off, and go "
            "on from there.")
