@@ -59,18 +59,26 @@ async def meet_the_dead(c: Any, first: int) -> None:
 
 
 async def one_home_is_lost(c: Any, first: int) -> None:
-    """A node meets two locks, and does not reach the home of the first."""
+    """Two nodes meet two locks, and for long do not reach the home of the
+    first, which has committed."""
     keys = [key_in(SPREAD[2], name) for name in ("waits", "goes")]
+    await votes_yes(c, SPREAD[1], first, ["GET", key_in(SPREAD[1])])
     for turn, home in enumerate((SPREAD[1], SPREAD[0])):
         await votes_yes(c, SPREAD[2], first + turn, ["SET", keys[turn], "new"],
                         home=home)
-    await c.cut(2, 3)
-    waits = asked(c, 3, "GET", keys[0])
+    await commit(c, SPREAD[1], first)
+    await c.isolate(2)
+    waits = [(b"new", asked(c, 3, "GET", keys[0])),
+             ([b"new"], transacting(c, 5, ["GET", keys[0]]))]
     await c.sleep(300)
     await gets(c, asked(c, 3, "GET", keys[1]), f"a read of {keys[1]}", None,
                ENDS)
+    await c.sleep(CUT_MS)
     await c.heal()
-    await gets(c, waits, f"a read of {keys[0]}", None, ENDS)
+    for wanted, task in waits:
+        await gets(c, task, f"a read of {keys[0]}", wanted, ENDS, hint=(
+            "Its home has committed, and could not be reached for a while. No "
+            "answer is not the answer \"aborted\"."))
 
 
 async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int

@@ -13,6 +13,9 @@ from .tests_words import (ANYBODY, EAGER, IN_FORCE, KEPT, LEAVES, MAY_LEAD, TERM
                           WATCH, Change, entry, is_elected, is_quiet, leads_no_more,
                           members, stands_in_vain, voters, voters_in)
 
+OLD = ("What do you remember of the log, and when is it old? Entries are cut "
+       "off, and others take their place, perhaps as many.")
+
 
 @test("Voters are in force as soon as they are in the log", part="A", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
@@ -150,6 +153,20 @@ class Log:
                                                rng.randint(self.commit, len(log))))
         await self.seats[term // TERM % 2].give(term, prev, former, log[prev:], self.commit)
 
+    async def changes_its_end(self, first):
+        """Leader after leader replaces the last one or two entries, by fewer,
+        as many or more, and commits nothing. The voters are asked for after
+        each."""
+        rng, log = self.c.rng, self.entries
+        for term in range(first, first + 12):
+            del log[max(self.commit, len(log) - rng.randint(1, 2)):]
+            prev, former = len(log), log[-1][0] if log else 0
+            for _ in range(rng.randint(1, 3)):
+                changed = entry(*sorted(self.voters() ^ {rng.randint(3, 5)}))
+                log.append((term, rng.choice((changed, b"", b""))))
+            await self.seats[0].give(term, prev, former, log[prev:])
+            await self.check_voters(OLD)
+
     async def takes_a_snapshot(self):
         """Of what it has applied, at once or a little later."""
         await self.c.sleep(self.c.rng.choice((0, 4)) * self.c.config["apply_ms"])
@@ -192,12 +209,12 @@ class Log:
 async def follows_the_log(c):
     """Entries come and are cut off, some of them with voters; some are committed, and
     applied slowly. The node takes snapshots, and loses its power. At times it is asked for
-    the voters, and at times left alone until its timeout has passed."""
+    the voters, and at times left alone until its timeout has passed. At last only the
+    end of its log changes."""
     log = Log(c, await voters(c, 2, 3))
     for turn in range(1, 37):
         is_calm = turn > 24
-        hint = ("What do you remember of the log, and when is it old? Entries are cut "
-                "off, and others take their place, perhaps as many.")
+        hint = OLD
         if c.rng.random() < 0.3:    # the new term comes before its entries
             await log.seats[turn % 2].append(TERM * turn)
             await log.check_voters(hint)
@@ -213,6 +230,7 @@ async def follows_the_log(c):
             await log.check_campaigns()
         if c.rng.random() < 0.9:
             await log.check_voters(hint)
+    await log.changes_its_end(TERM * (turn + 1))
 
 
 @test("Voters come back with a snapshot, as its last entry left them", part="A",
