@@ -9,16 +9,17 @@ from conclave import test
 from conclave_lab_10_sharding.tests_words import ALONE, key_in, move
 
 from .messages import END, PREPARE
-from .rules import UNTOLD, sent
-from .tests_words import (ENDS, FIVE, HIGH, SPREAD, WHOLE, abort, asked,
-                          commit, gets, spread, transact, transacting,
-                          votes_yes)
+from .rules import UNTOLD, Stamp, sent
+from .tests_words import (ENDS, FIVE, HIGH, SPREAD, WHOLE, asked, commit, end,
+                          gets, spread, transact, transacting, votes_yes)
 
 # Of each shard, the node that serves it.
 AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
       SPREAD[2]: 3}
 CUT_MS = 11_000     # longer than anybody would choose to wait
 TASK_7 = "labs/11-transactions/README.md, Task 7"
+FATES = ("COMMIT", "ABORT", "COMMIT", None)   # one after the other
+BECAME = {"COMMIT": "COMMITTED", "ABORT": "ABORTED"}
 Key = Tuple[int, str]   # its shard, and its name
 
 
@@ -28,34 +29,37 @@ def drawn_keys(c: Any, name: str, least: int = 2) -> List[Key]:
     return [(shard, key_in(shard, name)) for shard in shards]
 
 
-async def left_behind(c: Any, counter: int) -> List[Tuple[Key, Any]]:
+async def left_behind(c: Any, counter: int, writer: int
+                      ) -> List[Tuple[Key, Any]]:
     """A dead coordinator has prepared some shards, or all: its keys, each with
     the End that home is to get from it, if any."""
-    keys = drawn_keys(c, f"dead{counter}-")
-    home = keys[0][0]
-    fate = c.rng.choice((commit, commit, abort, None))
+    keys = drawn_keys(c, f"dead{counter}.{writer}-")
+    fate = FATES[(counter + writer) % len(FATES)]
     for shard, key in keys if fate else keys[:c.rng.randint(2, 3)]:
-        await votes_yes(c, shard, counter, ["SET", key, "new"], home=home)
+        await votes_yes(c, shard, counter, ["SET", key, "new"],
+                        home=keys[0][0], writer=writer)
     return [(key, fate) for key in keys]
 
 
-async def meet_the_dead(c: Any, first: int) -> None:
-    """Clients meet the locks of five dead coordinators at the same moment:
+async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
+                        ) -> None:
+    """Clients meet the locks of dead coordinators, with a pause between them:
     where the keys are served, or by way of node 5."""
-    left = [await left_behind(c, first + turn) for turn in range(5)]
-    for turn, ((home, _), fate) in enumerate(keys[0] for keys in left):
+    left = [await left_behind(c, *stamp) for stamp in stamps]
+    for (counter, writer), (((home, _), fate), *_) in zip(stamps, left):
         if fate:
-            await fate(c, home, first + turn)
+            await end(c, home, counter, fate, BECAME[fate], writer=writer)
     reads = []
     for (shard, key), fate in sum(left, []):
-        wanted = b"new" if fate is commit else None
+        wanted = b"new" if fate == "COMMIT" else None
         reads.append((key, wanted, asked(c, AT[shard], "GET", key))
                      if c.rng.random() < 0.7 else
                      (key, [wanted], transacting(c, 5, ["GET", key])))
+        await c.sleep(pause_ms)
     for key, wanted, task in reads:
         await gets(c, task, f"a read of {key}", wanted, ENDS, hint=(
-            "Its shard is told what its home has answered. Several locks are "
-            "being resolved on one node: what do the callers share?"))
+            "Its shard is told what its home has answered of that very stamp. "
+            "One node resolves several locks: what do the callers share?"))
 
 
 async def one_home_is_lost(c: Any, first: int) -> None:
@@ -136,8 +140,9 @@ async def many_at_once(c):
     await spread(c)
     await move(c, 4, 2, SPREAD[1] + 1)
     await c.link("*", "*", delay_ms=5, jitter_ms=10)
-    for first in (HIGH, HIGH + 10**12):     # above what coordinators take
-        await meet_the_dead(c, first)
+    await meet_the_dead(c, [(HIGH + turn, 7) for turn in range(5)], 0)
+    later = HIGH + 10**12       # above what coordinators take meanwhile
+    await meet_the_dead(c, [(later, 7 + turn) for turn in range(6)], 60)
     await one_home_is_lost(c, HIGH + 2 * 10**12)
     for node in (1, 2, 3):
         await c.link("*", "*", delay_ms=5, jitter_ms=10)

@@ -13,7 +13,7 @@ from conclave import test
 
 from .messages import Method
 from .tests_causes import explained, lately, not_beating
-from .tests_words import (ACCURATE, CALM, COMPLETE, LIVES, NO_VIEW, Member, View, around,
+from .tests_words import (ACCURATE, COMPLETE, LIVES, NO_VIEW, Member, View, around,
                           beliefs, view_of)
 
 NODES = 4
@@ -122,27 +122,29 @@ async def notices_death(c):
            "life from the next?")
 async def notices_restart(c):
     """Node 3 is killed and started, twice. Then (in the simulated world) it is
-    suspected before it is started again, and once more, eight times."""
-    for life in (2, 3):
+    by turns suspected before it is started again, and back at once."""
+    async def is_known() -> bool:
+        for node in (1, 2, 4):
+            one = (await beliefs(c, node))[3]
+            if not one.trusted or one.life != c.nodes[3].lives:
+                return False
+        return True
+
+    async def is_back_at_once() -> None:
         await c.restart(3)
+        await c.until(is_known, what="all know that node 3 lives its life "
+                      f"{c.nodes[3].lives}, and trust it",
+                      hint="detector_changed is broadcast when a life "
+                           "changes, too.")
 
-        async def is_known() -> bool:
-            for node in (1, 2, 4):
-                one = (await beliefs(c, node))[3]
-                if not one.trusted or one.life != life:
-                    return False
-            return True
-
-        await c.until(is_known, what=f"all know that node 3 lives its life "
-                                     f"{life}, and trust it",
-                      hint="detector_changed is broadcast when a life changes, "
-                           "too.")
+    for _ in range(2):
+        await is_back_at_once()
 
     async def is_suspected() -> bool:
         return not (await beliefs(c, 2))[3].trusted
 
     first_ms = 0.0
-    for _ in range(8 if c.proxy.name == "sim" else 0):
+    for _ in range(6 if c.proxy.name == "sim" else 0):
         await c.kill(3)
         killed_ms = c.now_ms()
         limit_s = 3 * max(first_ms, c.config["detect_ms"]) / 1000 if first_ms else 2
@@ -153,17 +155,31 @@ async def notices_restart(c):
         first_ms = first_ms or c.now_ms() - killed_ms
         await c.start(3)
         await until_trusted(c, [3], [2], ACCURATE, "node 2 trusts node 3 again")
+        await is_back_at_once()
 
 
 @test("A late word of a former life changes nothing", part="A", points=1,
-      nodes=3, peers=[1, 3], config=CALM, rule=LIVES)
+      nodes=3, peers=[1, 3], config={"detect_ms": 400}, rule=LIVES)
 async def former_life(c):
-    """Node 3 is heard in its life 7, and then a heartbeat of its life 6
-    arrives. The next one tells of a view that cannot be."""
+    """Node 3 is heard in its life 7, and then heartbeats and answers of its
+    life 6 arrive. The next one tells of a view that cannot be."""
+    async def known() -> int:
+        return (await beliefs(c, 2))[3].life
+
     _, three = await around(c, 2, 1, 3)
-    for life in (7, 6):
-        await three.ask(Method.HEARTBEAT, life=life, view=NO_VIEW.span())
-        check_life(c, 2, 3, (await beliefs(c, 2))[3].life, 7)
+    three.me = Member(3, 7)
+
+    async def is_heard() -> bool:
+        return await known() == 7
+
+    await c.until(is_heard, what="node 2 tells of node 3's life 7, which is "
+                  "in its heartbeats and in its answers", hint="TRUSTS shows "
+                  "what detector_life said when detector_changed was "
+                  "broadcast last. That is due when a life changes, too.")
+    three.me = Member(3, 6)
+    await three.ask(Method.HEARTBEAT, life=6, view=NO_VIEW.span())
+    await c.sleep(c.config["detect_ms"])
+    check_life(c, 2, 3, await known(), 7)
     await three.outcome_of(await three.send(Method.HEARTBEAT, life=7,
                                             view=STRANGE.span()))
     view = await view_of(c, 2)

@@ -4,8 +4,7 @@ In the simulated world, where five seconds cost nothing."""
 from __future__ import annotations
 
 import asyncio
-import itertools
-from typing import Any, Dict, List, Set, Tuple
+from typing import Any, Dict, List, Sequence, Set, Tuple
 
 from conclave import test
 
@@ -21,6 +20,9 @@ LIMIT = "labs/8-failover/server.h, await_group_execute: RPC_TIMEOUT, after " \
 # for each, that only one of them can be lost within five seconds.
 TROUBLES = ("goes to a member that serves no more", "is refused", "is lost",
             "breaks its stream")
+# What a member does that does not serve: always the same, or any of two.
+OTHERS = (("is silent",), ("refuses",), ("hangs up",),
+          ("is silent", "refuses"))
 
 
 class Server(Place):
@@ -38,8 +40,11 @@ class Server(Place):
         group.ids.setdefault(msg["command"], set()).add(
             (msg["client"], msg["sequence"]))
         if self.id != group.serves:
-            if self.c.rng.random() < group.refuses:
+            does = self.c.rng.choice(group.others)
+            if does == "refuses":
                 await self.asked_on.reply(frame, outcome=REFUSED, text="no")
+            elif does == "hangs up":
+                await self.hang_up()
             return
         fate = group.first.pop(msg["command"], None)
         if fate == "is refused":
@@ -63,7 +68,7 @@ class Group:
         self.c = c
         self.servers = [Server(self, node) for node in (3, 4)]
         self.serves = 0         # who answers; 0: nobody
-        self.refuses = 0.0      # how often the other one refuses, or is silent
+        self.others: Sequence[str] = OTHERS[0]  # what the other one does
         self.delay_ms = 0       # of an answer
         self.first: Dict[bytes, str] = {}       # by command
         self.ids: Dict[bytes, Set[Tuple[int, int]]] = {}    # by command
@@ -89,11 +94,11 @@ class Group:
     async def serve(self, keys: List[str], trouble: str, delay_ms: int
                     ) -> None:
         """Some clients ask at once, and each has its own answer."""
-        c, rng = self.c, self.c.rng
+        c = self.c
         self.serves, self.delay_ms = 0, delay_ms
-        self.refuses = rng.choice((0, 0.5, 1))
         c.note(f"the first attempt of each next command {trouble}; an answer "
-               f"takes {delay_ms} ms")
+               f"takes {delay_ms} ms; a member that does not serve "
+               + ", or ".join(self.others))
         if trouble != TROUBLES[0]:
             self.first = {command("GET", key): trouble for key in keys}
             await self.next_view(serves=True)
@@ -117,7 +122,7 @@ class Group:
     async def serve_nobody(self) -> None:
         """No member answers. Views come and go, once there is a first one."""
         c = self.c
-        self.serves, self.refuses = 0, c.rng.choice((0, 0.5))
+        self.serves, self.others = 0, c.rng.choice(OTHERS[::3])
         begun_ms = c.now_ms()
         asked = asyncio.ensure_future(c.cmd(2, "GET", "none", timeout_s=60))
         while not asked.done() and c.now_ms() < begun_ms + 10_000:
@@ -137,8 +142,11 @@ async def asks(c: Any) -> None:
     await group.begin()
     await group.serve_nobody()
     await group.next_view()
-    for turn, case in enumerate(itertools.product(TROUBLES, (0, 300))):
-        await group.serve([f"{turn}{letter}" for letter in "abc"], *case)
+    for delay_ms in (0, 300):
+        for turn, others in enumerate(c.rng.sample(OTHERS, len(OTHERS))):
+            group.others = others
+            keys = [f"{turn + delay_ms // 60}{letter}" for letter in "abc"]
+            await group.serve(keys, TROUBLES[turn], delay_ms)
     c.note("from now on nodes 3 and 4 send and answer no heartbeats")
     for one in group.servers:
         one.is_mute = True

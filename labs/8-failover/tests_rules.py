@@ -152,18 +152,28 @@ def rising(c: Any) -> Optional[Breach]:
 @rule(source="labs/8-failover/view.h, await_view_beyond", hint="A wait for a condition "
       "ends when something has changed. Was it this?")
 def beyond(c: Any) -> Optional[Breach]:
-    """A View call is answered by a view above the caller's number."""
+    """A View call is answered by a view above the caller's number, and a
+    Change by the current one."""
     after: Dict[Tuple[int, int], int] = {}
+    newest: Dict[int, View] = {}    # that a node has answered
     for frame in c.frames:
-        if frame.method != Method.VIEW:
+        if frame.method not in (Method.VIEW, Method.CHANGE):
             continue
         call, msg = (frame.stream, frame.call_id), frame.msg or {}
         if "after" in msg:
             after[call] = msg["after"]
-        elif "view" in msg and frame.frm in c.nodes \
-                and view_in(msg["view"]).number <= after.get(call, -1):
-            return Breach(f"a view above {after[call]}", str(view_in(msg["view"])),
-                          [frame.n], frame.frm)
+        if "view" not in msg or frame.frm not in c.nodes:
+            continue
+        view = view_in(msg["view"])
+        told = newest[frame.frm] = max(view, newest.get(frame.frm, view))
+        if view.number <= after.get(call, -1):
+            return Breach(f"a view above {after[call]}", str(view), [frame.n],
+                          frame.frm)
+        if frame.method == Method.CHANGE and view.number < told.number \
+                and c.proxy.name == "sim":
+            return Breach(f"the current view: node {frame.frm} has told of "
+                          f"{told}", str(view), [frame.n], frame.frm,
+                          hint="The view may change while a request waits.")
     return None
 
 

@@ -101,10 +101,12 @@ async def ten_rounds(c):
         "It has answered this leader before. Since when is it silent?"))
     await four.release()
     await loses_what_four_has(c, two, three, four)
+    await c.link(4, 1, delay_ms=40)     # its refusal is its last word for a while
     joins = Change(c, "ADD", 4)
     for _ in range(2):
         await joins.waits("node 4 has stored nothing of this leader's term", ROUNDS)
         await four.release()
+    await c.heal()
     four.most = None
     await joins.says(b"OK", ROUNDS, "its second round is short", hint=(
         "Ten rounds are those of one attempt, and the one before has used up its own."))

@@ -235,7 +235,8 @@ def describe(words: Any) -> str:
         text = word.decode(errors="replace") if isinstance(word, bytes) \
             else str(word)
         if not text.isprintable():
-            text = f"({len(word)} bytes)"
+            text = f"({len(word)} bytes)" if len(word) > 16 else \
+                ascii(text)[1:-1]
         shown.append(text if len(text) <= 32 else
                      f"{text[:24]}...({len(text)} characters)")
     return " ".join(shown)
