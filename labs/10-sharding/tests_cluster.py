@@ -53,7 +53,7 @@ def drawn(c: Any) -> List[int]:
 
 
 @test("Shards move while their clients read and write", part="D", points=3,
-      groups=THREE, config=CALM, rule=MOVES)
+      groups=THREE, config=CALM, rule=MOVES, about="snapshot-equal")
 async def many_clients(c):
     """Five clients, eight moves, and messages that take some time. In each shard a
     key has an hour to live, by the state's time: it has one end on all nodes."""

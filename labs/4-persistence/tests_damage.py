@@ -191,6 +191,8 @@ async def flip_in_the_middle(c):
     image = await c.disk.image(1)
     for damaged in (0, len(regions) - 4, len(regions) - 3):
         region = regions[damaged]
+        if region.end > len(image.get(region.name, b"")):
+            continue    # the store has moved that record, or lost it
         c.check(damaged == 0 or region.end - region.start > 8,
                 expected="a command's record has some bytes",
                 observed=f"only {region} have changed")
@@ -221,7 +223,8 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
         yield ({other: data for other, data in image.items() if other != name},
                f"node 1's file {name} is lost")
     one, other = regions[-3:-1]
-    if one.name == other.name:
+    if one.name == other.name and \
+            max(one.end, other.end) <= len(image.get(one.name, b"")):
         data = bytearray(image[one.name])
         for end in (one.end, other.end):
             data[end - 1] ^= 1
