@@ -11,7 +11,9 @@ from conclave_lab_10_sharding.tests_words import ALONE, key_in, move
 from .messages import END, PREPARE
 from .rules import UNTOLD, Stamp, sent
 from .tests_words import (ENDS, FIVE, HIGH, SPREAD, WHOLE, asked, commit, end,
-                          gets, spread, transact, transacting, votes_yes)
+                          gets, spread, transact, transacting, until_sent,
+                          votes_yes)
+from .tests_words import sent as sent_for
 
 # Of each shard, the node that serves it.
 AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
@@ -85,6 +87,23 @@ async def one_home_is_lost(c: Any, first: int) -> None:
             "answer is not the answer \"aborted\"."))
 
 
+async def commits_just_before(c: Any, counter: int) -> None:
+    """Node 5 has waited for a lock at home, and asks home to abort. The
+    coordinator's commit is there first."""
+    keys = [key_in(shard, "slow") for shard in SPREAD[:2]]
+    for shard, key in zip(SPREAD, keys):
+        await votes_yes(c, shard, counter, ["SET", key, "new"], home=SPREAD[0])
+    await c.link(5, 1, delay_ms=60)
+    count = len(sent_for(c, 5, END, SPREAD[0]))
+    read = transacting(c, 5, ["GET", keys[0]])
+    await until_sent(c, 5, END, SPREAD[0], count)
+    await commit(c, SPREAD[0], counter)
+    await gets(c, read, f"a read of {keys[0]}", [b"new"], ENDS)
+    await gets(c, asked(c, 2, "GET", keys[1]), f"a read of {keys[1]}", b"new",
+               ENDS, hint="Only the coordinator sends Forget: it alone knows "
+               "that all other shards have been told.")
+
+
 async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
                 ) -> None:
     """A transaction at node 4, of which the last shard may refuse its part."""
@@ -144,6 +163,7 @@ async def many_at_once(c):
     later = HIGH + 10**12       # above what coordinators take meanwhile
     await meet_the_dead(c, [(later, 7 + turn) for turn in range(6)], 60)
     await one_home_is_lost(c, HIGH + 2 * 10**12)
+    await commits_just_before(c, HIGH + 3 * 10**12)
     for node in (1, 2, 3):
         await c.link("*", "*", delay_ms=5, jitter_ms=10)
         await outlast_a_cut(c, node)

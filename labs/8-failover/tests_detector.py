@@ -194,7 +194,7 @@ async def former_life(c):
       needs="former_life", rule="labs/8-failover/README.md, Task 2",
       hint="Compare the life first. Nothing follows from a word of one that is over.")
 async def last_words(c):
-    """Node 3 dies in its life 7, and is suspected. Then heartbeats of its life 6 arrive.
+    """Node 3 dies in its life 7, and is suspected. Then words of its life 6 arrive.
     It comes back, and dies again."""
     async def is_suspected() -> bool:
         return not (await beliefs(c, 2))[3].trusted
@@ -208,10 +208,12 @@ async def last_words(c):
         await c.until(is_suspected, what=f"node 2 suspects {three.me} as soon as any "
                       "other", limit_s=limit_s, rule=COMPLETE)
         limit_s = 3 * max(c.now_ms() - died_ms, c.config["detect_ms"]) / 1000
-        for _ in range(4):
-            await three.ask(Method.HEARTBEAT, life=6, view=NO_VIEW.span())
+        three.me, three.is_mute = Member(3, 6), False
+        for _ in range(8):
+            await c.sleep(c.config["detect_ms"] / 8)
             c.check(await is_suspected(), node=2, observed="node 2 trusts it again",
-                    expected=f"{three.me} stays suspected when a word of life 6 comes")
+                    expected=f"node 3, dead in its life {life}, stays suspected "
+                             "when heartbeats and answers of life 6 come")
 
 
 @test("Who suspects wrongly learns to wait", part="A", points=1, nodes=3,

@@ -12,8 +12,9 @@
  *     - it adds no node that is a member, be it in another life;
  * the answer is the current view, whether or not it has obeyed. If the primary
  * is removed, the accuser leads: it has just shown that it lives. The others
- * keep their order. Nobody removes itself, so that the last member stays. The
- * first server that asks to be added to view 0 is view 1.
+ * keep their order, and a new member stands last. Nobody removes itself, so
+ * that the last member stays. The first server that asks to be added to view 0
+ * is view 1.
  */
 #ifndef CONCLAVE_VIEW_H
 #define CONCLAVE_VIEW_H
