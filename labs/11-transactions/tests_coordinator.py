@@ -19,8 +19,7 @@ from .tests_words import (FIVE, HELD, HIGH, LAST, SHARD, SPREAD, WHOLE, abort, a
       points=1, groups=FIVE, config={**ALONE, "lock_ms": 2000}, needs="done",
       rule=WHOLE)
 async def all_or_nothing(c):
-    """The last of three commands is refused, and then it is not. Then one is no
-    number, and others of its shard come before it."""
+    """The last of three commands is refused, and then it is not."""
     keys = await spread(c)
     for key in keys:
         await says(c, 1 + keys.index(key), b"OK", "SET", key, "1")
@@ -34,12 +33,6 @@ async def all_or_nothing(c):
     c.check(isinstance(reply, list) and reply[:2] == [2, 2], rule=WHOLE,
             expected="[2, 2, the new version]", observed=repr(reply))
     await says(c, 5, [b"2", b"2", b"2"], "MGET", *keys, rule=WHOLE)
-    word = key_in(SPREAD[1], "word")
-    await says(c, 2, b"OK", "SET", word, "word")
-    reply = await transact(c, 4, ["INCR", keys[0]], ["SET", keys[1], "x"], ["INCR", word])
-    c.check(word_of(reply) == "ERR", rule=WHOLE,
-            expected="the answer of the command that was refused: it is no number",
-            observed=repr(reply))
 
 
 @test("Home is prepared first, and decides before anybody hears of it",
@@ -88,8 +81,9 @@ async def home_first(c):
            "the next stamp has to be.")
 async def begins_again(c):
     """Nobody ends another's transaction for an hour. The last of three shards refuses
-    a command, after writes and after reads. Seven shards each know a higher stamp than the
-    one before. Then a shard is locked for six seconds, by a transaction with a high stamp.
+    a command, after writes and after reads; then the second of a shard's commands is
+    refused. Seven shards each know a higher stamp than the one before.
+    Then a shard is locked for six seconds, by a transaction with a high stamp.
     Then somebody has home abort while the second of two shards prepares."""
     keys = await spread(c)
     await c.link("*", "*", delay_ms=5)
@@ -99,6 +93,12 @@ async def begins_again(c):
         for group, key in enumerate(keys, 1):
             await gets(c, asked(c, group, "DEL", key),
                        f"DEL {key}, when EXEC has been refused,", 0, WHOLE)
+    word = key_in(SPREAD[1], "word")
+    await says(c, 2, b"OK", "SET", word, "word")
+    reply = await transact(c, 4, ["INCR", keys[0]], ["SET", keys[1], "x"], ["INCR", word])
+    c.check(word_of(reply) == "ERR", rule=WHOLE,
+            expected="the answer of the command that was refused: it is no number",
+            observed=repr(reply))
     for shard in range(1, SPREAD[1]):
         await abort(c, shard, shard * 10**14)
     await becomes(c, transacting(c, 4, *(["INCR", key_in(shard)]
