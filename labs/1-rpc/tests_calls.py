@@ -57,22 +57,29 @@ async def cancel_is_told(c):
                 "fire it on CANCEL, at the deadline, and when the stream ends.")
 async def cancel_stops_work(c):
     """Node 2 asks node 1 to sleep for a minute. One request is cancelled, some
-    have a budget of 100 ms, and two are on a stream that breaks; meanwhile
-    other calls are served. At last a request and its CANCEL come together."""
+    have a budget of 100 ms, two are on a stream that breaks, and two on one
+    that brings garbage; meanwhile other calls are served. At last a request
+    and its CANCEL come together."""
     [seat] = await around(c, 1, 2)
-    stream = await seat.peer.dial(1)
+    stream, spoiled = await seat.peer.dial(1), await seat.peer.dial(1)
     first = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
-    for _ in range(2):
-        await seat.ask(Service.SLEEP, stream, delay_ms=LONG_MS)
-    await until_served(c, 1, "sleep", [3, 0, 0], "three requests are served "
+    for one in 2 * [stream, spoiled]:
+        await seat.ask(Service.SLEEP, one, delay_ms=LONG_MS)
+    await until_served(c, 1, "sleep", [5, 0, 0], "five requests are served "
                        "at the same time",
                        "A handler that waits must not hold up other requests.")
-    await seat.ask_on.send("CANCEL", Service.SLEEP, first)
-    await until_served(c, 1, "sleep", [3, 1, 1], "a CANCEL stops one of them")
+    await seat.ask_on.send("CANCEL", 0, first)
+    await until_served(c, 1, "sleep", [5, 1, 1], "a CANCEL stops one of them",
+                       "A CANCEL names its request by the call id alone.")
+    await spoiled.send_raw(bytes(16))
+    await until_served(c, 1, "sleep", [5, 3, 3], "a stream that is closed for "
+                       "its garbage stops the two requests that came on it",
+                       "A link also ends by link_close: rpc_stream_down does "
+                       "not follow then.")
 
     async def deadline_stops_it() -> bool:
         await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=100)
-        return (await served(c, 1, "sleep"))[2] > 1
+        return (await served(c, 1, "sleep"))[2] > 3
     await c.until(deadline_stops_it, "a request with a budget of 100 ms is "
                   "stopped by its deadline", rule=HANDLERS, limit_s=10)
     reply = await seat.call(Service.ECHO, body=b"and else?")
@@ -242,7 +249,7 @@ async def large_bodies(c):
 async def calls_itself(c):
     """With every link cut, node 1 calls its own services: a success, an unknown
     method, a call that is cancelled and one that times out, which both stop
-    the handler. No frame is seen."""
+    the handler, and one whose handler goes on. No frame is seen."""
     await c.isolate(1)
     reply = await c.cmd(1, "RPC.CALL", 1, "echo", "me")
     check_answer(c, reply, b"me", "an echo of one's own")
@@ -266,6 +273,11 @@ async def calls_itself(c):
         return begun == ended == cut_short > 1
     await c.until(deadline_stops_it, "its deadline stops one's own handler",
                   limit_s=10)
+    reply = await c.cmd(1, "RPC.CALL", 1, "hold", 1000, "TIMEOUT", 50)
+    check_answer(c, reply, "RPC_TIMEOUT", "a call of 50 ms to a handler that "
+                 "takes 1000 ms and no notice of its deadline",
+                 hint="Its own requests, too, a node serves in coroutines of "
+                      "their own: the caller does not wait for their end.")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
     await c.settle()
     c.check(not [one for one in c.frames if one.type == "REQUEST"],

@@ -73,12 +73,20 @@ async def add_all(c: Any, sessions: int, times_ms: Sequence[int],
                    "its client and sequence, and the answer that it gave.")
 async def exactly_once(c):
     """Nodes 1 and 2, four sessions each, add numbers to node 3's counter while
-    frames are lost, doubled, late and out of order. Each must count once."""
+    frames are lost, doubled, late and out of order. Each must count once. So
+    must node 3's call to itself, which takes longer than an attempt."""
     await linked(c, 1, 3)
     await linked(c, 2, 3)
     await c.link("*", "*", loss=0.12, dup=0.25, jitter_ms=3,
                  reorder=(0.25, 12))
     await add_all(c, 4, [LONG_MS])
+    await c.cmd(3, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100, "TIMEOUT", 5000,
+                "SESSION", "own")
+    begun = (await served(c, 3, "hold"))[0]
+    c.check(begun == 1, observed=f"it was executed {begun} times",
+            expected="a session's call to its own node is executed once",
+            hint="Client and sequence reach the server on every link, also "
+                 "on that to the node itself.")
 
 
 @cluster_test("Updates count once, whatever is drawn", part="B", points=3,

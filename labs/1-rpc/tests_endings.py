@@ -13,9 +13,9 @@ from typing import Any, Dict, List, Optional
 from conclave import Failure, Frame, RespError
 
 from .tests_retry import operation
-from .tests_words import (CALLS, FAILED, GROUPS, LONG_MS, NO_METHOD, RETRIES,
-                          SERVICE, Order, Seat, around, begin, check_answer,
-                          peer_test, short)
+from .tests_words import (CALLS, FAILED, GROUPS, LONG_MS, MAX_BODY, NO_METHOD,
+                          REFUSED, RETRIES, SERVICE, Order, Seat, all_at_once,
+                          around, begin, check_answer, peer_test, short)
 
 SHORT_MS = 300    # a deadline that the test waits for
 PERIOD_MS = 500   # keepalive_ms
@@ -34,6 +34,7 @@ KINDS = {
 ENDINGS = {
     "that fails": ("RPC_FAILED", ()),
     "of an unknown method": ("RPC_NO_METHOD", ()),
+    "that is refused": ("RPC_REFUSED", ()),
     "that is cancelled": ("RPC_CANCELLED", ()),
     "whose time is over": ("RPC_TIMEOUT", ("TIMEOUT", SHORT_MS)),
     "whose caller's time is over": ("RPC_TIMEOUT", ("WITHIN", SHORT_MS)),
@@ -41,6 +42,8 @@ ENDINGS = {
     "whose stream brings garbage": ("RPC_UNREACHABLE", ()),
     "whose stream brings no PONG": ("RPC_UNREACHABLE", ()),
 }
+ERRORS = {"RPC_FAILED": FAILED, "RPC_NO_METHOD": NO_METHOD,
+          "RPC_REFUSED": REFUSED}
 
 
 @dataclass
@@ -52,17 +55,55 @@ class Call:
     request: Frame  # its latest request
 
 
-async def start_call(c: Any, seat: Seat, kind: str, options: Any = ()) -> Call:
+async def start_call(c: Any, seat: Seat, kind: str, options: Any = (),
+                     session: str = "") -> Call:
     """Begins a call, and waits for its request."""
     name = f"call-{len(c.frames)}"
     before, behind = KINDS[kind]
     order = await begin(c, 1, *before, name, *behind,
-                        *[name] * ("SESSION" in behind), "NAME", name,
-                        *options)
+                        *[session or name] * ("SESSION" in behind),
+                        "NAME", name, *options)
+    return Call(name, order, await request_of(seat, name))
+
+
+async def request_of(seat: Seat, name: str) -> Frame:
+    """The next request of a call."""
     request = await seat.asked()
     while request.msg["body"] != name.encode():  # of a call that is over
         request = await seat.asked()
-    return Call(name, order, request)
+    return request
+
+
+async def refuse_twice(c: Any, seat: Seat, call: Call) -> None:
+    """Brings a call with retries to its third attempt."""
+    for _ in range(2):
+        await seat.answer(call.request, outcome=REFUSED, text="busy")
+        again = await request_of(seat, call.name)
+        check_same(c, call, again, "after a refusal")
+        call.request = again
+
+
+def check_same(c: Any, call: Call, request: Frame, when: str) -> None:
+    """Another attempt names the same operation."""
+    first, again = operation(c, call.request), operation(c, request)
+    c.check(again == first, rule=RETRIES, observed=f"it has {again}",
+            expected=f"an attempt {when} has the client and sequence of the "
+                     f"one before: {first}")
+
+
+async def check_session(c: Any, seat: Seat, call: Call, ending: str) -> None:
+    """The session of a call that has ended goes on with another operation."""
+    after = await start_call(c, seat, "a session's call", session=call.name)
+    client, sequence = operation(c, call.request)
+    seen = operation(c, after.request)
+    c.check(seen[0] == client and seen[1] > sequence, rule=RETRIES,
+            expected=f"after a call {ending}, the session's next one has "
+                     f"client {client} and a sequence above {sequence}",
+            observed=f"it has client {seen[0]} and sequence {seen[1]}",
+            hint="However a call has ended, the server may remember its "
+                 "sequence, and would answer the next call from memory.")
+    await seat.answer(after.request, body=b"")
+    await after.order.answer()
 
 
 async def outcome_of(call: Call, kind: str) -> str:
@@ -104,14 +145,17 @@ async def break_stream(c: Any, seat: Seat, ending: str) -> None:
                  "over, there may be a newer stream to that peer.")
 
 
-async def end_call(c: Any, seat: Seat, kind: str, ending: str) -> None:
-    """Two calls of a kind are under way. One is ended; the other is answered,
-    unless the stream has gone."""
+async def end_call(c: Any, seat: Seat, kind: str, ending: str,
+                   is_retried: bool) -> None:
+    """Two calls of a kind are under way. One is ended, in its first attempt or
+    a later one; the other is answered, unless the stream has gone."""
     wanted, options = ENDINGS[ending]
     c.note(f"now {kind} {ending}, and another beside it")
     twin = await start_call(c, seat, kind) if c.rng.random() < 0.5 else None
     call = await start_call(c, seat, kind, options)
     twin = twin or await start_call(c, seat, kind)
+    if is_retried:
+        await refuse_twice(c, seat, call)
     outcomes = {call.name: wanted, twin.name: twin.name}
     if wanted == "RPC_CANCELLED":
         await cancel(c, call, kind)
@@ -121,9 +165,8 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str) -> None:
         if KINDS[kind][1]:
             await answer_retries(c, seat, [call, twin])
             outcomes = {name: name for name in outcomes}
-    elif wanted != "RPC_TIMEOUT":
-        await seat.answer(call.request, text="no", outcome=FAILED
-                          if wanted == "RPC_FAILED" else NO_METHOD)
+    elif wanted in ERRORS:
+        await seat.answer(call.request, text="no", outcome=ERRORS[wanted])
     for one, what in ((call, f"{kind} {ending}"),
                       (twin, f"the call beside {kind} {ending}")):
         if one is twin and wanted != "RPC_UNREACHABLE":
@@ -135,6 +178,8 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str) -> None:
                 RETRIES if KINDS[kind][1] else CALLS)
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
                  f"calls still pending after {kind} {ending}")
+    if "session" in kind:
+        await check_session(c, seat, call, ending)
 
 
 async def cancel(c: Any, call: Call, kind: str) -> None:
@@ -162,10 +207,7 @@ async def answer_retries(c: Any, seat: Seat, calls: List[Call]) -> None:
             return  # their outcomes say more
         call = left.pop((request.msg or {}).get("body"), None)
         if call:
-            first, again = operation(c, call.request), operation(c, request)
-            c.check(again == first, rule=RETRIES, observed=f"{again}",
-                    expected="an attempt on the next stream has the client "
-                             f"and sequence of the first one: {first}")
+            check_same(c, call, request, "on the next stream")
             await seat.answer(request, body=call.name.encode())
 
 
@@ -206,12 +248,22 @@ async def fill_stream(c: Any) -> None:
 async def every_ending(c):
     """Plain calls, calls with retries, of a session and to a group: each
     fails, is cancelled, runs out of time and loses its stream, while another
-    of its kind is under way. At last the stream takes no more."""
+    of its kind is under way; a session then goes on. At last a body is too
+    large, and the stream takes no more."""
     [seat] = await around(c, 1, 2)
     await join_late(c, seat)
-    cases = [(kind, ending) for kind in KINDS for ending in ENDINGS]
+    retrying = [kind for kind in KINDS if KINDS[kind][1]]
+    retried = {ending: c.rng.choice(retrying) for ending in ENDINGS}
+    cases = [(kind, ending) for kind in KINDS for ending in ENDINGS
+             if kind not in retrying or ending != "that is refused"]
     for kind, ending in c.rng.sample(cases, len(cases)):
-        await end_call(c, seat, kind, ending)
+        await end_call(c, seat, kind, ending, kind == retried[ending])
+    [reply] = await all_at_once(c, 1, [(
+        "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
+        "TIMEOUT", SHORT_MS)])
+    check_answer(c, reply, "TOO_LARGE", "a call with retries whose body is "
+                 "too large", hint="Another attempt follows RPC_TIMEOUT, "
+                 "RPC_UNREACHABLE and RPC_REFUSED, and nothing else.")
     await fill_stream(c)
 
 
@@ -246,6 +298,55 @@ def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
             observed=f"{short(gaps_ms)} ms pass after its PINGs")
 
 
+async def next_ping(c: Any, seat: Seat, before: str) -> Frame:
+    """Takes the next stream that node 1 dials, and its first PING."""
+    seat.asked_on = await seat.peer.accept(1, 10)
+    try:
+        return await seat.asked_on.recv_of("PING", 2 * PERIOD_MS / 1000)
+    except Failure:
+        raise Failure(
+            f"node {seat.id} is pinged on its next stream, after {before}",
+            f"no PING within {2 * PERIOD_MS} ms", node=1,
+            hint="A peer's keepalive outlives its streams: go on, whatever "
+                 "became of a PING and however long the peer was down."
+        ) from None
+
+
+async def only_replies(c: Any, seat: Seat) -> None:
+    """While a PING waits, a call is answered: that is no PONG."""
+    await begin(c, 1, "RPC.CALL", seat.id, "echo", "alive?")
+    await seat.answer(await seat.asked(), body=b"alive")
+    closed = asyncio.ensure_future(seat.asked_on.closed(60))
+    await asyncio.wait({closed}, timeout=(PERIOD_MS + SLACK_MS) / 1000)
+    c.check(not closed.cancel(), observed="it is still open",
+            expected=f"the stream to node {seat.id}, which answers a call but "
+                     f"not the PING, is closed after {PERIOD_MS} ms",
+            hint="Only the PONG with its call id answers a PING.")
+
+
+LOSSES = ("a reset while a PING waited", "garbage in place of a PONG",
+          "a reply in place of a PONG", "it was down for three periods")
+
+
+async def lose_streams(c: Any, seat: Seat) -> None:
+    """A seat's streams end in every way. Each next one is pinged."""
+    seat.asked_on.reset()
+    ping = await next_ping(c, seat, "a reset between two PINGs")
+    for loss in c.rng.sample(LOSSES, len(LOSSES)):
+        if "reset" in loss:
+            seat.asked_on.reset()
+        elif "garbage" in loss:
+            await seat.asked_on.send_raw(bytes(16))
+        elif "reply" in loss:
+            await only_replies(c, seat)
+        else:
+            await seat.asked_on.send("PONG", 0, ping.call_id)
+            await seat.peer.close()
+            await c.sleep(3 * PERIOD_MS)
+            await seat.sit()
+        ping = await next_ping(c, seat, loss)
+
+
 @peer_test("Each peer is pinged at its own pace", part="C", points=1,
            ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], worlds=("sim",),
            needs="keepalive", config={"keepalive_ms": PERIOD_MS},
@@ -255,7 +356,8 @@ def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
 async def keepalive_pace(c):
     """Node 2 is silent, node 3 repeats its first PONG, node 4 answers late but
     in time, node 5 at once. The first two lose their streams, the others are
-    pinged every keepalive_ms."""
+    pinged every keepalive_ms. Then node 5 loses one stream after the other,
+    each in another way, and is pinged on the next."""
     seats = await around(c, 1, 2, 3, 4, 5)
     two, three, four, five = seats
     delays_ms: Dict[Seat, int] = {three: 0, four: PERIOD_MS * 3 // 4, five: 0}
@@ -274,3 +376,4 @@ async def keepalive_pace(c):
             task.cancel()
     for seat in four, five:
         check_pace(c, seat, delays_ms[seat])
+    await lose_streams(c, five)

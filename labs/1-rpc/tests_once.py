@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Dict, List
 
 from .messages import Service
 from .tests_retry import operation
-from .tests_words import (CALM, FAILED, LONG_MS, MANY, ONCE, REFUSED, Seat,
-                          around, check_answer, cluster_test, linked, peer_test,
-                          served, short, until_served)
+from .tests_words import (CALM, FAILED, LONG_MS, MANY, NO_METHOD, ONCE,
+                          REFUSED, Seat, around, check_answer, cluster_test,
+                          linked, peer_test, served, short, until_served)
 
 
 @peer_test("What was done is answered, not done again", part="B", points=2,
@@ -19,7 +19,8 @@ async def remembered(c):
     """Node 2 asks for the same operation again, on the same stream and on
     another; for the next one; for the old one; and for one that fails, while an
     interceptor puts brackets around the answer. Requests without a sequence are
-    executed each time."""
+    executed each time. At last operations end in every way, and are asked for
+    again while they run and when they have ended."""
     [seat] = await around(c, 1, 2)
     other = await seat.peer.dial(1)
     one = {"client": 99, "sequence": 3, "amount": 5}
@@ -51,6 +52,41 @@ async def remembered(c):
     counts = [(await served(c, 1, name))[0] for name in ("add", "fail", "echo")]
     c.check(counts == [3, 1, 2], observed=f"{counts}",
             expected="3 adds, 1 fail and 2 echoes were executed")
+    await c.cmd(1, "INTERCEPT", "server-outer", "OFF")
+    answers = [{"outcome": 0, "body": body} for body in (b"", b"long" * 2500)]
+    answers += [{"outcome": outcome, "text": text} for outcome, text in (
+        (FAILED, ""), (FAILED, "no"), (REFUSED, "busy"), (NO_METHOD, "what?"))]
+    c.rng.shuffle(answers)
+    answers.append({"outcome": 0, "body": b"the last"})
+    for sequence, answer in enumerate(answers, 2):
+        await check_remembered(c, seat, sequence, answer)
+
+
+async def check_remembered(c: Any, seat: Seat, sequence: int,
+                           answer: Dict[str, Any]) -> None:
+    """Client 97's next operation is an echo that asks the seat for its answer.
+    A second execution would not ask, and answer with its own body."""
+    one = {"client": 97, "sequence": sequence, "body": b"executed again"}
+    await c.cmd(1, "SERVICE.FORWARD", seat.id)
+    calls = {"its first request": await seat.ask(Service.ECHO, **one)}
+    nested = await seat.asked()
+    await c.cmd(1, "SERVICE.FORWARD", -1)
+    calls["a copy that waited for it"] = await seat.ask(Service.ECHO, **one)
+    await c.sleep(50)
+    await seat.answer(nested, **answer)
+    replies = {who: await seat.answered(call) for who, call in calls.items()}
+    old = await seat.call(Service.ECHO, **{**one, "sequence": sequence - 1})
+    await seat.call(Service.ECHO, client=97)
+    replies["a copy that comes later"] = await seat.call(Service.ECHO, **one)
+    for who, reply in replies.items():
+        c.check(reply == answer, observed=f"{who} gets {short(reply)}",
+                expected=f"sequence {sequence} has one answer, that of its "
+                         f"execution: {short(answer)}",
+                hint="Every outcome is remembered, with all of its reply. "
+                     "Only a later sequence changes the client's record.")
+    c.check(old["outcome"] == REFUSED, observed=short(old),
+            expected=f"sequence {sequence - 1} is refused, after sequence "
+                     f"{sequence} has ended with {short(answer)}")
 
 
 @peer_test("A duplicate waits for the first execution", part="B", points=2,
@@ -110,6 +146,9 @@ async def table_full(c):
         c.check(reply.get("outcome") == REFUSED, observed=short(reply),
                 expected=f"client {client} is refused: the table is full")
     check_answer(c, await c.cmd(1, "ONCE.COUNT"), 8, "clients remembered")
+    reply = await seat.call(Service.ECHO, client=21, body=b"in")
+    c.check(reply.get("body") == b"in", observed=short(reply),
+            expected="a request with sequence 0 is served: it needs no place")
     for client in range(1, 9):
         reply = await seat.call(Service.ADD, client=client, sequence=1, amount=1)
         c.check(reply.get("previous") == client - 1, observed=short(reply),
@@ -234,25 +273,64 @@ async def gave_up(c):
             expected="request 3 is answered by what it has asked")
 
 
+PLACES = 6  # once_max of asks_again
+PACE_MS = 85  # of its clients; once_keep_ms is 100
+
+
+async def ask_adds(c: Any, seat: Seat, sequences: Dict[int, int],
+                   time_ms: int) -> Dict[int, int]:
+    """Clients ask for an add, and some time passes. Their call ids."""
+    calls = {client: await seat.ask(Service.ADD, client=client, amount=1,
+                                    sequence=sequence)
+             for client, sequence in sequences.items()}
+    await c.sleep(time_ms)
+    return calls
+
+
 # In the simulated world only: it must not fall silent for once_keep_ms.
 @peer_test("A client that asks again is not forgotten", part="B", points=1,
-           ids=[1, 2], peers=[2], worlds=("sim",),
-           config={**CALM, "once_max": 1, "once_keep_ms": 100}, rule=ONCE,
-           hint="A request that comes again shows, too, that its client waits: "
-                "once_keep_ms begin anew.")
+           ids=[1, 2], peers=[2], worlds=("sim",), rule=ONCE,
+           config={**CALM, "once_max": PLACES, "once_keep_ms": 100},
+           hint="A request that comes again shows, too, that its client "
+                "waits: once_keep_ms begin anew. When a silent client is "
+                "forgotten, all others must still be found.")
 async def asks_again(c):
-    """The table holds one client, who repeats its add every 40 ms, and then an
-    older one, for longer than a silent one is kept. Another client is refused."""
+    """Six clients fill the table. Every 85 ms each repeats its add, or an
+    older one, and new clients try. Now and then some fall silent and are
+    replaced. Those that ask keep their places and their answers."""
     [seat] = await around(c, 1, 2)
-    for sequence in 2, 2, 2, 2, 1, 1, 1, 1:  # at last an old one: refused
-        reply = await seat.call(Service.ADD, client=1, sequence=sequence,
-                                amount=5)
-        check_answer(c, reply.get("previous"), 0 if sequence == 2 else None,
-                     "client 1's answer")
-        await c.sleep(40)
-    reply = await seat.call(Service.ADD, client=2, sequence=1, amount=1)
-    c.check(reply.get("outcome") == REFUSED, observed=short(reply),
-            expected="client 2 is refused: client 1 was heard 40 ms ago")
+    numbers = [MANY * high + c.rng.randint(1, 4)  # they collide in a table
+               for high in c.rng.sample(range(200), 40)]
+    found: Dict[int, int] = {}    # client -> what its add, sequence 2, found
+    repeats: Dict[int, int] = {}  # client -> the sequence that it repeats
+    heard: List[int] = []         # clients with a place, of the turn before
+    for turn in range(14):
+        new = {numbers.pop(): 2 for _ in range(2 if turn else PLACES)}
+        if turn > 2 and len(heard) == PLACES:
+            for client in c.rng.sample(heard, 2):
+                del repeats[client]
+        tries = await ask_adds(c, seat, new, 5)
+        calls = await ask_adds(c, seat, repeats, PACE_MS - 5)
+        for client, call in calls.items():
+            reply = await seat.answered(call)
+            wanted = found[client] if repeats[client] == 2 else None
+            c.check(reply.get("previous") == wanted, observed=short(reply),
+                    expected=f"client {client}, heard {PACE_MS} ms ago, is "
+                             f"remembered: sequence {repeats[client]} " + (
+                                 "is refused" if wanted is None else
+                                 f"has found {wanted}"))
+        for client, call in tries.items():
+            reply = await seat.answered(call)
+            if reply["outcome"] != REFUSED:
+                heard.append(client)
+                c.check(len(heard) <= PLACES, observed=short(reply),
+                        expected=f"client {client} is refused: {PLACES} "
+                                 f"others were heard within {PACE_MS} ms")
+                found[client] = reply.get("previous")
+                repeats[client] = 1 if len(found) % 3 == 0 else 2
+        heard = list(repeats)
+    c.check(len(found) >= PLACES, observed=f"{len(found)} were served",
+            expected=f"at least {PLACES} clients are served: there is room")
 
 
 @cluster_test("A restarted node is another client", part="B", points=1, nodes=3,

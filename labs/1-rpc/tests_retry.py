@@ -8,8 +8,9 @@ from conclave import Frame
 
 from .messages import Service
 from .tests_words import (FAILED, INTERCEPTORS, MANY_MS, REFUSED, RETRIES,
-                          around, begin, begin_all, check_answer, cluster_test,
-                          fields, linked, peer_test, short, timed_out)
+                          Seat, around, begin, begin_all, check_answer,
+                          cluster_test, fields, linked, peer_test, short,
+                          timed_out)
 
 
 @cluster_test("Interceptors are asked in order and may answer themselves",
@@ -194,6 +195,47 @@ async def backoff(c):
                  hint="A pause that is cut short says why: return that.")
 
 
+async def measure_pauses(c: Any, seat: Seat, is_silent: bool) -> List[float]:
+    """Fifty attempts are refused or time out. The pauses after them, in ms."""
+    async def fail_50(number: int, request: Frame) -> None:
+        if number > 50:
+            await seat.answer(request, body=b"at last")
+        elif not is_silent:
+            await seat.answer(request, outcome=REFUSED, text="busy")
+
+    before = len(c.frames)
+    order = await begin(c, 1, "RPC.CALL", 2, "echo", "x", "TIMEOUT", 600000,
+                        "ATTEMPT", 20 if is_silent else 100000)
+    check_answer(c, await seat.answers(order, fail_50), b"at last",
+                 "the reply to attempt 51")
+    await c.settle()
+    asked = [one for one in c.frames[before:] if one.type == "REQUEST"]
+    return [(later.time_us - one.time_us) / 1000
+            - is_silent * fields(c, one)["budget_ms"]
+            for one, later in zip(asked, asked[1:])]
+
+
+def check_pauses(c: Any, pauses_ms: List[float], after: str) -> None:
+    """The pauses of one call are spread from 0 to their bounds."""
+    for number, pause_ms in enumerate(pauses_ms):
+        bound_ms = min(10 * 2 ** number, 500)
+        c.check(pause_ms <= bound_ms + 5, observed=f"{pause_ms:.0f} ms",
+                expected=f"pause {number + 1} of a call, after {after}, is at "
+                         f"most {bound_ms} ms")
+    c.check(min(pauses_ms[6:]) < 200, observed="the shortest of "
+            f"{len(pauses_ms[6:])} has {min(pauses_ms[6:]):.0f} ms",
+            expected="pauses with a bound of 500 ms begin at 0, not at half "
+                     "of it")
+    for first in (8, 30):
+        some = sorted(pauses_ms[first:first + 20])
+        c.check(sum(some) > 1500 and some[15] - some[5] > 25,
+                expected=f"pauses {first + 1} to {first + 20}, each after "
+                         f"{after}, are anywhere between 0 and 500 ms: some "
+                         "250 ms in the mean",
+                observed=f"from {some[0]:.0f} to {some[-1]:.0f} ms, together "
+                         f"{sum(some):.0f} ms")
+
+
 # In the simulated world only: it measures pauses.
 @peer_test("A pause is a random time up to its bound", part="B", points=1,
            ids=[1, 2, 3], peers=[2, 3], worlds=("sim",), rule=RETRIES,
@@ -201,42 +243,19 @@ async def backoff(c):
                 "to RETRY_CAP_MS, and no further: after thirty doublings 32 "
                 "bits are full, and it becomes 0.")
 async def pauses_differ(c):
-    """Node 2 refuses fifty attempts of a call, and of another; node 3 is not
-    there. Pauses stay below their bounds, differ, and do not end."""
+    """Node 2 refuses fifty attempts of a call, and is silent at fifty of
+    another; node 3 is not there. Pauses stay below their bounds, differ, and
+    do not end."""
     [seat] = await around(c, 1, 2)
-
-    async def refuse_50(number: int, request: Frame) -> None:
-        if number <= 50:
-            await seat.answer(request, outcome=REFUSED, text="busy")
-        else:
-            await seat.answer(request, body=b"at last")
-
-    for call in 1, 2:
-        before = len(c.frames)
-        order = await begin(c, 1, "RPC.CALL", 2, "echo", "x", "TIMEOUT", 600000,
-                            "ATTEMPT", 100000)
-        check_answer(c, await seat.answers(order, refuse_50), b"at last",
-                     "the reply to attempt 51")
-        await c.settle()
-        times = [one.time_us / 1000 for one in c.frames[before:]
-                 if one.type == "REQUEST"]
-        pauses_ms = [later - one for one, later in zip(times, times[1:])]
-        for number, pause_ms in enumerate(pauses_ms):
-            bound_ms = min(10 * 2 ** number, 500)
-            c.check(pause_ms <= bound_ms + 5, observed=f"{pause_ms:.0f} ms",
-                    expected=f"pause {number + 1} of call {call} is at most "
-                             f"{bound_ms} ms")
-    c.check(min(pauses_ms[8:]) < 150, observed="the shortest of "
-            f"{len(pauses_ms[8:])} has {min(pauses_ms[8:]):.0f} ms",
-            expected="pauses with a bound of 500 ms begin at 0, not at half "
-                     "of it")
-    for first in (8, 30):
-        some = sorted(pauses_ms[first:first + 20])
-        c.check(sum(some) > 1500 and some[15] - some[5] > 25,
-                expected=f"pauses {first + 1} to {first + 20} are anywhere "
-                         "between 0 and 500 ms: some 250 ms in the mean",
-                observed=f"from {some[0]:.0f} to {some[-1]:.0f} ms, together "
-                         f"{sum(some):.0f} ms")
+    longest_ms = 0.0
+    for after in "a refusal", "a timeout":
+        pauses_ms = await measure_pauses(c, seat, after == "a timeout")
+        check_pauses(c, pauses_ms, after)
+        longest_ms = max(longest_ms, *pauses_ms[6:22])
+    # By chance once in 10^10 tests.
+    c.check(longest_ms > 240, observed=f"the longest has {longest_ms:.0f} ms",
+            expected="pauses 7 to 22 are anywhere up to 500 ms: six doublings "
+                     "bring the bound there")
 
     await c.cmd(1, "INTERCEPT", "client-inner", "OFF")  # it counts from now on
     await c.cmd(1, "RPC.CALL", 3, "echo", "x", "ATTEMPT", 1000)

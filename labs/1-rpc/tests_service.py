@@ -119,31 +119,46 @@ async def overload(c):
     check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0, "requests being served")
 
 
+async def burst(c: Any, seat: Seat) -> int:
+    """Forty requests of a seat and twenty of node 1 itself: how many of them
+    were served."""
+    calls = [await seat.ask(Service.ECHO, body=b"x") for _ in range(40)]
+    vital = await ask_vital(seat)
+    own = await c.cmd(1, "RPC.MANY", 1, "echo", "x", 20)
+    replies = [await seat.answered(call) for call in calls]
+    refused = [reply for reply in replies if reply["outcome"] != 0]
+    for reply in refused:
+        check_refused(c, reply, "beyond the rate")
+    await check_vital(c, seat, vital, "beyond the rate")
+    return 40 - len(refused) + dict(zip(own[::2], own[1::2])).get(b"OK", 0)
+
+
 @peer_test("No more than the rate is served", part="C", points=1, ids=[1, 2],
            peers=[2], needs="health", config={**CALM, "serve_rate": 20},
            clocks={1: 10.0}, rule=f"{SERVICE}, admission",
            hint="A bucket of serve_rate tokens, refilled by the clock: work "
                 "out how many have come since the last request.")
 async def rate(c):
-    """A burst of 150 requests meets a full bucket of 20; node 1's clock runs
-    ten times as fast as ours. Refused ones are not run, health is always
-    served, and tokens come again, however often somebody asks."""
+    """A burst of 60 requests, from two nodes, meets a full bucket of 20, and
+    another one half a second later; node 1's clock runs ten times as fast as
+    ours. Refused ones are not run, health is always served, and tokens come
+    again, however often somebody asks."""
     [seat] = await around(c, 1, 2)
     await c.sleep(150)  # over a second for node 1: the bucket is full
     began_ms = c.now_ms()
-    calls = [await seat.ask(Service.ECHO, body=b"x") for _ in range(150)]
-    vital = await ask_vital(seat)
-    replies = [await seat.answered(call) for call in calls]
-    outcomes = [reply["outcome"] for reply in replies]
-    took_s = (c.now_ms() - began_ms) / 1000 * 10
-    good = outcomes.count(0)
-    most = 20 + int(took_s * 20) + 1
-    c.check(20 <= good <= most, observed=f"{good} were served",
-            expected=f"20 to {most} of 150 requests are served")
-    for reply in replies:
-        if reply["outcome"] != 0:
-            check_refused(c, reply, "beyond the rate")
-    await check_vital(c, seat, vital, "beyond the rate")
+    good = 0
+    for pause_ms, least, when in (0, 20, "first"), (50, 8, "second"):
+        await c.sleep(pause_ms)
+        more = await burst(c, seat)
+        most = 20 + int((c.now_ms() - began_ms) / 1000 * 10 * 20) + 1 - good
+        c.check(least <= more <= most, observed=f"{more} were served",
+                expected=f"{least} to {most} of the {when} burst's 60 "
+                         "requests are served",
+                hint="One bucket serves all callers. It holds serve_rate "
+                     "tokens, and half a second brings half of them back.")
+        good += more
+    check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
+                 "requests being served, when all are answered or refused")
     reply = await seat.call(Method.HEALTH)
     c.check(reply.get("status") == 1, observed=short(reply),
             expected="health is answered: serving")
@@ -167,7 +182,8 @@ async def drain(c):
     """Node 2 serves two echoes, for whose answers it has asked node 3, when it
     is told to stop (SIGTERM). It says that it drains, refuses new requests,
     answers the two when node 3 has, one after the other, and ends with status
-    0. In further lives its last request does not end well."""
+    0. In further lives its last request does not end well, or there is none.
+    """
     one, three = await around(c, 2, 1, 3)
     await c.cmd(2, "SERVICE.FORWARD", 3)
     calls, asked = [], []
@@ -191,6 +207,12 @@ async def drain(c):
             observed=f"status {status}")
     for how in "is cancelled", "loses its stream", "fails":
         await drain_ends(c, one, three, how)
+    await c.start(2)
+    await c.terminate(2)
+    c.check(await c.ended(2), observed="it goes on waiting",
+            expected="node 2, which serves nothing, ends when it is told to",
+            hint="Look whether anything is being served before you wait.")
+    await c.exited(2)
 
 
 async def begin_drain(c: Any, one: Seat) -> None:

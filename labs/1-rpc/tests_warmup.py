@@ -78,8 +78,8 @@ async def warmup_all(c):
            "and wait until they have ended.")
 async def warmup_race(c):
     """The first piece to end fails, the second wins, two others hang; then they
-    end well, too; then a race of as many as there may be, that everybody
-    loses."""
+    end well, too; then piece 0 wins as the last to end; then a race of as many
+    as there may be, that everybody loses."""
     loser, winner, *left = mixed(c, 4)
     outcomes = [0] * 4
     outcomes[loser] = some_failure(c)
@@ -99,6 +99,10 @@ async def warmup_race(c):
     check_steps(c, reply, lambda steps: (
         steps[0] == str(winner) and steps[9] == "returned"),
         f"{winner}, {high} and {low} all return OK, {winner} first: it wins")
+
+    reply = await c.cmd(1, "WARMUP.RACE", words([0, some_failure(c)]), "1,0")
+    check_steps(c, reply, lambda steps: steps[0] == "0",
+                "piece 1 fails, then piece 0 returns OK: it wins")
 
     order = mixed(c, MAX_FAN_OUT)
     outcomes = [some_failure(c) for _ in order]
@@ -144,7 +148,8 @@ async def warmup_ticks(c):
            "the last attempt.")
 async def warmup_retry(c):
     """Work that fails a few times; work that never succeeds, with a first
-    pause that is above the cap already; and a caller that is cancelled."""
+    pause that is above the cap already; a caller that is cancelled; and work
+    that succeeds in the last of forty attempts."""
     fails = c.rng.randint(3, 6)
     outcomes = [some_failure(c) for _ in range(fails)]
     reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1)
@@ -175,6 +180,14 @@ async def warmup_retry(c):
         f"cancelled in attempt {last}: no attempt {last + 1}, and it returns "
         "RPC_CANCELLED")
 
+    reply = await c.cmd(1, "WARMUP.RETRY", 40, 8, 16,
+                        words([some_failure(c)] * 39 + [0]), -1)
+    wrong = [step for step in steps_of(reply) if step.startswith("too")]
+    c.check(steps_of(reply)[0] == "OK" and not wrong,
+            expected="OK by the last of 40 attempts; pauses of 8, 16, 16 ... "
+                     "ms to the end, though 32 bits hold no 39 doublings",
+            observed="; ".join([steps_of(reply)[0], *wrong]))
+
 
 @test("A future is worked out beside its owner", part="warmup", points=2,
       nodes=1, rule=f"{WARMUP}, struct future",
@@ -183,12 +196,12 @@ async def warmup_retry(c):
 async def warmup_future(c):
     """The owner goes on, gives up waiting once while the work goes on, and a
     neighbour waits for the same future."""
-    outcome = some_failure(c)
-    name = FAILURES[outcome]
-    steps = steps_of(await c.cmd(1, "WARMUP.FUTURE", outcome))
     before = ["OK", "owner goes on", "work 0 begins",
               "owner in a hurry: RPC_TIMEOUT", "work may end", "work ends"]
-    c.check(steps[:6] == before and sorted(steps[6:]) == [
+    for outcome in some_failure(c), 0:
+        name = NAMES[outcome]
+        steps = steps_of(await c.cmd(1, "WARMUP.FUTURE", outcome))
+        c.check(steps[:6] == before and sorted(steps[6:]) == [
             f"neighbour: {name}", f"owner again: {name}", f"owner: {name}"],
             expected="the owner goes on, a wait of its own ends early, the "
                      f"work ends once with {name}, and all who ask get it",
