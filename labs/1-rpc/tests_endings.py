@@ -298,18 +298,17 @@ def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
             observed=f"{short(gaps_ms)} ms pass after its PINGs")
 
 
-async def next_ping(c: Any, seat: Seat, before: str) -> Frame:
-    """Takes the next stream that node 1 dials, and its first PING."""
+async def next_ping(c: Any, seat: Seat, before: str) -> None:
+    """Takes the next stream that node 1 dials, and waits for a PING."""
     seat.asked_on = await seat.peer.accept(1, 10)
     try:
-        return await seat.asked_on.recv_of("PING", 2 * PERIOD_MS / 1000)
+        await seat.asked_on.recv_of("PING", 2 * PERIOD_MS / 1000)
     except Failure:
         raise Failure(
             f"node {seat.id} is pinged on its next stream, after {before}",
             f"no PING within {2 * PERIOD_MS} ms", node=1,
             hint="A peer's keepalive outlives its streams: go on, whatever "
-                 "became of a PING and however long the peer was down."
-        ) from None
+                 "became of a PING.") from None
 
 
 async def only_replies(c: Any, seat: Seat) -> None:
@@ -325,26 +324,21 @@ async def only_replies(c: Any, seat: Seat) -> None:
 
 
 LOSSES = ("a reset while a PING waited", "garbage in place of a PONG",
-          "a reply in place of a PONG", "it was down for three periods")
+          "a reply in place of a PONG")
 
 
 async def lose_streams(c: Any, seat: Seat) -> None:
     """A seat's streams end in every way. Each next one is pinged."""
     seat.asked_on.reset()
-    ping = await next_ping(c, seat, "a reset between two PINGs")
+    await next_ping(c, seat, "a reset between two PINGs")
     for loss in c.rng.sample(LOSSES, len(LOSSES)):
         if "reset" in loss:
             seat.asked_on.reset()
         elif "garbage" in loss:
             await seat.asked_on.send_raw(bytes(16))
-        elif "reply" in loss:
-            await only_replies(c, seat)
         else:
-            await seat.asked_on.send("PONG", 0, ping.call_id)
-            await seat.peer.close()
-            await c.sleep(3 * PERIOD_MS)
-            await seat.sit()
-        ping = await next_ping(c, seat, loss)
+            await only_replies(c, seat)
+        await next_ping(c, seat, loss)
 
 
 @peer_test("Each peer is pinged at its own pace", part="C", points=1,

@@ -10,6 +10,8 @@ from .tests_words import (CALM, FAILED, LONG_MS, MANY, NO_METHOD, ONCE,
                           REFUSED, Seat, around, check_answer, cluster_test,
                           linked, peer_test, served, short, until_served)
 
+LONG_BYTES = 10000  # of a reply that has to be remembered whole
+
 
 @peer_test("What was done is answered, not done again", part="B", points=2,
            ids=[1, 2], peers=[2], rule=ONCE,
@@ -53,7 +55,8 @@ async def remembered(c):
     c.check(counts == [3, 1, 2], observed=f"{counts}",
             expected="3 adds, 1 fail and 2 echoes were executed")
     await c.cmd(1, "INTERCEPT", "server-outer", "OFF")
-    answers = [{"outcome": 0, "body": body} for body in (b"", b"long" * 2500)]
+    answers = [{"outcome": 0, "body": body}
+               for body in (b"", b"x" * LONG_BYTES)]
     answers += [{"outcome": outcome, "text": text} for outcome, text in (
         (FAILED, ""), (FAILED, "no"), (REFUSED, "busy"), (NO_METHOD, "what?"))]
     c.rng.shuffle(answers)
@@ -79,7 +82,9 @@ async def check_remembered(c: Any, seat: Seat, sequence: int,
     await seat.call(Service.ECHO, client=97)
     replies["a copy that comes later"] = await seat.call(Service.ECHO, **one)
     for who, reply in replies.items():
-        c.check(reply == answer, observed=f"{who} gets {short(reply)}",
+        size = len(reply.get("body", b""))
+        c.check(reply == answer, observed=f"{who} gets {short(reply)}"
+                + f", {size} bytes of {LONG_BYTES}" * (size > 100),
                 expected=f"sequence {sequence} has one answer, that of its "
                          f"execution: {short(answer)}",
                 hint="Every outcome is remembered, with all of its reply. "

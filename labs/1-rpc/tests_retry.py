@@ -195,33 +195,37 @@ async def backoff(c):
                  hint="A pause that is cut short says why: return that.")
 
 
-async def measure_pauses(c: Any, seat: Seat, is_silent: bool) -> List[float]:
-    """Fifty attempts are refused or time out. The pauses after them, in ms."""
+async def measure_pauses(c: Any, seat: Seat, silent: range) -> List[float]:
+    """Fifty attempts fail: those with some numbers time out, the others are
+    refused. The pauses after them, in ms."""
     async def fail_50(number: int, request: Frame) -> None:
         if number > 50:
             await seat.answer(request, body=b"at last")
-        elif not is_silent:
+        elif number not in silent:
             await seat.answer(request, outcome=REFUSED, text="busy")
 
     before = len(c.frames)
+    await c.cmd(1, "INTERCEPT", "client-inner", "OFF")  # it counts from now on
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "x", "TIMEOUT", 600000,
-                        "ATTEMPT", 20 if is_silent else 100000)
+                        "ATTEMPT", 40)
     check_answer(c, await seat.answers(order, fail_50), b"at last",
                  "the reply to attempt 51")
-    await c.settle()
+    check_answer(c, await c.cmd(1, "INTERCEPT.SEEN", "client-inner"), 51,
+                 "attempts that have passed the client's interceptors",
+                 hint="Every attempt is made by await_call.")
     asked = [one for one in c.frames[before:] if one.type == "REQUEST"]
     return [(later.time_us - one.time_us) / 1000
-            - is_silent * fields(c, one)["budget_ms"]
-            for one, later in zip(asked, asked[1:])]
+            - (number in silent) * fields(c, one)["budget_ms"]
+            for number, (one, later) in enumerate(zip(asked, asked[1:]), 1)]
 
 
-def check_pauses(c: Any, pauses_ms: List[float], after: str) -> None:
+def check_pauses(c: Any, pauses_ms: List[float], how: str) -> None:
     """The pauses of one call are spread from 0 to their bounds."""
     for number, pause_ms in enumerate(pauses_ms):
         bound_ms = min(10 * 2 ** number, 500)
         c.check(pause_ms <= bound_ms + 5, observed=f"{pause_ms:.0f} ms",
-                expected=f"pause {number + 1} of a call, after {after}, is at "
-                         f"most {bound_ms} ms")
+                expected=f"pause {number + 1} is at most {bound_ms} ms "
+                         f"({how})")
     c.check(min(pauses_ms[6:]) < 200, observed="the shortest of "
             f"{len(pauses_ms[6:])} has {min(pauses_ms[6:]):.0f} ms",
             expected="pauses with a bound of 500 ms begin at 0, not at half "
@@ -229,9 +233,9 @@ def check_pauses(c: Any, pauses_ms: List[float], after: str) -> None:
     for first in (8, 30):
         some = sorted(pauses_ms[first:first + 20])
         c.check(sum(some) > 1500 and some[15] - some[5] > 25,
-                expected=f"pauses {first + 1} to {first + 20}, each after "
-                         f"{after}, are anywhere between 0 and 500 ms: some "
-                         "250 ms in the mean",
+                expected=f"pauses {first + 1} to {first + 20} are anywhere "
+                         "between 0 and 500 ms: some 250 ms in the mean "
+                         f"({how})",
                 observed=f"from {some[0]:.0f} to {some[-1]:.0f} ms, together "
                          f"{sum(some):.0f} ms")
 
@@ -243,14 +247,16 @@ def check_pauses(c: Any, pauses_ms: List[float], after: str) -> None:
                 "to RETRY_CAP_MS, and no further: after thirty doublings 32 "
                 "bits are full, and it becomes 0.")
 async def pauses_differ(c):
-    """Node 2 refuses fifty attempts of a call, and is silent at fifty of
-    another; node 3 is not there. Pauses stay below their bounds, differ, and
-    do not end."""
+    """Fifty attempts of a call fail, and of another: node 2 refuses, or is
+    silent. Node 3 is not there. Pauses stay below their bounds, differ, and do
+    not end, whatever the attempts have failed by."""
     [seat] = await around(c, 1, 2)
     longest_ms = 0.0
-    for after in "a refusal", "a timeout":
-        pauses_ms = await measure_pauses(c, seat, after == "a timeout")
-        check_pauses(c, pauses_ms, after)
+    for silent, how in (
+            (range(30, 51), "29 attempts are refused, then they time out"),
+            (range(2, 51, 2), "attempts are refused and time out by turns")):
+        pauses_ms = await measure_pauses(c, seat, silent)
+        check_pauses(c, pauses_ms, how)
         longest_ms = max(longest_ms, *pauses_ms[6:22])
     # By chance once in 10^10 tests.
     c.check(longest_ms > 240, observed=f"the longest has {longest_ms:.0f} ms",

@@ -265,6 +265,19 @@ async def leaves_in_time(c):
     await c.exited(2)
 
 
+async def until_pinged(c: Any, when: str) -> None:
+    """Waits until node 2 has answered two more PINGs of node 1."""
+    await linked(c, 1, 2)
+    since = len(c.frames)
+
+    def two_pongs() -> bool:
+        pongs = [one.stream for one in c.frames[since:] if one.type == "PONG"
+                 and one.to == 1 and one.dialler == 1]
+        return any(pongs.count(stream) >= 2 for stream in pongs)
+    await c.until(two_pongs, "two PINGs of node 1 are answered on one stream"
+                  + when, limit_s=10)
+
+
 @cluster_test("A silent peer is noticed", part="C", points=1, nodes=2,
               needs="health", config={"keepalive_ms": 150},
               rule=f"{SERVICE}, keepalive",
@@ -275,19 +288,17 @@ async def keepalive(c):
     """Two nodes ping each other. Then all that node 2 sends stays under way:
     its stream is up and silent. Node 1's call must not wait for its deadline.
     When the network has healed, calls go through again; and all that once
-    more."""
-    await linked(c, 1, 2)
-
-    def two_pongs() -> bool:
-        pongs = [one.stream for one in c.frames if one.type == "PONG"
-                 and one.to == 1 and one.dialler == 1]
-        return any(pongs.count(stream) >= 2 for stream in pongs)
-    await c.until(two_pongs, "two PINGs of node 1 are answered on one stream",
-                  limit_s=10)
+    more, after node 2 has been dead for a while."""
     for time in "first", "second":
+        await until_pinged(c, "" if time == "first" else
+                           ", after node 2 was dead and has come back")
         await c.link(2, 1, clog=1)
         reply = await c.cmd(1, "RPC.CALL", 2, "echo", "?")
         check_answer(c, reply, "RPC_UNREACHABLE",
                      f"a call to a peer that is silent for the {time} time")
         await c.heal()
         await calls_again(c, 1, 2)
+        if time == "first":
+            await c.kill(2)
+            await c.sleep(450)
+            await c.start(2)

@@ -152,16 +152,30 @@ async def served(c: Any, node: int, method: str) -> List[int]:
 async def until_served(c: Any, node: int, method: str, wanted: List[int],
                        what: str, hint: Optional[str] = None) -> None:
     """Waits until a service's counts are these, and no more."""
-    seen: List[List[int]] = []
+    seen = [0, 0, 0]
 
     async def is_so() -> bool:
-        seen.append(await served(c, node, method))
-        return any(now > end for now, end in zip(seen[-1], wanted)) \
-            or seen[-1] == wanted
-    await c.until(is_so, what, rule=HANDLERS, hint=hint, limit_s=10)
-    c.check(seen[-1] == wanted, rule=HANDLERS, hint=hint, expected=what,
-            observed=f"{method} on node {node}: {seen[-1][0]} begun, "
-                     f"{seen[-1][1]} ended, {seen[-1][2]} of them cut short")
+        seen[:] = await served(c, node, method)
+        return seen == wanted or any(
+            now > end for now, end in zip(seen, wanted))
+
+    def counts() -> str:
+        return (f"{method} on node {node}: {seen[0]} begun, {seen[1]} ended, "
+                f"{seen[2]} of them cut short")
+    await until_telling(c, is_so, what, counts, rule=HANDLERS, hint=hint)
+    c.check(seen == wanted, rule=HANDLERS, hint=hint, expected=what,
+            observed=counts())
+
+
+async def until_telling(c: Any, is_so: Callable[[], Any], what: str,
+                        state: Callable[[], str], **more: Any) -> None:
+    """As c.until; if it waits in vain, state() says how things stand."""
+    try:
+        await c.until(is_so, what, limit_s=10, **more)
+    except Failure as failure:
+        if failure.expected == what:
+            failure.observed += f"; {state()}"
+        raise
 
 
 def fields(c: Any, frame: Frame) -> Dict[str, Any]:
