@@ -8,8 +8,8 @@ from .messages import Service
 from .tests_words import (CALLS, CALM, FAILED, FRAMES, HANDLERS, LONG_MS, MANY,
                           MAX_BODY, MAX_ERROR, NO_METHOD, all_at_once, around,
                           begin, begin_all, calls_again, check_answer,
-                          cluster_test, failed, fields, linked, peer_test,
-                          served, short, timed_out, until_served)
+                          cluster_test, expecting, failed, fields, linked,
+                          peer_test, served, short, timed_out, until_served)
 
 
 @cluster_test("Ten thousand timeouts leave nothing behind", part="A", points=2,
@@ -318,13 +318,15 @@ async def resets(c):
       nodes=2, start=False, config=CALM, needs="echo", rule=CALLS)
 async def comes_back(c):
     """Node 1 calls node 2 before that has started, after it has, when it has
-    been killed, and when it is back."""
+    been killed, and when it is back. Node 9 does not exist."""
     async def is_unreachable() -> bool:
         reply = await c.cmd(1, "RPC.CALL", 2, "echo", "?", "TIMEOUT", LONG_MS)
         return failed(reply, "RPC_UNREACHABLE")
     await c.start(1)
     await c.until(is_unreachable, "a call to a node that has not started "
                   "fails with RPC_UNREACHABLE, without waiting", limit_s=10)
+    check_answer(c, await c.cmd(1, "RPC.CALL", 9, "echo", "?"),
+                 "RPC_UNREACHABLE", "a call to node 9, which does not exist")
     await c.start(2)
     await calls_again(c, 1, 2)
     await calls_again(c, 2, 1)
@@ -340,16 +342,20 @@ async def comes_back(c):
            peers=[2], rule="docs/protocol.md, PING",
            about="answers_name_their_call")
 async def pings(c):
-    """Node 2 pings while node 1 serves a request that waits."""
+    """Node 2 pings on both streams while its request waits at the gate."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
     seat.calls = MANY  # a call id has 64 bits
     call = await seat.ask(Service.ECHO, body=b"later")
-    await seat.ask_on.send("PING", 0, MANY + 7)
-    frame = await seat.ask_on.recv(10)
-    c.check((frame.type, frame.call_id, frame.size) == ("PONG", MANY + 7, 0),
-            expected=f"an empty PONG with call id {MANY + 7}, before the echo",
-            observed=f"{frame.type} with call id {frame.call_id}")
+    for dialler, stream in (2, seat.ask_on), (1, seat.asked_on):
+        await stream.send("PING", 0, MANY + 7)
+        with expecting(f"a PONG, on the stream that node {dialler} dialled"):
+            frame = await stream.recv(10)
+        c.check((frame.type, frame.call_id, frame.size)
+                == ("PONG", MANY + 7, 0),
+                expected=f"an empty PONG with call id {MANY + 7}, before the "
+                         "echo",
+                observed=f"{frame.type} with call id {frame.call_id}")
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     reply = await seat.answered(call)
     c.check(reply.get("body") == b"later", expected="then the echo",

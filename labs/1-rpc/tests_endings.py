@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from typing import Any, Dict, List, Optional
+from typing import Any, List, Optional
 
 from conclave import Failure, Frame, RespError
 
@@ -156,6 +156,9 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
     twin = twin or await start_call(c, seat, kind)
     if is_retried:
         await refuse_twice(c, seat, call)
+    budget_ms = call.request.msg["budget_ms"]
+    c.check(not options or budget_ms <= SHORT_MS, observed=f"{budget_ms} ms",
+            expected=f"{kind} of {SHORT_MS} ms sends a budget of no more")
     outcomes = {call.name: wanted, twin.name: twin.name}
     if wanted == "RPC_CANCELLED":
         await cancel(c, call, kind)
@@ -342,24 +345,23 @@ async def lose_streams(c: Any, seat: Seat) -> None:
 
 
 @peer_test("Each peer is pinged at its own pace", part="C", points=1,
-           ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], worlds=("sim",),
+           ids=[0, 1, 3, 4, 7], peers=[0, 3, 4, 7], worlds=("sim",),
            needs="keepalive", config={"keepalive_ms": PERIOD_MS},
            rule=f"{SERVICE}, keepalive",
            hint="One coroutine a peer: the wait for one PONG must not delay "
                 "the PINGs of others. A PONG has the call id of its PING.")
 async def keepalive_pace(c):
-    """Node 2 is silent, node 3 repeats its first PONG, node 4 answers late but
-    in time, node 5 at once. The first two lose their streams, the others are
-    pinged every keepalive_ms. Then node 5 loses one stream after the other,
+    """Node 0 is silent, node 3 repeats its first PONG, node 4 answers late but
+    in time, node 7 at once. The first two lose their streams, the others are
+    pinged every keepalive_ms. Then node 7 loses one stream after the other,
     each in another way, and is pinged on the next."""
-    seats = await around(c, 1, 2, 3, 4, 5)
-    two, three, four, five = seats
-    delays_ms: Dict[Seat, int] = {three: 0, four: PERIOD_MS * 3 // 4, five: 0}
+    zero, three, four, seven = await around(c, 1, 0, 3, 4, 7)
+    delays_ms = {three: 0, four: PERIOD_MS * 3 // 4, seven: 0}
     tasks = [asyncio.ensure_future(answer_pings(c, seat, delay, seat is three))
              for seat, delay in delays_ms.items()]
-    tasks.append(asyncio.ensure_future(two.asked_on.closed(60)))
+    tasks.append(asyncio.ensure_future(zero.asked_on.closed(60)))
     try:
-        for seat, periods in (two, 2), (three, 1):
+        for seat, periods in (zero, 2), (three, 1):
             await c.sleep(periods * PERIOD_MS + SLACK_MS)
             c.check(seat.asked_on.is_closed, observed="it is still open",
                     expected=f"the stream to node {seat.id} is closed "
@@ -368,6 +370,6 @@ async def keepalive_pace(c):
     finally:
         for task in tasks:
             task.cancel()
-    for seat in four, five:
+    for seat in four, seven:
         check_pace(c, seat, delays_ms[seat])
-    await lose_streams(c, five)
+    await lose_streams(c, seven)

@@ -9,9 +9,10 @@ from conclave import Failure, test
 from conclave.observed.frames import MAX_LENGTH, encode_frame, encode_request
 
 from .messages import Service
-from .tests_words import (CALLS, CALM, FRAMES, MANY, MANY_MS, Seat, around,
-                          begin, begin_all, check_answer, cluster_test, fields,
-                          linked, peer_test, short, timed_out)
+from .tests_words import (CALLS, CALM, FRAMES, MANY, MANY_MS, Seat,
+                          all_at_once, around, begin, begin_all, check_answer,
+                          cluster_test, expecting, fields, linked, peer_test,
+                          short, timed_out)
 
 
 @test("A call is answered by the node that it names", part="A", points=2,
@@ -63,23 +64,18 @@ async def frames_as_drawn(c):
 @cluster_test("Frames survive being cut anywhere", part="A", points=3, nodes=2,
               rule=FRAMES,
               hint="What rpc_stream_bytes gets may be a piece of a frame, or "
-                   "three frames and a half. Keep the rest for next time, in "
-                   "the reader of that stream.")
+                   "three frames and a half. Keep the rest for next time.")
 async def split_anywhere(c):
     """Echoes of many sizes, several at once, while the network cuts all bytes
-    into pieces of 1 byte, up to 3, up to 64: a piece is not a frame. Both
-    nodes call, so pieces of a peer's two streams come by turns."""
+    into pieces of 1 byte, up to 3, up to 64: a piece is not a frame."""
     await linked(c, 1, 2)
-    await linked(c, 2, 1)
     for size, chunk in (40, 1), (400, 3), (3000, 64):
         await c.link("*", "*", chunk=chunk)
-        bodies = [c.rng.randbytes(c.rng.randrange(size)) for _ in range(6)]
-        orders = [await begin_all(c, node, [
-            ("RPC.CALL", 3 - node, "echo", body) for body in bodies])
-            for node in (1, 2)]
-        for order, body in product(orders, bodies):
-            check_answer(c, await order.answer(30), body,
-                         f"an echo in pieces of {chunk} bytes")
+        bodies = [c.rng.randbytes(c.rng.randrange(size)) for _ in range(12)]
+        replies = await all_at_once(
+            c, 1, [("RPC.CALL", 2, "echo", body) for body in bodies])
+        for body, reply in zip(bodies, replies):
+            check_answer(c, reply, body, f"an echo in pieces of {chunk} bytes")
     await c.settle()
     c.check(not c.proxy.record.garbage, rule=FRAMES,
             expected="every byte on the wire belongs to a frame",
@@ -137,14 +133,18 @@ async def garbage(c):
 
 async def half_frames(c: Any, seat: Seat) -> None:
     """A stream of each direction ends within a frame. The next ones begin with a
-    whole one."""
+    whole one, though another stream has stopped within a header."""
     c.note("a stream of each direction ends within a frame; others follow")
     for stream in await seat.peer.dial(1), seat.asked_on:
         await stream.send_raw(encode_frame("PONG", 0, 7)[:11])
         await c.settle()
         stream.reset()
+    # A bad header: of a good one the network passes no part by itself.
+    await (await seat.peer.dial(1)).send_raw(bytes(11))
+    await c.sleep(20)
     try:
-        await seat.call(Service.ECHO, await seat.peer.dial(1), body=b"anew")
+        with expecting("a good request on a new stream is answered"):
+            await seat.call(Service.ECHO, await seat.peer.dial(1))
         seat.asked_on = await seat.peer.accept(1, 10)
         await linked(c, 1, 2)
         order = await begin(c, 1, "RPC.CALL", 2, "echo", "anew")
@@ -152,7 +152,7 @@ async def half_frames(c: Any, seat: Seat) -> None:
         check_answer(c, await order.answer(), b"anew", "a call on a new stream")
     except Failure as failure:
         failure.hint = ("What has come of a frame belongs to its stream, and "
-                        "goes with it: the next stream begins with a new one.")
+                        "goes with it: every stream has a reader of its own.")
         raise
 
 

@@ -266,16 +266,19 @@ async def busy_is_kept(c):
                 "another has begun since: while, not if.")
 async def gave_up(c):
     """Three requests of one client come while the first is being executed: its
-    caller has given up twice. The last gets its own answer."""
+    caller has given up twice. The last gets its own answer, by way of the
+    interceptor behind the one in which it has waited."""
     [seat] = await around(c, 1, 2)
     await linked(c, 1, 3)
     await c.cmd(1, "SERVICE.FORWARD", 3, 30)
+    await c.cmd(1, "INTERCEPT", "server-inner", "MARK")
     calls = [await seat.ask(Service.ECHO, client=7, sequence=number,
                             body=b"request %d" % number)
              for number in (1, 2, 3)]
     reply = await seat.answered(calls[-1])
-    c.check(reply.get("body") == b"request 3", observed=short(reply),
-            expected="request 3 is answered by what it has asked")
+    c.check(reply.get("body") == b"server-inner(request 3)",
+            expected="request 3 is answered by what it has asked: "
+                     "server-inner(request 3)", observed=short(reply))
 
 
 PLACES = 6  # once_max of asks_again
@@ -305,11 +308,11 @@ async def asks_again(c):
     replaced. Those that ask keep their places and their answers."""
     [seat] = await around(c, 1, 2)
     numbers = [MANY * high + c.rng.randint(1, 4)  # they collide in a table
-               for high in c.rng.sample(range(200), 40)]
+               for high in c.rng.sample(range(200), 50)]
     found: Dict[int, int] = {}    # client -> what its add, sequence 2, found
     repeats: Dict[int, int] = {}  # client -> the sequence that it repeats
     heard: List[int] = []         # clients with a place, of the turn before
-    for turn in range(14):
+    for turn in range(20):
         new = {numbers.pop(): 2 for _ in range(2 if turn else PLACES)}
         if turn > 2 and len(heard) == PLACES:
             for client in c.rng.sample(heard, 2):
@@ -320,7 +323,7 @@ async def asks_again(c):
             reply = await seat.answered(call)
             wanted = found[client] if repeats[client] == 2 else None
             c.check(reply.get("previous") == wanted, observed=short(reply),
-                    expected=f"client {client}, heard {PACE_MS} ms ago, is "
+                    expected=f"client {client}, heard within 100 ms, is "
                              f"remembered: sequence {repeats[client]} " + (
                                  "is refused" if wanted is None else
                                  f"has found {wanted}"))
@@ -330,7 +333,7 @@ async def asks_again(c):
                 heard.append(client)
                 c.check(len(heard) <= PLACES, observed=short(reply),
                         expected=f"client {client} is refused: {PLACES} "
-                                 f"others were heard within {PACE_MS} ms")
+                                 f"others were heard within 100 ms")
                 found[client] = reply.get("previous")
                 repeats[client] = 1 if len(found) % 3 == 0 else 2
         heard = list(repeats)

@@ -63,17 +63,21 @@ async def interceptors(c):
            rule="labs/1-rpc/retry.h, await_serve",
            hint="Compare the deadline with the clock before anything else.")
 async def expired(c):
-    """An add with a budget of 0 ms, then one with 25 days, and one with the
-    longest that there is."""
+    """Adds with a budget of 0 ms, with and without a sequence. One of them
+    comes again with 25 days; then one with the longest budget there is."""
     [seat] = await around(c, 1, 2)
-    await seat.ask(Service.ADD, amount=1000, budget_ms=0)
-    for before, budget_ms in (0, MANY_MS), (5, (1 << 32) - 1):
-        reply = await seat.call(Service.ADD, amount=5, budget_ms=budget_ms)
+    for client, sequence, amount in (0, 0, 1000), (7, 1, 1000), (8, 1, 5):
+        await seat.ask(Service.ADD, client=client, sequence=sequence,
+                       amount=amount, budget_ms=0)
+    for before, budget_ms, client in (0, MANY_MS, 8), (5, (1 << 32) - 1, 9):
+        reply = await seat.call(Service.ADD, client=client, sequence=1,
+                                amount=5, budget_ms=budget_ms)
         c.check(reply.get("previous") == before, observed=short(reply),
                 expected=f"an add with a budget of {budget_ms} ms is executed, "
-                         f"the one of 0 ms is not: it finds {before}",
+                         f"those of 0 ms are not: it finds {before}",
                 hint=None if reply.get("outcome") == 0 else "budget_ms is a "
-                     "u32. In microseconds it needs 64 bits.")
+                     "u32. In microseconds it needs 64 bits. A request that "
+                     "is not run meets no interceptor, and is not remembered.")
     count = await c.cmd(1, "SERVICE.COUNTER")
     check_answer(c, count, 10, "the counter after two adds of 5")
 
@@ -243,9 +247,9 @@ def check_pauses(c: Any, pauses_ms: List[float], how: str) -> None:
 # In the simulated world only: it measures pauses.
 @peer_test("A pause is a random time up to its bound", part="B", points=1,
            ids=[1, 2, 3], peers=[2, 3], worlds=("sim",), rule=RETRIES,
-           hint="Draw each pause between 0 and the bound. The bound doubles up "
-                "to RETRY_CAP_MS, and no further: after thirty doublings 32 "
-                "bits are full, and it becomes 0.")
+           hint="Draw each pause between 0 and the bound. The bound doubles "
+                "up to RETRY_CAP_MS, and no further: after thirty doublings "
+                "32 bits are full, and it becomes 0.")
 async def pauses_differ(c):
     """Fifty attempts of a call fail, and of another: node 2 refuses, or is
     silent. Node 3 is not there. Pauses stay below their bounds, differ, and do

@@ -9,8 +9,8 @@ from conclave import Method
 from .messages import Service
 from .tests_words import (CALM, FAILED, LONG_MS, REFUSED, SERVICE, Seat,
                           around, begin_all, calls_again, check_answer,
-                          cluster_test, linked, peer_test, served, short,
-                          until_served)
+                          cluster_test, expecting, linked, peer_test, served,
+                          short, until_served)
 
 # Never refused. Kit 1.0 said so of these and of health, and of no others.
 VITAL = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT)
@@ -67,7 +67,7 @@ async def cancelled_makes_room(c):
                            "four requests are served")
         if turn == 2:
             stream.reset()
-        for call in calls * (turn != 2):
+        for call in (calls[1::2] + calls[::2]) * (turn != 2):  # not in order
             await stream.send("CANCEL", Service.SLEEP, call)
         await until_served(c, 1, "sleep", 3 * [4 * turn], "all are stopped")
         check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
@@ -98,9 +98,11 @@ async def overload(c):
     calls = [await seat.ask(Service.ECHO, body=b"in")
              for _ in range(4)]
     await until_served(c, 1, "echo", [4, 0, 0], "four requests are served")
-    for _ in range(5):
-        check_refused(c, await seat.call(Service.ECHO, body=b"out"),
-                      "at serve_max")
+    for sequence in range(5):
+        when = f"at serve_max, with sequence {sequence}"
+        with expecting(f"RPC_REFUSED {when}"):
+            reply = await seat.call(Service.ECHO, client=7, sequence=sequence)
+        check_refused(c, reply, when)
     reply = await seat.call(Method.HEALTH)
     c.check(reply.get("status") == 1, observed=short(reply),
             expected="health is answered: serving")
@@ -191,8 +193,9 @@ async def drain(c):
         calls.append(await one.ask(Service.ECHO, body=b"slow"))
         asked.append(await three.asked())
     await begin_drain(c, one)
-    for method in Service.ECHO, Service.ADD:
-        check_refused(c, await one.call(method), "while draining")
+    for sequence, method in enumerate((Service.ECHO, Service.ADD)):
+        reply = await one.call(method, client=7, sequence=sequence)
+        check_refused(c, reply, f"while draining, with sequence {sequence}")
     await check_vital(c, one, await ask_vital(one), "while draining")
     c.check(c.alive(2), expected="node 2 waits for what is under way",
             observed="it has ended")

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence
+from contextlib import contextmanager
+from typing import (Any, Awaitable, Callable, Dict, Iterator, List, Optional,
+                    Sequence)
 
 from conclave import Failure, Frame, RespError, test
 from conclave.common.resp import encode_command
@@ -175,6 +177,17 @@ async def until_telling(c: Any, is_so: Callable[[], Any], what: str,
     except Failure as failure:
         if failure.expected == what:
             failure.observed += f"; {state()}"
+        raise
+
+
+@contextmanager
+def expecting(what: str) -> Iterator[None]:
+    """If a frame does not come, the failure says which one was expected."""
+    try:
+        yield
+    except Failure as failure:
+        if failure.expected.endswith("sends a frame"):
+            failure.expected = what
         raise
 
 
