@@ -307,12 +307,13 @@ async def asks_again(c):
     older one, and new clients try. Now and then some fall silent and are
     replaced. Those that ask keep their places and their answers."""
     [seat] = await around(c, 1, 2)
-    numbers = [MANY * high + c.rng.randint(1, 4)  # they collide in a table
-               for high in c.rng.sample(range(200), 50)]
+    # Six after six, they have the same place in a table of any usual size.
+    numbers = [3 * MANY * high + 7 * (high // PLACES)
+               for high in range(1, 7 * PLACES)]
     found: Dict[int, int] = {}    # client -> what its add, sequence 2, found
     repeats: Dict[int, int] = {}  # client -> the sequence that it repeats
     heard: List[int] = []         # clients with a place, of the turn before
-    for turn in range(20):
+    for turn in range(14):
         new = {numbers.pop(): 2 for _ in range(2 if turn else PLACES)}
         if turn > 2 and len(heard) == PLACES:
             for client in c.rng.sample(heard, 2):
