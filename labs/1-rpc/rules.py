@@ -23,8 +23,9 @@ def sent(c: Any, *types: str) -> Iterator[Frame]:
     """The nodes' own frames of some types, on streams that could be read to
     their end: what is wrong with others is told by their bytes (strange.py)."""
     unread = {one.stream for one in c.proxy.record.garbage}
+    nodes = set(c.nodes)
     return (one for one in c.frames if one.type in types
-            and one.frm in c.nodes and one.stream not in unread)
+            and one.frm in nodes and one.stream not in unread)
 
 
 @rule(source=FRAMES, hint="Requests leave on the stream that you dialled, "

@@ -168,6 +168,7 @@ async def rate(c):
                  "echoes that were run")
     outcomes = []
     while outcomes.count(0) < 5 and len(outcomes) < 2000:
+        await c.sleep(1)  # a fifth of a token
         outcomes.append((await seat.call(Service.ECHO, body=b"y"))["outcome"])
     c.check(outcomes.count(0) == 5, expected="tokens come while somebody asks",
             observed=f"{outcomes.count(0)} of {len(outcomes)} were served",
