@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "../net/alloc.h"
+#include "../net/message.h"
 #include "known.h"
 #include "rule.h"
 
@@ -163,7 +164,8 @@ void judge_started(struct judge *judge, int id, uint64_t incarnation,
     node->applied = 0;
     node->stored_index = node->stored_term = UINT64_MAX; /* not known yet */
     node->issued = node->synced = 0;
-    node->stood_term = 0;
+    node->stood_term = node->heard_term = 0;
+    node->issued_term = node->synced_term = UINT64_MAX; /* not known yet */
 }
 
 void judge_ended(struct judge *judge, int id, uint64_t now_us)
@@ -201,6 +203,10 @@ struct said *judge_sent(struct judge *judge, const struct seen_frame *seen)
         JUDGE_MAX_MESSAGES)
         judge->has_begun = false;
     judge->now_us = seen->time_us;
+    if (seen->frame->type == FRAME_REQUEST)
+        judge->has_unread_terms |=
+            !judge->has_begun ||
+            message_method_name(seen->frame->method) == NULL;
     said = judge->has_begun ? requests_read(judge, seen) : NULL;
     if (said == NULL)
         return NULL;

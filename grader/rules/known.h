@@ -155,6 +155,9 @@ struct node {
     uint64_t issued;       /* syncs in this life */
     uint64_t synced;       /* the latest of them that has ended well */
     struct unsynced *unsynced; /* what waits for one, latest first */
+    uint64_t heard_term;       /* the highest that has come in this life */
+    uint64_t issued_term;      /* heard_term when it last issued a sync */
+    uint64_t synced_term;      /* issued_term when a sync last ended well */
 
     uint64_t stood_term;    /* the latest in which it asked for votes; */
     uint64_t stood_issued;  /* syncs issued before it did, */
@@ -208,6 +211,7 @@ struct judge {
     bool has_begun;                     /* judge_begin was called */
     uint64_t silence_us;                /* shortest election timeout */
     bool has_leases;                    /* judge_leases was called */
+    bool has_unread_terms;              /* in frames that are not judged */
     struct term *terms;                 /* the latest first */
 
     bool is_open;               /* voters may come and go */

@@ -155,7 +155,8 @@ static const struct rule logs_rules[] = {
      "it is written?"},
     {"durable", "what a node answers or asks for is on its disk before",
      FIGURE_2 "persistent state",
-     "Wait for a sync that was begun after the write, and only then send."},
+     "Wait for a sync that was begun after the write, and only then send. A "
+     "refusal waits too, and a term that begins during a sync needs another."},
     {"power-cut", "what is committed is on the disks of a majority",
      FIGURE_2 "persistent state",
      "What had been confirmed before the sync that covers it had ended?"},

@@ -18,6 +18,7 @@ from .tests_words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,
 TIMES = {"heartbeat_ms": 150, "election_min_ms": 300, "election_max_ms": 350,
          "rpc_timeout_ms": 140}
 SLACK_MS = 40      # a node may think, tick and sync
+JUMP = 1000        # terms: more than the node can have entered by itself
 LOG = [1, 2, 2]    # the node's: its last entry is 3, of term 2
 BEHIND = [(2, 2), (9, 1), (0, 0)]
 LOGS = [*BEHIND, (3, 2), (4, 2), (1, 3)]
@@ -65,7 +66,7 @@ class Model:
     async def ask(self, above: Optional[int] = None) -> None:
         """Somebody wants its vote."""
         seat, since_ms = self.rng.choice(self.seats), self.c.now_ms()
-        term = self.term + (self.rng.choice((-1, 0, 0, 0, 1, 1, 5))
+        term = self.term + (self.rng.choice((-1, 0, 0, 0, 1, 1, JUMP))
                             if above is None else above)
         last = self.logs.setdefault((seat.id, term), self.rng.choice(LOGS))
         self.enter(term)
@@ -148,7 +149,7 @@ class Model:
             await self.c.sleep(self.rng.randint(2, 5 if is_lost else 30))
             if self.is_cancelled(asked[seat.id]):
                 continue
-            later = self.term + self.rng.randint(1, 3)
+            later = self.term + self.rng.choice((1, 2, JUMP, JUMP))
             told = 0 if is_lost else self.rng.choice((0, 0, 0, later))
             if not told and self.rng.random() < 0.1:
                 self.c.note(f"node {seat.id} answers with an error")

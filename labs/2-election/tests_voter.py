@@ -8,7 +8,7 @@ from typing import Any, Sequence, Tuple
 from conclave import Method, test
 
 from .tests_words import (ALL, CALM, DURABLE, LOG_CHECK, VOTE_1, VOTE_2,
-                          check_vote, sit)
+                          Seat, check_vote, sit)
 
 
 @test("A vote is given to who asks first", part="A", points=2, peers=[2, 3],
@@ -173,14 +173,47 @@ async def vote_survives_crash(c):
                VOTE_2)
 
 
+async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:
+    """Candidates of old, present and new terms, with good and bad logs, do not
+    wait for each other; some give up. In the end every sync fails. The rules
+    judge each answer."""
+    term = 100
+
+    async def ask(seat: Seat, budget_ms: int) -> int:
+        nonlocal term
+        term += c.rng.choice((0, 10))
+        asked = term - c.rng.choice((0, 0, 0, 10))
+        last = 2 if (asked // 10 + seat.id) % 3 else 0  # one log a candidacy
+        call = await seat.send(Method.REQUEST_VOTE, budget_ms=budget_ms,
+                               term=asked, candidate=seat.id,
+                               last_log_index=last, last_log_term=last // 2)
+        await c.sleep(c.rng.choice((0, 60, 200, 400)))
+        return call
+
+    await c.disk.set(1, sync_us=200_000)
+    for _ in range(10):
+        calls = []
+        for seat in c.rng.choices(seats, k=6):
+            if c.rng.random() < 0.2:
+                await ask(seat, 100)
+            else:
+                calls.append((seat, await ask(seat, 60_000)))
+        for seat, call in calls:
+            await seat.answer_to(call)
+    await c.disk.set(1, sync_us=0, fail=1)
+    c.may_give_up(1)
+    for seat in c.rng.choices(seats, k=8):
+        await ask(seat, 60_000)
+
+
 @test("A term that was answered survives a crash", part="A", points=2,
-      peers=[2, 3], config=SLOW_STORE, logs={1: [1, 1]},
-      needs="grants_a_vote", rule=DURABLE, about="term-kept")
+      peers=[2, 3], config=dict(CALM, store_sync_ms=60), logs={1: [1, 1]},
+      needs="grants_a_vote", rule=DURABLE, about=("term-kept", "durable"),
+      seeds=2)
 async def term_survives_crash(c):
     """A refusal carries a new term out; the node is killed at once. Started
-    again it must not vote in an earlier term. Then a higher term arrives while
-    the one before is written: the answer that leaves first tells no more than is
-    on the disk."""
+    again it must not vote in an earlier term. Then, in the simulated world,
+    requests overlap on a slow disk: no answer tells more than is on it."""
     two, _ = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(9, 0, 0), False, 9, "its log is older",
                LOG_CHECK)
@@ -190,8 +223,5 @@ async def term_survives_crash(c):
                "the node has already said that it is in term 9", DURABLE,
                hint="A refusal that carries a new term waits for the sync "
                     "too.")
-    first = await two.send(Method.REQUEST_VOTE, term=20, candidate=2)
-    await c.sleep(c.config["store_sync_ms"] / 2)
-    await three.send(Method.REQUEST_VOTE, term=30, candidate=3)
-    await two.answer_to(first)
-    await c.restart(1)
+    if c.proxy.name == "sim":
+        await ask_during_syncs(c, [two, three])

@@ -13,7 +13,7 @@ import importlib.util
 
 from conclave import Lab
 
-from . import (tests_follower, tests_conflicts, tests_leader,
+from . import (tests_follower, tests_overlap, tests_conflicts, tests_leader,
                tests_proposals, tests_commit, tests_traffic, tests_answers,
                tests_drawn, tests_cluster, tests_churn)
 
@@ -26,9 +26,9 @@ LAB = Lab(
            "D": "the worst: bad networks, churn, whatever comes"})
 
 # In the order of the parts.
-FILES = (tests_follower, tests_conflicts, tests_leader, tests_proposals,
-         tests_commit, tests_traffic, tests_answers, tests_drawn,
-         tests_cluster, tests_churn)
+FILES = (tests_follower, tests_overlap, tests_conflicts, tests_leader,
+         tests_proposals, tests_commit, tests_traffic, tests_answers,
+         tests_drawn, tests_cluster, tests_churn)
 if importlib.util.find_spec(".tests_explore", __package__ or __name__):
     from . import tests_explore
     FILES += (tests_explore,)

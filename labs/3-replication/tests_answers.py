@@ -188,7 +188,8 @@ async def answers_overtake(c):
            "when the next heartbeat is due.")
 async def silent_peer_budget(c):
     """Three commands are sent to a peer that says nothing for twelve
-    heartbeats; calls time out after a fifth of one. Then it answers again."""
+    heartbeats; calls time out after a fifth of one. For four more, clients
+    propose and ask whether node 1 leads. Then the peer answers again."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -201,6 +202,18 @@ async def silent_peer_budget(c):
     c.check(count <= 3 + 12 + 2, expected="an AppendEntries for each command "
             "and one a heartbeat: 17 or less",
             observed=f"{count} were sent to node 3")
+    before, began_ms = len(three.appends), c.now_ms()
+    while c.now_ms() < began_ms + 4 * c.config["heartbeat_ms"]:
+        await c.log.confirm(1)
+        await c.log.propose(1, b"at %d ms" % c.now_ms())
+        await c.sleep(300)
+    count = len(three.appends) - before
+    most = int(c.now_ms() - began_ms) // c.config["heartbeat_ms"] + 2
+    c.check(count <= most, expected="node 3, which has long been silent, is "
+            f"asked once a heartbeat whatever clients do: {most} times or "
+            "less", observed=f"{count} AppendEntries were sent to it",
+            hint="Neither a new entry nor a new round of confirmation is a "
+                 "reason to ask a peer that does not answer.")
     places = [index for index, _ in sent_entries(three, start)]
     c.check(len(places) == len(set(places)),
             expected="no entry is sent again to a peer that does not answer",

@@ -78,6 +78,23 @@ class Drawn:
             for frame in held:
                 await seat.answer(frame)
 
+    async def questions(self) -> None:
+        """Clients only ask whether node 1 leads, and every peer answers only
+        when it is drawn: what it was sent before a question proves nothing."""
+        rng = self.c.rng
+        self.heal()
+        await self.c.sleep(self.c.config["heartbeat_ms"])
+        for seat in self.seats:
+            seat.holding = True
+        for _ in range(14):
+            self.confirm(rng.choice([None, 20, 20]))
+            await self.c.sleep(rng.choice([5, 40, 40]))
+            for seat in rng.sample(self.seats, rng.choice([0, 1, 4, 4])):
+                held, seat.held = seat.held, []
+                for frame in held:
+                    await seat.answer(frame)
+            await self.c.sleep(5)
+
     def heal(self) -> None:
         """All answer, and store what they are sent."""
         for seat in self.seats:
@@ -90,9 +107,13 @@ class Drawn:
         heir = max(self.seats, key=lambda seat: (
             seat.log[-1][0] if seat.log else 0, len(seat.log)))
         prev, old = len(heir.log), heir.log[-1][0] if heir.log else 0
-        term = max(seat.term for seat in self.seats) + 10
+        term = max(seat.term for seat in self.seats) + 1000
         for seat in self.seats:
             seat.term = term
+        if self.c.rng.random() < 0.5:  # it hears of that term in an answer
+            heir.failing = heir.holding = False
+            await self.c.sleep(self.c.config["heartbeat_ms"] + 100)
+            await heir.append(term - self.c.rng.randint(0, 1), 9999, 1)
         await heir.give(term, prev, old, [(term, b"")])
         heir.log.append((term, b""))
         await self.c.sleep(200)
@@ -130,11 +151,14 @@ async def any_answers(c):
     seats = await follow(c, 2, 3, 4, 5)
     term = await until_led(c, *seats)
     drawn = Drawn(c, seats)
+    confirms_in = c.rng.randrange(3)
     for turn in range(3):
         if turn > 0:
             term = await drawn.fall()
-        for _ in range(8):
+        for _ in range(7):
             await drawn.moment()
+        if turn == confirms_in:
+            await drawn.questions()
         await drawn.check_patient(term)
     drawn.heal()
     for _ in range(8):

@@ -292,27 +292,6 @@ async def check_named(c: Any, term: int, wanted: str, why: str) -> None:
                  "After the wait for the store the request's term may be over.")
 
 
-@test("Requests that overlap are all stored", part="A", points=1,
-      peers=[2, 3], config=dict(CALM, store_sync_ms=60),
-      needs="stores_entries", rule="Raft paper, Figure 2, AppendEntries RPC",
-      hint="While one handler waits for the store, others run: decide and "
-           "change the log in one go, before anything is awaited.")
-async def overlapping_requests(c):
-    """A leader sends six requests without waiting for an answer."""
-    two, _ = await sit(c, 2, 3)
-    calls = []
-    for place, name in enumerate("abcdef"):
-        calls.append(await two.send_append(2, place, 2 if place else 0,
-                                           entries(2, name)))
-    for place, call in enumerate(calls, 1):
-        msg = await two.answer_to(call)
-        c.check(msg["success"], expected=f"success for request {place} of six",
-                observed="refused", rule=REPLY)
-    await two.give(2, 6, 2, commit=6)
-    await until_applied(c, 1, 6)
-    check_applied_are(c, 1, entries(2, *"abcdef"))
-
-
 @test("A follower sends proposers to the leader", part="A", points=1,
       peers=[2, 3], config=CALM, needs="stores_entries", rule=PROPOSE,
       hint="PROPOSED_NOT_LEADER, and election_heard_leader for every "
