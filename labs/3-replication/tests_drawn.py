@@ -8,13 +8,14 @@ frame. In the simulated world, where nobody is deposed by accident.
 from __future__ import annotations
 
 import asyncio
-from typing import Any, List, Optional, Tuple
+from typing import Any, Dict, List, Optional, Tuple
 
-from conclave import Follower, follow, leads, test
+from conclave import Follower, Frame, follow, leads, test
 
+from .tests_traffic import BUDGET
 from .tests_words import LEADERS, PROPOSE, READS, SLOW, until_led
 
-PLAGUED = dict(SLOW, append_window=2, apply_ms=400,
+PLAGUED = dict(SLOW, append_window=2, apply_ms=300,
                store_sync_ms=50)
 
 
@@ -82,10 +83,6 @@ class Drawn:
         """Clients only ask whether node 1 leads, and every peer answers only
         when it is drawn: what it was sent before a question proves nothing."""
         rng = self.c.rng
-        self.heal()
-        await self.c.sleep(self.c.config["heartbeat_ms"])
-        for seat in self.seats:
-            seat.holding = True
         for _ in range(14):
             self.confirm(rng.choice([None, 20, 20]))
             await self.c.sleep(rng.choice([5, 40, 40]))
@@ -94,6 +91,36 @@ class Drawn:
                 for frame in held:
                     await seat.answer(frame)
             await self.c.sleep(5)
+
+    async def disorder(self) -> None:
+        """Peers answer one request now and then, the oldest or the newest, and
+        may store only a part of it. Most do the same, and so make a majority
+        for whatever the leader reads into such an answer."""
+        rng = self.c.rng
+        self.propose()
+        await self.c.sleep(10)
+        for place in -1, *rng.choices([0, -1], k=4):
+            self.confirm(rng.choice([None, 20]))
+            self.propose(rng.choice([None, 20]))
+            await self.c.sleep(10)
+            room = rng.choice([0, 0, 1, 99])
+            for seat in rng.sample(self.seats, rng.choice([3, 4, 4])):
+                if seat.held:
+                    seat.most = len(seat.log) + room
+                    await seat.answer(seat.held.pop(place))
+            await self.c.sleep(10)
+
+    async def hold(self) -> None:
+        """All peers catch up, and then keep their answers back."""
+        self.heal()
+        for seat in self.seats:
+            await seat.release()
+        await self.c.sleep(self.c.config["heartbeat_ms"])
+        self.propose()
+        self.propose()
+        await self.c.sleep(100)
+        for seat in self.seats:
+            seat.holding = True
 
     def heal(self) -> None:
         """All answer, and store what they are sent."""
@@ -110,32 +137,67 @@ class Drawn:
         term = max(seat.term for seat in self.seats) + 1000
         for seat in self.seats:
             seat.term = term
-        if self.c.rng.random() < 0.5:  # it hears of that term in an answer
-            heir.failing = heir.holding = False
-            await self.c.sleep(self.c.config["heartbeat_ms"] + 100)
-            await heir.append(term - self.c.rng.randint(0, 1), 9999, 1)
+        waited_for = [seat for seat in self.seats if seat.held]
+        if waited_for and self.c.rng.random() < 0.75:
+            # One late answer tells of that term; then a request is refused.
+            seat = min(waited_for, key=lambda one: one.held[0].call_id)
+            await seat.answer(seat.held.pop(0))
+            await self.check_told(heir)
+            await self.c.sleep(self.c.config["heartbeat_ms"])
+            claimed = term - self.c.rng.randint(0, 1)
+            await heir.append(claimed, prev + 1, claimed)
         await heir.give(term, prev, old, [(term, b"")])
         heir.log.append((term, b""))
+        await self.check_told(heir)
+        self.patient.clear()
+        self.heal()
+        await self.c.sleep(self.c.config["election_min_ms"] - 400)
+        return await leads(self.c, *self.seats, above_term=term)
+
+    async def check_told(self, heir: Follower) -> None:
+        """Node 1 has just heard of a later term: who waits in vain is told."""
         await self.c.sleep(200)
         lost = [one.shown for one in self.c.log.proposals
                 if one.data and not one.outcome
                 and not heir.index_of(one.data)]
         self.c.check(not lost, rule=PROPOSE, node=1,
-                     expected=f"what node {heir.id}, which leads now, does "
-                              "not have is answered LOST, at once",
+                     expected="once node 1 has heard of a later term, what "
+                              "is not committed is answered LOST, at once",
                      observed=f"{len(lost)} clients still wait: "
                               + ", ".join(lost[:5]),
-                     hint="Who notices that the leadership has ended tells "
-                          "those who wait; the applier may be at work.")
+                     hint="Any request or answer may carry a later term. Who "
+                          "notices that the leadership has ended tells all "
+                          "who wait; the applier may be at work.")
         waiting = sum(what == "CONFIRM" and not one.done()
                       for what, one in self.patient)
         self.c.check(not waiting, rule=READS, node=1,
                      expected="every CONFIRM is answered when the leadership "
                               "ends", observed=f"{waiting} clients still wait")
-        self.patient.clear()
-        self.heal()
-        await self.c.sleep(self.c.config["election_min_ms"] - 400)
-        return await leads(self.c, *self.seats, above_term=term)
+
+
+def check_window(c: Any) -> None:
+    """A request is under way until it is answered, taken back or timed out.
+    Only those with entries are counted, and each leadership by itself."""
+    window = c.config["append_window"]
+    under_way: Dict[int, List[Frame]] = {peer: [] for peer in c.ids}
+    for frame in c.frames:
+        if frame.type in ("REPLY", "CANCEL"):
+            peer = frame.frm if frame.type == "REPLY" else frame.to
+            under_way[peer] = [one for one in under_way[peer]
+                               if one.call_id != frame.call_id]
+        elif frame.frm == 1 and frame.msg and frame.msg.get("entries"):
+            sent = under_way[frame.to] = [
+                one for one in under_way[frame.to]
+                if one.msg["term"] == frame.msg["term"]
+                and frame.time_us - one.time_us
+                < 1000 * (one.msg["budget_ms"] - 1)] + [frame]
+            c.check(len(sent) <= window, rule=BUDGET, node=1,
+                    expected=f"at most append_window, which is {window}, "
+                             f"requests are under way to node {frame.to}",
+                    observed=f"frame {frame.n} makes {len(sent)}; the "
+                             f"oldest without an answer is frame {sent[0].n}",
+                    hint="A request counts until its own call has ended, "
+                         "whatever has become of the others.")
 
 
 @test("Whatever peers answer and clients do, a leader goes on", part="B",
@@ -146,20 +208,23 @@ class Drawn:
       hint="However a call or a wait ends, nothing of it is left behind: is "
            "it still under way, or counted, after an error?")
 async def any_answers(c):
-    """Peers fail, are late or full, in turn; some clients give up. Twice
-    another leads in between. Then all is well, but for a slow machine."""
+    """Peers fail, are late or full, and answer in any order; some clients give
+    up. Twice another leads in between. Then all is well, but for a slow
+    machine."""
     seats = await follow(c, 2, 3, 4, 5)
     term = await until_led(c, *seats)
     drawn = Drawn(c, seats)
-    confirms_in = c.rng.randrange(3)
+    phases = c.rng.sample([drawn.questions] + [drawn.disorder] * 5, 6)
     for turn in range(3):
         if turn > 0:
             term = await drawn.fall()
-        for _ in range(7):
+        for _ in range(5):
             await drawn.moment()
-        if turn == confirms_in:
-            await drawn.questions()
+        for phase in phases[turn::3]:
+            await drawn.hold()
+            await phase()
         await drawn.check_patient(term)
+    check_window(c)
     drawn.heal()
     for _ in range(8):
         drawn.propose()

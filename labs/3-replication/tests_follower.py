@@ -251,16 +251,19 @@ async def new_term_while_syncing(c):
     begins during a sync. The leader of a term that is over is not named. At last
     the power fails as soon as such an answer has left."""
     two, three = await sit(c, 2, 3)
-    old = await two.send_append(2, entries=entries(2, "a"))
+    calls = [await two.send_append(2, entries=entries(2, "a")),
+             await two.send_append(2, 1, 2)]
     await c.sleep(20)
     new = await three.send_append(3, entries=entries(3, "x"))
     await c.sleep(20)
     has_heard = (await c.status(1))["term"] == 3
-    msg = await two.answer_to(old)
-    c.check(not has_heard or (msg["term"] == 3 and not msg["success"]),
-            expected="node 2 is refused, in term 3: entry 1 is node 3's now",
-            observed=f"{'success' if msg['success'] else 'refused'}, in term "
-                     f"{msg['term']}")
+    for call, what in zip(calls, ("entry", "heartbeat")):
+        msg = await two.answer_to(call)
+        c.check(not has_heard or (msg["term"] == 3 and not msg["success"]),
+                expected=f"node 2's {what} is refused, in term 3: entry 1 is "
+                         "node 3's now",
+                observed=f"{'success' if msg['success'] else 'refused'}, in "
+                         f"term {msg['term']}")
     msg = await three.answer_to(new)
     c.check(msg["success"], expected="success for node 3", observed="refused")
     await check_named(c, 3, f"MOVED 0 {c.address(3)}", "node 3 leads")

@@ -122,15 +122,39 @@ class Leaders:
             for sender, (_, fields) in drawn)) for seat in self.seats))
 
     async def settle(self) -> None:
-        """One more leader has all of its log stored and applied."""
+        """One more leader has all of its log stored, and a part applied."""
+        before = self.commit[self.term]
         self.elect()
         term, log = self.term, self.logs[self.term]
-        self.commit[term] = len(log)
+        commit = self.commit[term] = self.rng.randint(before, len(log))
         await self.seat[term].give(term, self.stored, log[self.stored - 1][0],
-                                   log[self.stored:], commit=len(log))
-        self.stored = len(log)
-        await until_applied(self.c, 1, len(log))
-        check_applied_are(self.c, 1, log)
+                                   log[self.stored:], commit)
+        self.stored = commit
+        await until_applied(self.c, 1, commit)
+        check_applied_are(self.c, 1, log[:commit])
+
+    async def look_for_match(self) -> None:
+        """The node's log is its leader's. The next leader goes back through
+        its own, entry by entry, and each rejection says where to look."""
+        held = [term for term, _ in self.logs[self.term]]
+        self.elect()
+        log, seat = self.logs[self.term], self.seat[self.term]
+        for prev in range(len(log), 0, -1):
+            term = held[prev - 1] if prev <= len(held) else 0
+            if term == log[prev - 1][0]:
+                return
+            wanted = held.index(term) + 1 if term else len(held) + 1, term
+            msg = await seat.append(self.term, prev, log[prev - 1][0])
+            said = msg["conflict_index"], msg["conflict_term"]
+            words = "conflict_index {}, conflict_term {}"
+            self.c.check(not msg["success"] and said == wanted, rule=REPLY,
+                         expected=f"refused at entry {prev}: "
+                         + words.format(*wanted), node=1,
+                         observed="success" if msg["success"]
+                         else words.format(*said),
+                         hint="The first index of the term that the node has "
+                              "at prev, committed or not; where its log is "
+                              "too short, the index after its last, and 0.")
 
 
 @test("Requests that overlap are all stored", part="A", points=1,
@@ -161,3 +185,4 @@ async def overlapping_requests(c):
         await leaders.burst()
         await c.disk.set(1, sync_us=0)
         await leaders.settle()
+        await leaders.look_for_match()
