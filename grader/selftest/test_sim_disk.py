@@ -95,6 +95,14 @@ class Faults(Base):
                          ["4", "-42", "-42", "abc"])
         self.assertEqual(int(world("diskcount", 1)[3]), before + 4)
 
+    def test_a_sync_of_the_folder_fails_when_it_is_shared(self):
+        world = self.world()
+        world("disk", 1, "fail_shared=1")
+        for names, outcome in ("a", "0"), ("bc", "-42"), ("de", "0"):
+            for name in names:
+                world.ask(1, "D.APPEND", name, "x")
+            self.assertEqual(world.ask(1, "D.SYNCDIR"), outcome)
+
     def test_room_is_for_so_many_more(self):
         world = self.world()
         self.synced(world)

@@ -12,7 +12,8 @@ from conclave import Lab
 
 from . import (tests_log, tests_damage, tests_power, tests_crash,
                tests_faults, tests_install, tests_send, tests_snapshot,
-               tests_growth, tests_steps, tests_explore)
+               tests_growth, tests_lagging, tests_steps, tests_overlap,
+               tests_explore)
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -22,5 +23,5 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (tests_log, tests_damage, tests_power, tests_crash, tests_install,
-         tests_send, tests_snapshot, tests_growth, tests_faults,
-         tests_steps, tests_explore)
+         tests_send, tests_lagging, tests_snapshot, tests_growth, tests_faults,
+         tests_steps, tests_overlap, tests_explore)

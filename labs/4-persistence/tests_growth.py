@@ -20,7 +20,8 @@ FILLED = 24000   # bytes of commands in one life: several files
            "snapshot's length.")
 async def seldom_if_large(c):
     """The state has 256 KB at least when another 640 KB are committed. The
-    snapshots that are taken meanwhile come to no more than eight times that.
+    snapshots that are taken meanwhile come to no more than eight times that,
+    and are not too few.
     """
     await leads(c)
     await write(c, commands("first ", 40, size=8000))
@@ -31,6 +32,9 @@ async def seldom_if_large(c):
     count = sum(act.kind == SNAPSHOT for act in c.log.acts(1)) - before
     c.check(count <= 20, expected="at most 20 snapshots of 256 KB or more "
             "while 640 KB are committed", observed=f"{count} snapshots")
+    c.check(count >= 3, expected="a snapshot when the log has a quarter of "
+            "the last one's length: 3 or more of at most 600 KB while 640 KB "
+            "are committed", observed=f"{count} snapshots")
     return f"{count} snapshots"
 
 

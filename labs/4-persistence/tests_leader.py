@@ -67,6 +67,7 @@ class Leader:
         self.term = ENTRY_TERM     # the latest in which node 1 was asked
         self.top = 0               # the last entry that it was sent in any way
         self.has_no_ops = False    # entries are empty: the state stays
+        self.sizes: Dict[int, int] = {}  # of large entries, by their index
         self.may_end = False       # its disk has had a fault in this life
         self.named = 0             # the highest term in its answers
         self.stored = 0            # the last entry that it has said it holds
@@ -82,7 +83,8 @@ class Leader:
 
     def command(self, index: int) -> bytes:
         """Of an entry."""
-        return b"" if self.has_no_ops else b"entry %d." % index
+        return b"" if self.has_no_ops else \
+            (b"entry %d." % index).ljust(self.sizes.get(index, 0))
 
     # Requests
 
@@ -116,7 +118,7 @@ class Leader:
         msg = await self.ask(
             self.two, Method.APPEND_ENTRIES,
             f"entries {prev + 1} to {last}, commit {commit}", term=self.term,
-            leader=2, prev_log_index=prev, leader_commit=commit,
+            leader=self.two.id, prev_log_index=prev, leader_commit=commit,
             prev_log_term=ENTRY_TERM if prev else 0,
             entries=[(ENTRY_TERM, self.command(index))
                      for index in range(prev + 1, last + 1)])
@@ -132,15 +134,21 @@ class Leader:
         return Transfer(seat or self.two, self.term, last, state,
                         -(-len(state) // chunks))
 
-    async def chunk(self, it: Transfer) -> bool:
-        """The chunk that node 1 wants: whether the transfer gets on."""
-        start, end = it.offset, min(it.offset + it.chunk_bytes, len(it.state))
-        msg = await self.ask(
+    async def send_bytes(self, it: Transfer, start: int, end: int
+                         ) -> Optional[Dict[str, Any]]:
+        """Any chunk: the answer."""
+        return await self.ask(
             it.seat, Method.INSTALL_SNAPSHOT, f"bytes {start} to {end} of "
             f"{len(it.state)} of a snapshot up to entry {it.last}",
             term=it.term, leader=it.seat.id, last_included_index=it.last,
             last_included_term=ENTRY_TERM, offset=start,
             done=end == len(it.state), data=it.state[start:end])
+
+    async def chunk(self, it: Transfer) -> bool:
+        """The chunk that node 1 wants: whether the transfer gets on."""
+        start = it.offset
+        msg = await self.send_bytes(
+            it, start, min(start + it.chunk_bytes, len(it.state)))
         if msg and msg["term"] != it.term:
             it.has_ended = True
         elif msg and msg["next_offset"] >= len(it.state):
@@ -229,7 +237,7 @@ class Leader:
         c.check(c.alive(1) or words, expected="a node that ends says why",
                 observed="it ended without a sentence", rule=DISK)
         await c.power_cut(1)
-        await c.disk.set(1, sync_us=0, op_us=0, through=0)
+        await c.disk.set(1, sync_us=0, op_us=0)
         seats = await sit_or_refused(c, 2, 3)
         c.check(seats, expected="node 1 starts from a whole snapshot, the "
                 "last one or the new one, and the log behind it", node=1,
@@ -237,6 +245,11 @@ class Leader:
                 rule=DISK if self.may_end else DURABLE)
         self.two, self.three = seats
         self.may_end = False
+        await self.check_promises()
+
+    async def check_promises(self) -> None:
+        """Node 1, which has just started, knows all that it has said."""
+        c = self.c
         # Node 3 asks: a seat whose streams stay unused dials later each time.
         msg = await self.three.answer_to(await self.three.send_append(1))
         c.check(msg["term"] >= self.named, rule=DURABLE, node=1,

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Tuple
 
-from conclave import SNAPSHOT, Failure, Method, test
+from conclave import Failure, Method, test
 
 from .tests_seat import Seat, sit, sit_again
 from .tests_words import (COMPACT, INSTALL, PATIENT, PAST_TAIL, SOON_S,
@@ -16,6 +16,7 @@ from .tests_words import (COMPACT, INSTALL, PATIENT, PAST_TAIL, SOON_S,
 LED = commands("led", PAST_TAIL, size=10)
 PIECE = len(state_of(LED)) // 3  # the last one is as long as the others
 CHUNKS = {**PATIENT, "snapshot_chunk_bytes": PIECE}
+FAILED = -6  # RPC_FAILED: docs/protocol.md, Frames
 LATE = 30  # requests; after more it never happens
 
 
@@ -52,11 +53,6 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
     c.check(False, expected="InstallSnapshot for a follower whose next entry "
             f"is in the snapshot, from byte {wanted} on",
             observed="200 other requests", rule=COMPACT, hint=hint)
-
-
-def snapshots(c: Any) -> List[Any]:
-    """Those that node 1 has taken."""
-    return [act for act in c.log.acts(1) if act.kind == SNAPSHOT]
 
 
 def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
@@ -221,48 +217,52 @@ async def transfer_broken_off(c):
         following.cancel()
 
 
+async def check_pause(c: Any, three: Seat, answer: str) -> None:
+    """For half a second node 3 answers so that the transfer gets no further.
+    """
+    clock = asyncio.get_event_loop().time
+    end, count, most = clock() + 0.5, 0, 3 * 500 // CHUNKS["heartbeat_ms"]
+    c.note(f"node 3 answers each chunk with {answer}")
+    while clock() < end and count <= most:
+        frame = await next_chunk(c, three, hint="Only a next_offset at the "
+                                 "state's end or beyond ends a transfer.")
+        count += 1
+        if answer == "an error":
+            await three.asked_on.reply(frame, outcome=FAILED, text="no room")
+        else:
+            await three.reply(frame, next_offset=max(
+                0, frame.msg["offset"] - (answer == "a lower offset")))
+    c.check(count <= most, expected=f"at most {most} pieces in 0.5 s, at a "
+            f"heartbeat interval of {CHUNKS['heartbeat_ms']} ms",
+            observed=f"more, when each is answered with {answer}")
+
+
 @test("A follower that takes no piece is not pressed", part="B", points=1,
-      peers=[2, 3], rule=INSTALL,
-      config={**CHUNKS, "snapshot_log_bytes": 4096},
+      peers=[2, 3], rule=INSTALL, config=CHUNKS,
       hint="An answer that takes a transfer no further is no reason to hurry: "
            "wait for about a heartbeat interval before the next piece.")
 async def patient_sender(c):
-    """A follower wants the first piece again and again, for a second. Then it
-    takes a byte of each, and a kilobyte is committed meanwhile."""
-    three, _, following = await lead_with_snapshot(c)
-    clock = asyncio.get_event_loop().time
-    end, count = clock() + 1, 0
+    """A follower wants a piece again and again, or earlier bytes, or answers
+    with errors: at the first piece, and at the last."""
+    three, led, following = await lead_with_snapshot(c)
     try:
-        while clock() < end and count < 600:
-            await three.reply(await next_chunk(c, three), next_offset=0)
-            count += 1
-        most = 3 * 1000 // CHUNKS["heartbeat_ms"]
-        c.check(count <= most, expected=f"at most {most} pieces in 1 s, at a "
-                f"heartbeat interval of {CHUNKS['heartbeat_ms']} ms",
-                observed=f"{count}, or more")
-        taken = len(snapshots(c))
-        for number in range(60):
-            frame = await next_chunk(c, three)
-            await c.log.propose(1, b"%d" % number + bytes(1000), SOON_S)
-            await three.reply(frame, next_offset=frame.msg["offset"] + 1)
-        c.check(len(snapshots(c)) > taken, rule=COMPACT,
-                expected="a new snapshot: the log has 60 KB, not 4",
-                observed="none while one is sent",
-                hint="The next snapshot waits while a transfer gets on, but "
-                     "not for ever: a log three times as long as it should be "
-                     "is cut.")
+        await check_pause(c, three, "its own offset")
+        for answer in "its own offset", "a lower offset", "an error":
+            frame = await whole_snapshot(c, three, led)
+            await three.reply(frame, next_offset=frame.msg["offset"])
+            await check_pause(c, three, answer)
     finally:
         following.cancel()
 
 
-async def whole_snapshot(c: Any, three: Seat, led: List[Any]) -> None:
-    """Node 3 is sent each piece of a snapshot, and the last one is not
+async def whole_snapshot(c: Any, three: Seat, led: List[Any]) -> Any:
+    """Node 3 is sent each piece of a snapshot: the last one, which is not
     answered."""
     for _ in range(LATE):
         frame = await next_chunk(c, three)
         end = check_piece(c, frame.msg, led)
         if frame.msg["done"]:
-            return
+            return frame
         await three.reply(frame, next_offset=end)
     c.check(False, expected="all of a snapshot",
             observed=f"{LATE} pieces, no end")
@@ -333,52 +333,3 @@ async def sends_what_it_names(c):
         if not await send_after_fault(c, n, led):
             break
     return f"{n} faults"
-
-
-async def take_piece(c: Any, seat: Seat, most: int) -> Any:
-    """A follower takes so many bytes of the next chunk: its fields."""
-    frame = await next_chunk(c, seat)
-    await seat.reply(frame, next_offset=frame.msg["offset"]
-                     + min(most, len(frame.msg["data"])))
-    return frame.msg
-
-
-# In the simulated world only: each chunk has to be answered in time.
-@test("The next snapshot waits for the slower of two transfers", part="B",
-      points=1, nodes=5, peers=[2, 3, 4, 5], worlds=("sim",),
-      config={**CHUNKS, "snapshot_log_bytes": 65536}, needs="send_in_chunks",
-      rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
-           "snapshot while a transfer gets on",
-      hint="Several peers may be sent the snapshot at once. That one of them "
-           "has it all says nothing of the others.")
-async def two_transfers(c):
-    """Two followers are sent a snapshot, and the log grows a little beyond
-    snapshot_log_bytes. One has it all, and a command is committed before the
-    other answers again. If the next snapshot has waited so far, it waits on.
-    """
-    two, three, four, five = await sit(c, 2, 3, 4, 5)
-    tasks = [asyncio.ensure_future(four.follow())]
-    try:
-        tasks.append((await lead_with_snapshot(c, (two, three)))[2])
-        for command in commands("much ", 12, size=6000):
-            for seat in three, five:
-                await take_piece(c, seat, 1)
-            await c.log.propose(1, command, SOON_S)
-        await c.sleep(10)
-        slow = await take_piece(c, five, 1)
-        taken = len(snapshots(c))
-        for _ in range(LATE):
-            if (await take_piece(c, three, PIECE))["done"]:
-                break
-        c.note("node 3 has all of the snapshot, node 5 a few bytes")
-        await c.log.propose(1, b"one more", SOON_S)
-        await c.sleep(10)
-        for _ in range(2):
-            msg = await take_piece(c, five, 1)
-        c.check(len(snapshots(c)) == taken or msg["last_included_index"]
-                == slow["last_included_index"], node=1,
-                expected="node 5's transfer, which gets on, is not begun anew",
-                observed="when node 3's had ended, node 1 took the next "
-                         "snapshot, and sent node 5 that")
-    finally:
-        await stopped(tasks)

@@ -206,6 +206,9 @@ def _setting(word: str) -> str:
     if name == "fail_at":
         return "no sync is to fail" if value == "0" \
             else f"sync no. {value} from now fails"
+    if name == "fail_shared":
+        return ("no" if value == "0" else "the next") \
+            + " sync of several new names is to fail"
     if name == "error_at":
         return "no operation is to fail" if "0" in (first, second) \
             else f"from operation no. {first} on, {second} in a row fail"

@@ -53,6 +53,8 @@ struct disk_faults {
     uint32_t fail_at;    /* 1: the next sync fails, 2: the one after; 0: none */
     uint32_t error_at;   /* the same for operations of any kind */
     uint32_t errors;     /* how many fail in a row, from that one on */
+    bool fails_shared;   /* the next sync of the folder fails that covers
+                            names of several files */
     bool is_torn_at;     /* the next crash leaves all that was done, in its
                             order, up to the torn_at-th byte written */
     uint64_t torn_at;    /* bytes that are left, if is_torn_at */
@@ -100,6 +102,8 @@ struct disk_faults *disk_faults(struct disk *disk);
  *                          was written before: nothing is lost
  *     full=N   room=N      room for N bytes, or for N more than there are now
  *     fail_at=N            the N-th sync from now on fails; 0: none
+ *     fail_shared=1        the next sync of the folder fails that covers new
+ *                          names of several files; 0: none
  *     error_at=N,K         K operations of any kind fail, from the N-th on; one
  *                          that is no sync has no effect then. 0,0: none
  *     op_us=N              what all but a sync take; 0: as at first
