@@ -8,6 +8,7 @@ from typing import Any, Dict, List, Optional
 
 from conclave import RESTORE, SNAPSHOT, Failure, Method, test, try_start
 
+from .tests_install import matches
 from .tests_seat import Seat, sit, sit_again
 from .tests_words import (ALONE, CALM, COMPACT, DISK, DURABLE, HELD, KEPT,
                           SLOW_US, SOON_S, back, beginning, commands, has_all,
@@ -138,8 +139,8 @@ async def file_on_bad_disk(c):
 @test("A vote outlives the file that it was written to", part="B", points=1,
       peers=[2, 3], config=FILES, rule=DURABLE,
       needs="serves",
-      hint="A snapshot covers entries, not term and vote. They must be written "
-           "again before the last file that holds them goes.",
+      hint="A snapshot covers entries, not term, vote and the base's term: "
+           "write them again before the last file that holds them goes.",
       about="vote-kept")
 async def vote_outlives_its_file(c):
     """A vote; then entries over several files, a snapshot that covers them, and
@@ -148,6 +149,7 @@ async def vote_outlives_its_file(c):
     msg = await two.ask_vote(5)
     c.check(msg["granted"], expected="the vote", observed="refused")
     data = [(5, one) for one in commands("entry", 60, size=250)]
+    data[40] = (5, bytes(FILES["segment_bytes"]))   # it begins a file
     await two.give(5, 0, 0, data[:40], commit=40)
     await c.until(lambda: any(act.index == 40 for act in c.log.acts(1)),
                   what="entry 40 is applied", limit_s=SOON_S)
@@ -156,6 +158,7 @@ async def vote_outlives_its_file(c):
         await two.give(5, last, 5, data[last:last + 1], commit=last)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(5, 60, 5)
+    await matches(c, two, 5, 40, 5, True, "the snapshot ends with it")
     c.check(not msg["granted"] and msg["term"] == 5,
             expected="refused, in term 5: node 2 has that vote",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
@@ -203,12 +206,12 @@ async def install_on_bad_disk(c):
     told_last = await sends(c, two, last, 50, end)
     c.check(told_last == end, expected=f"on a disk that works a snapshot of "
             f"{end} bytes arrives whole", observed=f"it wants {told_last} next")
-    book = commands("held", 2)
-    most = await states_kept(c, book)
+    mark = beginning(commands("held", 2))
+    most = await states_kept(c, mark)
     await c.disk.set(1, through=1)
     await sends(c, two, 80, 0, 50)
     await sit_again(c, 2)
-    await nothing_left(c, book, most)
+    await nothing_left(c, mark, most)
 
 
 async def no_snapshot(c: Any, **fault: int) -> None:
@@ -303,8 +306,7 @@ async def overtaken_pieces(c):
         c.check(msg["next_offset"] == wanted,
                 expected=f"next_offset {wanted}", observed=str(msg["next_offset"]))
     for _ in range(2):
-        c.check(await two.has(5, far, 5), expected=f"entry {far} of term 5 is "
-                "there, as the snapshot's last", observed="it is not")
+        await matches(c, two, 5, far, 5, True, "the snapshot ends with it")
         two, _ = await sit_again(c, 2, 3)
 
 

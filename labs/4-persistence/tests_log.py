@@ -43,15 +43,20 @@ async def entries_survive(c):
       about=("durable", "vote-kept"))
 async def vote_survives(c):
     """Syncs are slow, and the node dies as soon as its vote arrives. It must
-    know it again, twice; node 0 is a node as well."""
+    know it again, twice; node 0 is a node as well. The second time it is in
+    that term already: it has refused a candidate whose log is too short."""
     zero, two = await sit(c, 0, 2)
+    await two.give(1, 0, 0, [(1, b"kept")])
+    zero, two = await sit_again(c, 0, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     for term in (5, 6):
-        msg = await zero.ask_vote(term)
+        if term == 6:
+            await two.ask_vote(term)
+        msg = await zero.ask_vote(term, 1, 1)
         c.check(msg["granted"], expected=f"node 0 gets the vote of term {term}",
                 observed="refused")
         zero, two = await sit_again(c, 0, 2)
-        msg = await two.ask_vote(term)
+        msg = await two.ask_vote(term, 1, 1)
         c.check(not msg["granted"] and msg["term"] == term,
                 expected=f"refused, in term {term}: node 0 has that vote",
                 observed=f"{'granted' if msg['granted'] else 'refused'}, in "

@@ -48,7 +48,8 @@ class Model(Leader):
         msg = await self.send_bytes(it, start, end)
         c.check(msg and msg["term"] == self.term, node=1, rule=STEP.format(1),
                 expected=f"an answer in term {self.term}",
-                observed=f"term {msg['term']}" if msg else "an error")
+                observed=f"term {msg['term']}" if msg else "an error, to a "
+                f"chunk of {end - start} bytes")
         if it.term < self.term:
             return
         wanted, step, why = self.foresee(it, start, end)
@@ -63,15 +64,17 @@ class Model(Leader):
                     expected=f"the snapshot up to entry {it.last} is restored "
                     "before its last chunk is answered",
                     observed=f"the machine is at entry {self.applied}")
+            if c.rng.random() < 0.5:
+                await self.restart()
 
     def another(self) -> Transfer:
         """A transfer of the current leader. A later snapshot may be a shorter
         one."""
-        last = self.stored + self.c.rng.randrange(1, 5)
+        last = max(1, self.stored + self.c.rng.randrange(5))
         for it in self.sent:
             if (it.term, it.last) == (self.term, last):
                 return it
-        state = filled_state(last, 100 + last * 37 % 200)
+        state = filled_state(last, (90, 1500, 400)[last % 3])
         self.sent.append(self.transfer(last, state, 3))
         return self.sent[-1]
 
@@ -90,11 +93,12 @@ class Model(Leader):
         rng = self.c.rng
         draw = rng.random()
         it = self.under_way
-        if draw < 0.02:
+        if draw < 0.01:
             await self.restart()
         elif draw < 0.08:
-            last = self.stored + rng.randrange(2)
+            last = self.stored + rng.randrange(3)
             await self.append(last, commit=rng.choice([0, last]))
+            await self.send(self.another())
         elif draw < 0.24:
             self.term += 1
             if rng.random() < 0.5:

@@ -156,21 +156,25 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
 async def heard_while_busy(c: Any) -> None:
     """Nothing but chunks comes, while the disk takes longer than an election
     timeout: for a new term, for the node's own snapshot, for a chunk, for the
-    installation. Then chunks of a deposed leader come, which are no sign."""
+    installation; or the chunk is not needed. Then chunks of a deposed leader
+    come, which are no sign."""
     lead = Leader(c)
     lead.term = 50      # node 1 may have campaigned
     await lead.sit()
-    for why, chunks in (("a new term is synced", 2),
-                        ("it takes a snapshot", 2),
-                        ("a chunk is written", 2), ("it installs", 1)):
+    for why, chunks, ahead in (
+            ("a new term is synced", 2, 2), ("it takes a snapshot", 2, 2),
+            ("a chunk is written", 3, 2), ("it installs", 1, 2),
+            ("it needs nothing of that snapshot", 2, 0)):
         await lead.go_on()
         lead.term += why == "a new term is synced"
+        it = lead.transfer(lead.top + ahead, next_state(lead), chunks)
+        if chunks == 3:
+            await lead.chunk(it)
         await c.disk.set(1, sync_us=700_000, op_us=700_000)
         taking = [asyncio.ensure_future(lead.snapshot())
                   for _ in range(why == "it takes a snapshot")]
         await c.sleep(1)
-        await repeat_chunk(
-            lead, lead.transfer(lead.top + 2, next_state(lead), chunks), why)
+        await repeat_chunk(lead, it, why)
         await asyncio.gather(*taking)
     await lead.two.append(lead.term + 1)
     c.note(f"node 3 sends chunks of term {lead.term}, which is over")

@@ -10,10 +10,11 @@ from conclave import (RESTORE, SNAPSHOT, Failure, Method, changed,
                       start_crashing, test, try_start)
 
 from .tests_words import (ALONE, BRISK, COMPACT, DAMAGE, KEPT, SLOW_US, SOON_S,
-                          TAKEN, back, commands, commit_all, commit_past_tail,
-                          everyone_back, has_all, has_promised, latest_life,
-                          leads, nothing_left, others, snapshot_soon,
-                          states_kept, take_snapshot, write)
+                          TAKEN, back, beginning, commands, commit_all,
+                          commit_past_tail, everyone_back, has_all,
+                          has_promised, latest_life, leads, nothing_left,
+                          others, snapshot_soon, states_kept, take_snapshot,
+                          write)
 
 SMALL = {**BRISK, "snapshot_chunk_bytes": 200}
 BOUND = 65536       # of a log, in the test of bounds
@@ -125,7 +126,7 @@ async def crash_in_snapshot(c):
     asked for, for every n up to where it is taken. At last its disk keeps all: a
     half snapshot is removed."""
     await leads(c)
-    book = commands("write 1.", 2)
+    mark = beginning(commands("write 1.", 2))
     died = 0
     for point in ("write", "sync", "synced"):
         for n in range(1, 60):
@@ -143,7 +144,7 @@ async def crash_in_snapshot(c):
     c.check(died >= 3, expected="a snapshot is written, and synced",
             observed=f"{died} crash points in all of it",
             hint="A file and its name need a sync each.")
-    most = await states_kept(c, book)
+    most = await states_kept(c, mark)
     await c.disk.set(1, through=1)
     for n in 1, 2:      # the first sync may be that of an empty file's name
         await write(c, [b"half %d" % n])
@@ -151,7 +152,7 @@ async def crash_in_snapshot(c):
         await snapshot_taken(c)
         await c.power_cut(1)
         await back(c)
-        await nothing_left(c, book, most)
+        await nothing_left(c, mark, most)
     return f"{died} crash points"
 
 

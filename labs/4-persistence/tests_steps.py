@@ -9,10 +9,11 @@ from conclave import test
 
 from .tests_leader import FILLER, ROOM, Leader, Transfer, filled_state
 from .tests_seat import sit_or_refused
-from .tests_words import CALM, DISK, TAKEN
+from .tests_words import CALM, DISK, TAKEN, nothing_left, states_kept
 
 STEPS = 60        # of a snapshot: later ones are not tried
 STEP_MS = 2       # what an operation of a slow disk takes; a sync up to twice
+BESIDE_MS = range(-8 * STEP_MS, 3 * STEP_MS, STEP_MS)  # entry to snapshot
 LAST_MS = 35_000  # of virtual time: a node with many steps is not tried longer
 FILE = CALM["segment_bytes"]
 LARGE = 1150_000  # bytes of a state that is not synced at once
@@ -122,11 +123,40 @@ async def failed_install(lead: Leader, fault: Fault, then: str) -> None:
     await lead.restart()
 
 
-async def failed_start(lead: Leader, fault: Fault) -> None:
-    """A start meets a fault. The node refuses, or has all it promised."""
+async def die_alone(lead: Leader, n: int) -> None:
+    """Node 1's process dies at the n-th sync of an entry and of the snapshot
+    after it. The next one reads all that was written."""
+    c = lead.c
+    lead.may_end = True
+    await c.disk.set(1, stay=1)
+    await c.crash_at(1, "sync", n)
+    await lead.append(lead.stored + 1, 0)
+    await lead.snapshot()
+    await c.power_cut(1)    # if it lives
+    await c.disk.set(1, stay=0)
+
+
+async def two_halves(lead: Leader, n: int) -> None:
+    """Node 1 dies in a transfer, and in a snapshot of its own."""
     c = lead.c
     await lead.go_on()
-    await c.power_cut(1)
+    await c.disk.set(1, through=1)
+    most = await states_kept(c, FILLER)
+    await lead.chunk(lead.transfer(lead.top + 2, next_state(lead), 2))
+    await die_alone(lead, n)
+    await c.start(1)
+    await lead.sit()
+    await nothing_left(c, FILLER, most)
+    await c.disk.set(1, through=0)
+    await lead.restart()
+
+
+async def failed_start(lead: Leader, fault: Fault, dies_at: int = 0) -> None:
+    """A start meets a fault. The node refuses, or has all that it promised.
+    """
+    c = lead.c
+    await lead.go_on()
+    await (die_alone(lead, dies_at) if dies_at else c.power_cut(1))
     seats = await with_fault(lead, fault, sit_or_refused(c, 2, 3))
     if seats:
         lead.two, lead.three = seats
@@ -136,7 +166,8 @@ async def failed_start(lead: Leader, fault: Fault) -> None:
     await lead.restart()
 
 
-async def beside_the_log(lead: Leader, after_ms: int, installs: bool) -> None:
+async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
+                         is_sent: bool) -> None:
     """A snapshot is taken or installed on a slow disk, some time after an
     entry has made the log begin a file. A sync of the folder fails that covers
     names of both. Then one more entry needs a file, and the power fails."""
@@ -153,8 +184,9 @@ async def beside_the_log(lead: Leader, after_ms: int, installs: bool) -> None:
         await c.sleep(max(0, after_ms))
         await (lead.chunk(it) if it else lead.snapshot())
 
-    it = lead.transfer(lead.top + 2, next_state(lead), 1) if installs else None
-    await with_fault(lead, {"fail_shared": 1, "op_us": 1000 * STEP_MS},
+    it = lead.transfer(lead.top + 2, next_state(lead), 1) if is_sent else None
+    fault = {"fail_shared": 1, "op_us": 1000 * STEP_MS, "sync_us": sync_us}
+    await with_fault(lead, fault,
                      asyncio.gather(snapshot(), entry(max(0, -after_ms))))
     await entry(0)
     await lead.restart()
@@ -195,8 +227,10 @@ async def any_step_fails(c):
               if row == 1 or c.rng.random() < 0.25]
     cases += [(failed_take, {"room": 0}, "go on"),
               (failed_install, {"room": 0}, "go on")]
-    cases += [(beside_the_log, step * STEP_MS, is_sent)
-              for step in range(-8, 4) for is_sent in (False, True)]
+    cases += [(failed_start, {"fail_at": n}, dies_at)
+              for n in (1, 2) for dies_at in range(1, 5)]
+    cases += [(two_halves, n) for n in (2, 3)]
+    cases += [(beside_the_log, after_ms, 0, False) for after_ms in BESIDE_MS]
     tried = 0
     for case, *details in cases:
         if c.now_ms() < LAST_MS:
@@ -210,12 +244,16 @@ async def any_step_fails(c):
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), rule=DISK, needs="install_in_chunks",
       hint="The last sync of a file does not make up for an earlier one that "
-           "has failed.")
+           "has failed, nor does your sync of the folder for the log's.")
 async def large_on_bad_disk(c):
     """A state of more than a megabyte is taken, and then installed. The n-th
     sync fails, for every n but the last two, which a small state has as well.
-    Then the power fails."""
+    Then the power fails. Before, a sync of the folder fails that the log and a
+    snapshot share; here the log has no old files to use again."""
     lead = await begin(c)
+    for after_ms in BESIDE_MS:
+        await beside_the_log(lead, after_ms, 1000 * STEP_MS,
+                             c.rng.random() < 0.5)
     lead.has_no_ops = True
     state = filled_state(1, LARGE)
     installs = await count_of(lead, "syncs", lead.finish(

@@ -141,11 +141,11 @@ def beginning(book: Sequence[bytes]) -> bytes:
     return state_of(book[:2])[20:]
 
 
-async def states_kept(c: Any, book: Sequence[bytes]) -> int:
-    """How many files of node 1 hold a state that begins with these commands, or
-    the front of one."""
+async def states_kept(c: Any, mark: bytes) -> int:
+    """How many files of node 1 hold a state with these bytes, or the front of
+    one."""
     image = await c.disk.image(1)
-    return sum(beginning(book) in data for data in image.values())
+    return sum(mark in data for data in image.values())
 
 
 async def snapshot_soon(c: Any, wait_s: float) -> Any:
@@ -159,10 +159,10 @@ async def snapshot_soon(c: Any, wait_s: float) -> Any:
                 observed=str(failure))
 
 
-async def nothing_left(c: Any, book: Sequence[bytes], most: int) -> None:
+async def nothing_left(c: Any, mark: bytes, most: int) -> None:
     """Soon after a start there are no more of them than there were before."""
     async def is_so() -> bool:
-        return await states_kept(c, book) <= most
+        return await states_kept(c, mark) <= most
 
     await c.until(is_so, what="the half snapshot that a crash has left is removed",
                   rule="labs/4-persistence/README.md, Task 11: remove what a crash "
