@@ -197,10 +197,8 @@ async def install_on_bad_disk(c):
                f"three times: it wants {told} next")
         two, = await sit_after_fault(c, 2)
         if max(told) >= end:
-            msg = await two.append(3, last, 2)
-            c.check(msg["success"], expected=f"entry {last} is there, as the "
-                    "snapshot's last: node 1 has said so",
-                    observed="it is not")
+            await matches(c, two, 3, last, 2, True, "node 1 has said that it "
+                          "holds the snapshot that ends with it", COMPACT)
     last, end = 70, len(state_of(commands("held", 70)))
     await sends(c, two, last, 0, 50)
     told_last = await sends(c, two, last, 50, end)

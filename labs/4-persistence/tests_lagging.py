@@ -79,7 +79,7 @@ class Turn:
 
     def __init__(self, c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
         self.c, self.two, self.three, self.five = c, two, three, five
-        self.base = five.offered
+        self.base = three.offered
         self.taken = count_taken(c)
         self.grown = sum(len(one.data) for one in c.log.proposals
                          if one.index > self.base)  # bytes behind the base
@@ -138,12 +138,13 @@ async def gets_on(turn: Turn) -> None:
 
 async def ends_late(turn: Turn) -> None:
     await turn.grow(5 * WORTH // 2)
-    has_waited = turn.has_waited()
+    if not turn.has_waited():
+        return
     await turn.five.finish()
     turn.five.set_pace(SLOW)
     await turn.one_more()
     turn.c.check(
-        not (has_waited and turn.is_cut()), node=1,
+        not turn.is_cut(), node=1,
         expected=f"node 5 is sent the entries behind {turn.base}, the last "
         "one of its snapshot", observed="they are cut off: it is sent the "
         "next snapshot", rule=TASK + "leave the log as it is for the peer "
@@ -184,6 +185,8 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
         waits = waits or has_waited
         await three.finish()
         three.set_pace(SLOW)
+        if three.has > turn.base:   # an earlier cut is not forbidden
+            turn, has_waited = Turn(c, two, three, five), False
         await turn.one_more()
         if has_waited:
             turn.check_waits("when node 3's had ended")
