@@ -226,7 +226,9 @@ class Leader:
     async def check_log(self, rule: str) -> None:
         """Node 1 holds what it has said that it holds."""
         self.c.check(
-            await self.two.has(self.term, self.stored, ENTRY_TERM), rule=rule,
+            not self.stored
+            or await self.two.has(self.term, self.stored, ENTRY_TERM),
+            rule=rule,
             expected=f"node 1 has all up to entry {self.stored}, in its log "
             "or its snapshot: it has said so", observed="it has not", node=1)
 

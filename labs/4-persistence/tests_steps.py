@@ -13,7 +13,7 @@ from .tests_words import CALM, DISK, TAKEN, nothing_left, states_kept
 
 STEPS = 60        # of a snapshot: later ones are not tried
 STEP_MS = 2       # what an operation of a slow disk takes; a sync up to twice
-BESIDE_MS = range(-8 * STEP_MS, 3 * STEP_MS, STEP_MS)  # entry to snapshot
+BESIDE_MS = range(-15, 6, STEP_MS)  # from an entry to a snapshot; mid-step
 LAST_MS = 35_000  # of virtual time: a node with many steps is not tried longer
 FILE = CALM["segment_bytes"]
 LARGE = 1150_000  # bytes of a state that is not synced at once
