@@ -10,8 +10,8 @@ from conclave.language.client import describe, describe_reply
 
 from .store_model import (READS, SESSIONS_MAX, Model, Words, draw, in_words,
                           is_so)
-from .tests_words import (ALONE, COMMANDS, EXPIRY, ONCE, STATE, VERSIONS,
-                          leader, says, version_of)
+from .tests_words import (ALONE, BOUND, COMMANDS, EXPIRY, ONCE, STATE,
+                          VERSIONS, leader, says, version_of)
 
 KEYS = ("a", "b", "c")
 WRITES = ("SET", "SET", "DEL", "INCRBY", "INCRBY", "APPEND", "CAS", "PEXPIRE")
@@ -101,6 +101,10 @@ class Drawn:
         rule, hint = self.why(words, wanted, reply) if is_new else (
             ONCE, "Of each session the last request done is known, and its "
             "own answer: no other one's of the same entry.")
+        if (wanted == "NOSESSION") != error.startswith("NOSESSION"):
+            rule, hint = BOUND, (
+                "Who has written nothing for the longest is forgotten. A read "
+                "is no write, nor is a request that is told KV_OLD_SEQUENCE.")
         self.c.check(
             is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
             expected=f"{describe(words)} is answered by {in_words(wanted)}",
@@ -148,6 +152,27 @@ class Drawn:
         self.model.stood_ms += self.c.now_ms() - before_ms
         self.model.answer(("SET", "who leads", b"?"))
         self.is_restored = True
+
+    async def open_session(self) -> None:
+        """One more session. Before it each of the others writes, and the
+        first of them asks what is no write; then each is asked for."""
+        held = list(self.model.sessions)
+        self.rng.shuffle(held)
+        packet = [self.request_of(session, 2) for session in held]
+        if held and self.rng.random() < 0.7:
+            await self.send(packet)
+            # Not its last request again: kits before 1.2 did not say whether
+            # that counts when it comes to who is forgotten.
+            old = self.request_of(held[0], -1)
+            packet = [old, ("REQ", held[0], old[2] + 2, "GET", "a")]
+            if self.rng.random() < 0.3:
+                await self.send(packet)
+                await self.restart()
+                packet = []
+        await self.send([*packet, ("SESSION",)])
+        self.given = sorted({*self.given, *self.model.sessions})
+        if held:
+            await self.send([self.request_of(session) for session in held])
 
     def command(self) -> Words:
         """Any, without a session."""

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+from typing import Any, List
 
-from conclave import RESTORE, SNAPSHOT, RespError, follow, leads, test
+from conclave import RESTORE, SNAPSHOT, RespError, test
 from conclave.common.resp import encode_command
 
+from .stalls import RESTARTED, SILENT, STALLED, Ask, stalled
 from .store_model import SESSIONS_MAX
 from .tests_drawn import drawn
-from .tests_words import (ALONE, BOUND, BRISK, ONCE, SLOW, Deposed,
+from .tests_words import (ALONE, BOUND, BRISK, ONCE, Deposed,
                           equal_states, in_one_reign, lead_of, leader, number,
                           others, restart_all, says)
 
@@ -65,13 +67,8 @@ async def any_requests(c):
     between."""
     one = await drawn(c)
     for turn in range(10):
-        if turn % 3 == 0:
-            # Each writes first: kits before 1.2 did not say whether a request
-            # that is repeated counts when it comes to who is forgotten.
-            held = list(one.model.sessions)
-            await one.send([*map(one.request_of, c.rng.sample(held, len(held))),
-                            ("SESSION",)])
-            one.given = sorted({*one.given, *one.model.sessions})
+        if turn % 2 == 0:
+            await one.open_session()
         for _ in range(c.rng.randint(2, 5)):
             await one.send([one.request() for _ in range(c.rng.randint(1, 4))])
         if c.rng.random() < 0.3:
@@ -133,34 +130,31 @@ async def answer_lost(c):
                          f"{value!r}; the old leader said {again!r}")
 
 
+async def next_requests(c: Any, turn: int) -> List[Ask]:
+    """Two copies of a session's second request, the first request of another
+    session, and one of a session that nobody has opened."""
+    key = f"n {turn}"
+    used = await number(c, 1, "SESSION", rule=ONCE)
+    await says(c, 1, 1, "REQ", used, 1, "INCR", key, rule=ONCE)
+    unused = await number(c, 1, "SESSION", rule=ONCE)
+    return [*[Ask([("REQ", used, 2, "INCR", key)], 2)] * 2,
+            Ask([("REQ", unused, 1, "INCR", f"m {turn}")], 1),
+            Ask([("REQ", unused + 1000, 1, "INCR", key)], "NOSESSION")]
+
+
 @test("A request that comes twice before it is done is done once", part="D",
-      points=1, peers=[2, 3], config=SLOW, needs="sets_and_gets",
-      worlds=("sim",),
-      rule=ONCE,
-      hint="Two copies of it may be in the log. When it is proposed, nobody "
-           "can know yet; when the second one is applied, everybody does.")
+      points=1, peers=[2, 3], config=STALLED, needs="sets_and_gets",
+      worlds=("sim",), rule=ONCE)
 async def asked_twice(c):
     """A client asks over two connections while the followers store nothing:
-    both copies wait. Then both are committed. In the simulated world, where
-    followers may keep quiet without being given up."""
-    two, three = await follow(c, 2, 3)
-    await leads(c, two, three, limit_s=10)
-    one = await leader(c)
-    session = await number(c, one, "SESSION", rule=ONCE)
-    await says(c, one, b"OK", "SET", "n", 0)
-    two.holding = three.holding = True
-    asked = [asyncio.ensure_future(c.cmd(one, "REQ", session, 1, "INCR", "n"))
-             for _ in range(2)]
-    await c.sleep(200)
-    c.check(not any(task.done() for task in asked),
-            expected="no answer while no follower has stored the request",
-            observed="node 1 answered", node=1)
-    await two.release()
-    await three.release()
-    replies = await asyncio.gather(*asked)
-    c.check(replies == [1, 1], expected="both are answered by 1",
-            observed=f"{replies!r}", node=1)
-    await says(c, one, b"1", "GET", "n", rule=ONCE)
+    both copies wait. Then both are committed; or the leader is deposed, and
+    they come again. After a restart they come before the sessions are in the
+    table. In the simulated world, where followers may keep quiet without being
+    given up."""
+    stalls = await stalled(c, next_requests)
+    await stalls.run(SILENT)
+    await stalls.run(SILENT, is_deposed=True)
+    await stalls.run(RESTARTED)
 
 
 @test("Sessions outlive restarts and snapshots", part="D", points=2, nodes=3,

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from typing import Any, List
 
 from conclave import RESTORE, Failure, RespError, follow, leads, test
 
+from .stalls import RESTARTED, SILENT, STALLED, Ask, stalled
 from .tests_words import (ANSWERS, BRISK, COMPACT, EXPIRY, REFUSALS, SLOW,
                           STATE, WRITES, Lead, equal_states, leader, others,
                           restart_all, same_place, says, word_of)
@@ -139,30 +141,40 @@ async def lost_answered(c):
                 "not there", observed=f"'lost {step}' is {value!r}")
 
 
+async def any_writes(c: Any, turn: int) -> List[Ask]:
+    """Writes of every kind, to keys that are there and are not: some change
+    nothing, some are refused, some come with a read."""
+    asks, pairs = [], []
+    for value, wanted, *commands in (
+            ("1", 1, ("DEL",)), (None, 0, ("DEL",)),
+            ("1", 1, ("EXPIRE", 9000)), (None, 0, ("EXPIRE", 9000)),
+            ("1", 2, ("INCR",)), ("word", "ERR", ("INCR",)),
+            ("1", b"OK", ("SET", "1")), ("1", 1, ("APPEND", "")),
+            ("1", "VERSION", ("CAS", 0, "2")), ("1", 0, ("MSETNX", "2")),
+            ("1", b"OK", ("SET", "2", "XX")), (None, None, ("SET", "2", "XX")),
+            ("1", 2, ("GET",), ("INCR",)), ("1", b"2", ("INCR",), ("GET",))):
+        key = f"key {turn}.{len(asks):02}"
+        pairs += [key, value] if value else []
+        asks.append(Ask([(word, key, *rest) for word, *rest in commands],
+                        wanted, key))
+    await says(c, 1, b"OK", "MSET", *pairs)
+    return asks
+
+
 @test("A write that may yet take effect is called LOST", part="B", points=1,
-      peers=[2, 3], config=SLOW, needs="sets_and_gets", worlds=("sim",),
-      rule=ANSWERS,
+      peers=[2, 3], config=STALLED, needs="sets_and_gets", worlds=("sim",),
+      rule=WRITES,
       hint="MOVED says that nothing was done: who reads it asks the next node, "
            "and the write is done twice.")
 async def lost_is_open(c):
-    """The followers store an INCR; before the leader hears so, one of them
-    answers from a higher term. In the simulated world, where followers may
-    keep quiet without being given up."""
-    two, three = await follow(c, 2, 3)
-    term = await leads(c, two, three, limit_s=10)
-    await leader(c)
-    await c.sleep(300)
-    two.holding = three.holding = True
-    two.votes = three.votes = False
-    asked = asyncio.ensure_future(c.cmd(1, "INCR", "n"))
-    await c.until(lambda: any(frame.msg["entries"] for frame in two.held),
-                  what="node 2 is sent the entry", limit_s=10)
-    await two.asked_on.reply(two.held[-1], term=term + 1, success=False)
-    await c.until(asked.done, rule=ANSWERS, limit_s=10,
-                  what="the write is answered once its leader is deposed")
-    c.check(word_of(asked.result()) == "LOST", node=1,
-            expected="LOST: those who have stored it may commit it yet",
-            observed=f"{asked.result()!r}")
+    """The followers are sent writes; before the leader hears that they are
+    stored, they answer from a higher term. When it leads again, the writes
+    come again; and others come before it has applied its log. In the simulated
+    world, where followers may keep quiet without being given up."""
+    stalls = await stalled(c, any_writes)
+    await stalls.run(SILENT, is_deposed=True)
+    await stalls.run(RESTARTED, is_deposed=True)
+    await stalls.run(RESTARTED)
 
 
 @test("Without a majority clients are told so", part="B", points=2, nodes=3,
