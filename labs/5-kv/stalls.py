@@ -20,8 +20,9 @@ from conclave.language.client import describe, describe_reply
 from .store_model import READS, Words, in_words, is_so
 from .tests_words import ANSWERS, REFUSALS, SLOW, STATE, says, word_of
 
-# To apply a log again takes longer than from one heartbeat to the next.
-STALLED = dict(SLOW, apply_ms=100)
+# Elections are short, for a test has many. To apply a log takes a while.
+STALLED = dict(SLOW, heartbeat_ms=500, rpc_timeout_ms=490, apply_ms=40,
+               election_min_ms=1000, election_max_ms=1500)
 
 SILENT = "no follower answers"
 EXPIRED = "a key has expired, and no follower stores the time"
@@ -30,7 +31,7 @@ AGAIN = "node 1 leads again after others, and no follower stores its no-op"
 RESTARTED = "node 1 leads after a restart, and no follower stores its no-op"
 RESTORED = "node 1 leads from a snapshot, and no follower stores its no-op"
 
-_LIMIT_S = 60
+_LIMIT_S = 10
 _READ_HINT = ("Every read waits for an entry of the present term to be "
               "committed, for a majority's answer, for the state, and for "
               "the time. Nothing of that is left from an earlier term.")
@@ -86,7 +87,7 @@ class Stalls:
         self.turn += 1
         self.asks, self.tasks = await self.prepare(c, self.turn), []
         if stall == EXPIRED:
-            await says(c, 1, b"OK", "SET", "mortal", "x", "PX", 1000)
+            await says(c, 1, b"OK", "SET", "mortal", "x", "PX", 500)
             self.asks.append(Ask([("GET", "mortal")], None))
         if stall == RESTORED:
             await says(c, 1, b"OK", "SNAPSHOT", rule=STATE)
@@ -94,7 +95,7 @@ class Stalls:
         for seat in self.seats:
             seat.most, seat.holding = len(seat.log), stall == SILENT
         if stall == EXPIRED:
-            await c.sleep(1100)
+            await c.sleep(600)
         elif stall == AGAIN:
             await self.depose()
             await self.elect()
@@ -107,8 +108,7 @@ class Stalls:
         """Node 1 wins a term; its followers answer, but store nothing."""
         for seat in self.seats:
             seat.most, seat.votes = len(seat.log), True
-        self.term = await leads(self.c, *self.seats, above_term=self.term,
-                                limit_s=20)
+        self.term = await leads(self.c, *self.seats, above_term=self.term)
 
     async def release(self) -> None:
         """The stall is over."""
@@ -117,13 +117,35 @@ class Stalls:
             seat.most = None
             await seat.release()
 
+    async def commit(self) -> None:
+        """The same, until node 1 has its no-op committed: it applies now."""
+        await self.release()
+        two = self.seats[0]
+        await self.c.until(
+            lambda: two.log[-1][0] == self.term
+            and two.told_commit(self.term) >= len(two.log),
+            what="node 1 commits its no-op", limit_s=_LIMIT_S)
+
+    async def one_by_one(self) -> None:
+        """Each packet alone, at a leader that has applied all of its log."""
+        self.turn += 1
+        asks = await self.prepare(self.c, self.turn)
+        for one in {one.text(): one for one in asks}.values():   # no copies
+            for seat in self.seats:
+                seat.holding = True
+            self.asks = [one]
+            await self.ask(SILENT)
+            await self.release()
+            await self.check_answers()
+
     async def ask(self, stall: str) -> None:
         """Each packet comes from a client of its own. None is answered."""
         self.c.note(stall)
         self.c.rng.shuffle(self.asks)
         self.tasks = [asyncio.ensure_future(self._reply_to(one))
                       for one in self.asks]
-        await self.c.sleep(400)
+        # A follower that lags may be asked no sooner than by a heartbeat.
+        await self.c.sleep(200 if stall == SILENT else 800)
         for one, task in zip(self.asks, self.tasks):
             if task.done():
                 self.c.check(
@@ -167,10 +189,12 @@ class Stalls:
             observed=f"node 1 answered {describe_reply(reply)}")
 
     async def depose(self, may_answer: bool = False) -> None:
-        """The followers answer from a later term, and all who wait are
-        refused. Then each follower leads a term: node 1 stores both no-ops,
-        and learns of the first that it is committed."""
-        self.c.note("the followers answer from a later term")
+        """Node 1 hears of a later term, in every second turn from its leader,
+        and all who wait are refused. Then each follower leads a term: node 1
+        stores both no-ops, and learns of the first that it is committed."""
+        self.c.note("the followers are in a later term")
+        if self.turn % 2 == 0:
+            await self.seats[0].append(self.term + 1)
         for seat in self.seats:
             seat.term, seat.votes = self.term + 1, False
             await seat.release()

@@ -138,7 +138,7 @@ async def next_requests(c: Any, turn: int) -> List[Ask]:
     await says(c, 1, 1, "REQ", used, 1, "INCR", key, rule=ONCE)
     unused = await number(c, 1, "SESSION", rule=ONCE)
     return [*[Ask([("REQ", used, 2, "INCR", key)], 2)] * 2,
-            Ask([("REQ", unused, 1, "INCR", f"m {turn}")], 1),
+            Ask([("REQ", unused, 1, "INCR", f"m {turn}")], 1, f"m {turn}"),
             Ask([("REQ", unused + 1000, 1, "INCR", key)], "NOSESSION")]
 
 
@@ -155,6 +155,7 @@ async def asked_twice(c):
     await stalls.run(SILENT)
     await stalls.run(SILENT, is_deposed=True)
     await stalls.run(RESTARTED)
+    await stalls.one_by_one()
 
 
 @test("Sessions outlive restarts and snapshots", part="D", points=2, nodes=3,

@@ -6,6 +6,7 @@ import asyncio
 
 from conclave import RESTORE, test
 from conclave.common.resp import encode_command
+from conclave.language.client import describe
 
 from .tests_words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, leader, number,
                           says, version_of)
@@ -82,8 +83,10 @@ async def appends(c):
     large = b"v" * (512 * KIB)
     await says(c, one, b"OK", "SET", "large", large[1:])
     await says(c, one, 512 * KIB, "APPEND", "large", "v")
+    last = await number(c, one, "CAS", "before", 0, "x")
     await says(c, one, "-ERR", "APPEND", "large", "v")
     await says(c, one, large, "GET", "large")
+    await says(c, one, last + 1, "CAS", "after", 0, "x", rule=VERSIONS)
 
 
 @test("Keys and values hold any bytes", part="A", points=1, nodes=1,
@@ -124,11 +127,13 @@ async def versions(c):
     after = await version_of(c, one, "k", b"text")
     c.check(after == before, expected=f"still version {before}: nothing was "
             "written", observed=f"version {after}")
-    await says(c, one, 1, "EXPIRE", "k", 5000)
-    after = await version_of(c, one, "k", b"text")
-    c.check(after == before + 1, expected=f"version {before + 1}: EXPIRE is the "
-            "next write, and what was refused takes no version",
-            observed=f"version {after}")
+    for wanted, words in enumerate((("EXPIRE", "k", 5000), ("PERSIST", "k")),
+                                   before + 1):
+        await says(c, one, 1, *words)
+        after = await version_of(c, one, "k", b"text")
+        c.check(after == wanted, observed=f"version {after}",
+                expected=f"version {wanted}: {words[0]} is the next write, "
+                "and what was refused takes no version")
     await says(c, one, 2, "DEL", "k", "other")
     await says(c, one, None, "GETM", "k")
     await says(c, one, b"OK", "SET", "k", "back")
@@ -172,7 +177,8 @@ async def compare_and_set(c):
     refusal = await says(c, one, "-VERSION", "CAS", "k", written, "D")
     c.check(str(refusal).endswith(" 0"), observed=str(refusal),
             expected="the refusal names version 0: there is no such key")
-    await says(c, one, None, "SET", "k", "D", "XX")
+    for more in ((), ("EXAT", 1)):
+        await says(c, one, None, "SET", "k", "D", "XX", *more)
     await says(c, one, None, "GET", "k")
     again = await number(c, one, "CAS", "k", 0, "A", rule=VERSIONS)
     c.check(again > written, expected=f"a version above {written}",
@@ -188,7 +194,8 @@ async def snapshot(c):
     last; then a snapshot, a few more writes, and the power fails. All is there
     again, versions and expiry as well."""
     one = await leader(c)
-    await says(c, one, b"OK", "SET", "large", bytes(70_000))
+    await says(c, one, b"OK", "MSET", "large", bytes(70_000), "", "x",
+               b"\0", "x")
     for step in range(40):
         await says(c, one, b"OK", "SET", f"key {step}", bytes([step]) * step)
     for step in range(0, 40, 3):
@@ -219,19 +226,24 @@ async def snapshot(c):
         left = await number(c, one, "TTL", "mortal")
         c.check(0 < left <= 5000, expected="mortal has an expiry still",
                 observed=f"TTL {left}", rule=STATE)
-        await says(c, one, 40 - 14 + 4, "DBSIZE")
+        await says(c, one, 40 - 14 + 6, "DBSIZE")
         if life == 0:
             await says(c, one, b"OK", "SNAPSHOT", rule=STATE)
 
 
+# Each kind of write changes a key of its own.
+_CHANGES = (("EXPIRE", "a", HOUR_MS), ("SET", "b", 1), ("SET", "c", 1, "XX"),
+            ("APPEND", "d", 1), ("INCR", "e"))
+_WATCHED = [words[1] for words in _CHANGES]
+
+
 async def _change(c, client, turn):
-    """A transaction that hangs on a key's version, and a change of that."""
-    await client.send(b"".join(encode_command(*words) for words in (
-        ("MULTI",), ("SET", "turn", turn), ("EXEC",),
-        ("EXPIRE", "watched", HOUR_MS))))
-    replies = [await client.reply() for _ in range(4)]
-    c.note(f"WATCH watched, MULTI, SET turn {turn}, EXEC -> {replies[2]}; "
-           f"EXPIRE watched -> {replies[3]}")
+    """A transaction that hangs on the versions of keys, and their changes."""
+    commands = (("MULTI",), ("SET", "turn", turn), ("EXEC",), *_CHANGES)
+    await client.send(b"".join(encode_command(*words) for words in commands))
+    replies = [await client.reply() for _ in commands]
+    c.note(f"WATCH {' '.join(_WATCHED)}, MULTI, SET turn {turn}, EXEC -> "
+           f"{replies[2]}; then {', '.join(map(describe, _CHANGES))}")
 
 
 async def _persist(c, node):
@@ -247,7 +259,7 @@ async def _persist(c, node):
            "and what changes a pair asks pair_change for it.")
 async def snapshot_of_one_moment(c):
     """A session counts up while a snapshot of 4 MB is taken, a transaction
-    hangs on a key that is changed behind it, and a key that would expire
+    hangs on keys that are changed behind it, and a key that would expire
     meanwhile is made to stay; and the power fails. What the log holds behind
     the snapshot is applied again: whatever the snapshot has of that already is
     wrong."""
@@ -257,11 +269,12 @@ async def snapshot_of_one_moment(c):
         await says(c, one, b"OK", "SET", f"large {step}", bytes([step]) * 65000)
     session = await number(c, one, "SESSION")
     await says(c, one, b"OK", "SET", "lock", "me", "PX", HOUR_MS)
-    await says(c, one, b"OK", "SET", "watched", "x")
+    for key in _WATCHED:
+        await says(c, one, b"OK", "SET", key, 1)
     count, ends_ms = 0, c.now_ms() + HOUR_MS
     for turn, slow in enumerate(("0,0", "0,0", "1,30", "1,300")):
         client, changed = await c.client(one), None
-        await client.cmd("WATCH", "watched")
+        await client.cmd("WATCH", *_WATCHED)
         await says(c, one, b"OK", "SET", "brief", "x", "PX", 5)
         await c.disk.set(one, slow=slow)
         taken = asyncio.ensure_future(c.cmd(one, "SNAPSHOT"))

@@ -168,13 +168,14 @@ async def any_writes(c: Any, turn: int) -> List[Ask]:
            "and the write is done twice.")
 async def lost_is_open(c):
     """The followers are sent writes; before the leader hears that they are
-    stored, they answer from a higher term. When it leads again, the writes
-    come again; and others come before it has applied its log. In the simulated
+    stored, it is deposed. When it leads again, the writes come again. Others
+    come before it has applied its log, and others alone. In the simulated
     world, where followers may keep quiet without being given up."""
     stalls = await stalled(c, any_writes)
-    await stalls.run(SILENT, is_deposed=True)
-    await stalls.run(RESTARTED, is_deposed=True)
+    for _ in range(2):
+        await stalls.run(SILENT, is_deposed=True)
     await stalls.run(RESTARTED)
+    await stalls.one_by_one()
 
 
 @test("Without a majority clients are told so", part="B", points=2, nodes=3,

@@ -8,8 +8,9 @@ clock is the nodes' (tests_words.py).
 from __future__ import annotations
 
 import asyncio
+from typing import Any
 
-from conclave import test
+from conclave import Follower, follow, leads, test
 
 from conclave_lab_5_kv.tests_words import says, word_of
 
@@ -58,9 +59,12 @@ async def lease_ends(c):
     await c.sleep(LONG_MS)
     for frame in three.held:
         await three.fail(frame)
+    frame = two.held.pop()
+    await two.asked_on.send("REPLY", frame.method, frame.call_id, bytes(5))
     await c.sleep(NEAR_MS)
-    third = await check_over(c, "the heartbeats since were sent in vain, and an error "
-                                "tells no term")
+    third = await check_over(c, "the heartbeats since were sent in vain: an "
+                             "error tells no term, nor do bytes that do not "
+                             "decode")
     await two.release()
     for one in (first, second, third):
         reply = await one.reply()
@@ -70,6 +74,17 @@ async def lease_ends(c):
     await check_no_round(c, (two, three), "the voters answer again")
 
 
+async def ends_after(c: Any, seat: Follower, sent_ms: float) -> Any:
+    """The lease ends that began then, and the seat answers again. The task of
+    the read that had to wait."""
+    await until_ms(c, sent_ms + LEASE_MS + NEAR_MS)
+    read = await check_over(c, "the latest request that was answered was sent "
+                               f"{LEASE_MS + NEAR_MS} ms ago")
+    await seat.release()
+    await c.sleep(LONG_MS)
+    return read.task
+
+
 @test("A lease counts from the sending of what was answered", part="B",
       points=3, peers=[2, 3], config=LED, worlds=("sim",), needs="no_round",
       rule=LEASE,
@@ -77,14 +92,19 @@ async def lease_ends(c):
            "just after it was sent: read the clock before the call. Several are "
            "under way to a peer at once: which of them was answered?")
 async def from_sending(c):
-    """Two writes, 600 ms apart. The voter answers the first when the second is
-    on its way already, and that one never. Then it answers the second before
-    the first."""
-    two, three = await led(c, 2, 3)
-    three.holding = True
-    await c.sleep(LONG_MS)
-    tasks = []
-    for order in ([0], [1, 0]):
+    """The voter answers the first request of the term late. Then two writes,
+    600 ms apart. It answers the first when the second is on its way already,
+    and that one never. Then it answers the second before the first. At last it
+    has missed the first, and says late that the second does not fit."""
+    two, three = await follow(c, 2, 3)
+    two.holding = three.holding = True
+    await leads(c, two, three, limit_s=20)
+    latest_ms = c.now_ms()
+    await c.sleep(600)
+    await two.answer(two.held.pop(0))
+    tasks = [await ends_after(c, two, latest_ms)]
+    await says(c, 1, b"OK", "SET", "x", "1", rule=READS)
+    for order in ([0], [1, 0], [1]):
         two.holding = True
         sent = []
         for key in "ab":
@@ -95,21 +115,21 @@ async def from_sending(c):
                           limit_s=10, rule=LEASE)
             sent.append((two.appends[count], c.now_ms()))
             await c.sleep(600 if key == "a" else NEAR_MS)
-        for frame, _ in sent:   # it has stored both before it answers any
-            two.log[frame.msg["prev_log_index"]:] = frame.msg["entries"]
+        fits = 0 in order
+        if fits:
+            for frame, _ in sent:   # it has stored both before it answers any
+                two.log[frame.msg["prev_log_index"]:] = frame.msg["entries"]
+        else:
+            await c.sleep(200)
         for one in order:
             two.held.remove(sent[one][0])
             await two.answer(sent[one][0])
         latest_ms = max(sent[one][1] for one in order)
-        await until_ms(c, latest_ms + LEAST_MS)
-        await check_held(c, f"what was sent {LEAST_MS:.0f} ms ago was answered, "
-                            "whatever was answered since")
-        await until_ms(c, latest_ms + LEASE_MS + NEAR_MS)
-        tasks.append((await check_over(
-            c, f"the latest request that was answered was sent "
-            f"{LEASE_MS + NEAR_MS} ms ago")).task)
-        await two.release()
-        await c.sleep(LONG_MS)
+        if fits:   # a leader may count on successes alone
+            await until_ms(c, latest_ms + LEAST_MS)
+            await check_held(c, f"what was sent {LEAST_MS:.0f} ms ago was "
+                                "answered, whatever was answered since")
+        tasks.append(await ends_after(c, two, latest_ms))
     for one in tasks:
         one.cancel()
 
@@ -189,12 +209,15 @@ async def gives_way(c):
     lease holds, and after all voters but one have been silent for long."""
     two, three, *more = await led(c, 2, 3, 4, 5)
     term = max(one.msg["term"] for one in two.appends)
-    msg = await three.ask_vote(term + 5, len(three.log), term)
-    c.check(not msg["granted"] and msg["term"] == term,
-            expected=f"the leader of term {term} refuses and stays in it: a "
-                     "majority follows it",
-            observed=f"it {'grants' if msg['granted'] else 'refuses'}, in term "
-                     f"{msg['term']}", node=1)
+    end = len(three.log)
+    for above, *log in (5, end, term), (1, end + 9, term), (3, 1, term + 1), \
+            (2, 0, 0):
+        msg = await three.ask_vote(term + above, *log)
+        c.check(not msg["granted"] and msg["term"] == term, node=1,
+                expected=f"the leader of term {term} refuses and stays in it, "
+                "whatever the candidate's log is: a majority follows it",
+                observed=f"it {'grants' if msg['granted'] else 'refuses'}, in "
+                f"term {msg['term']}")
     await check_no_round(c, (two, three), "node 1 still leads")
     began_ms = silence(c, three, *more)
     await until_ms(c, began_ms + PROMISE_MS + NEAR_MS)

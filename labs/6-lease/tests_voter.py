@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+from typing import Any
 
 from conclave import Method, sit, test
 
@@ -91,65 +92,79 @@ async def ends(c):
            "How long can it last at most?")
 async def starts_promised(c):
     """The voter is killed just after it has heard the leader, and started
-    again; and once more, and then nobody asks it anything for long."""
+    again; then after a leader for which it has voted; and once more, and then
+    nobody asks it anything for long."""
     two, three = await sit(c, 2, 3)
-    await two.append(3)
-    for term in (4, 9):
+    for term in (3, 4, 5):
+        await (two if term == 3 else three).append(term)
         await c.kill(1)
         began_ms = c.now_ms()
         await c.start(1)
         two, three = await sit(c, 2, 3)
-        if term == 4:
-            await refused(c, three, 4, "the node has just started", PROMISE)
-            await until_ms(c, began_ms + PROMISE_MS - NEAR_MS)
-            await refused(c, three, 4, "it has run for less than election_min_ms",
-                          PROMISE)
+        for after_ms in (0, PROMISE_MS - NEAR_MS) if term < 5 else ():
+            await until_ms(c, began_ms + after_ms)
+            await refused_in(c, three, term, 1, "the node has run for less "
+                             "than election_min_ms")
         await c.sleep(LONG_MS)
-        await granted(c, three, term, "the node started long ago, and has heard "
-                                      "nobody since")
+        await granted(c, three, term + 1, "the node started long ago, and has "
+                      "heard nobody since")
+
+
+async def refused_in(c: Any, seat: Any, term: int, above: int, why: str
+                     ) -> None:
+    """A candidate so many terms above the node's is refused, and told so."""
+    told = await refused(c, seat, term + above, why)
+    c.check(told == term, expected=f"a refusal in term {term}, the leader's",
+            observed=f"in term {told}", node=1)
 
 
 SNAPSHOT = "a part of a snapshot"
+LAST = "the last part of a snapshot"
 KNOWN = "a part of a snapshot of what it has committed"
 APPENDS = ("a heartbeat", "an entry", "what does not fit its log")
+# From one voice to the next: the promise is over, or stands. No longer: the
+# voter might campaign.
+GAPS_MS = (PROMISE_MS + NEAR_MS, 3 * NEAR_MS)
 
 
-async def hears(c, two, three, what, term, leads=True, ahead=0):
-    """A voter that has heard nobody for long hears this from who leads its term, or
-    the next one (ahead); or who led the one before. Whom does it help then?"""
-    await two.append(term)
-    await c.sleep(PROMISE_MS + NEAR_MS)   # and no longer: it might campaign
-    term += ahead if leads else -1
-    await c.disk.set(1, sync_us=20_000)
-    sent_ms = c.now_ms()
-    if what in (SNAPSHOT, KNOWN):
-        call = await two.send(Method.INSTALL_SNAPSHOT, term=term, leader=2,
-                              last_included_index=1 if what == KNOWN else 30,
-                              last_included_term=6,
-                              offset=9 * ahead, done=False, data=b"a part")
-    else:
-        call = await two.send_append(
+async def speaks(seat: Any, what: str, term: int, offset: int = 0) -> int:
+    """A seat sends this as the leader of a term: the call."""
+    seat.c.note(f"node {seat.id} sends {what}, in term {term}")
+    if what in APPENDS:
+        return await seat.send_append(
             term, *((9, 5) if what == APPENDS[2] else (0, 0)),
             [(term, b"x")] if what == APPENDS[1] else [])
-    if leads:
+    return await seat.send(
+        Method.INSTALL_SNAPSHOT, term=term, leader=seat.id, data=b"a part",
+        last_included_index=1 if what == KNOWN else 30, last_included_term=6,
+        offset=900 if what == LAST else offset, done=what == LAST)
+
+
+async def hears(c, two, three, what, term, ahead=0):
+    """A voter hears this from who leads its term, or the next one (ahead):
+    after a long silence, and while a promise stands. Whom does it help?"""
+    await c.disk.set(1, sync_us=20_000)
+    for term, gap_ms in zip((term, term + 10), GAPS_MS):
+        await two.append(term)
+        await c.sleep(gap_ms)
+        term += ahead
+        sent_ms = c.now_ms()
+        call = await speaks(two, what, term, 9 * ahead)
         await c.sleep(5)
-        await refused(c, three, term + 9, f"{what} has come, answered or not",
-                      hint="The leader is heard when its request comes, whatever "
-                           "that says, and before its handler waits for the disk."
-                           + " One of a new term is from that term's leader." * ahead)
-    await two.answer_to(call)
-    answered_ms = c.now_ms()
-    for above, after_ms in (0, 0), (1, 0), (5, PROMISE_MS - NEAR_MS):
-        if not leads:
-            break
-        await until_ms(c, sent_ms + after_ms)
-        told = await refused(c, three, term + above,
-                             f"the leader of term {term} has sent {what}")
-        c.check(told == term, expected=f"a refusal in term {term}, the leader's",
-                observed=f"in term {told}", node=1)
-    await until_ms(c, answered_ms + PROMISE_MS * leads + NEAR_MS)
-    await granted(c, three, term + 9, "no leader was heard for longer than "
-                                      f"election_min_ms, but {what} of term {term}")
+        await refused(
+            c, three, term + 8, f"{what} has come, answered or not",
+            hint="The leader is heard when its request comes, whatever that "
+            "says, and before its handler waits for the disk."
+            + " One of a new term is from that term's leader." * ahead)
+        await two.outcome_of(call)
+        answered_ms = c.now_ms()
+        for above, after_ms in (0, 0), (1, 0), (5, PROMISE_MS - NEAR_MS):
+            await until_ms(c, sent_ms + after_ms)
+            await refused_in(c, three, term, above, f"the leader of term "
+                             f"{term} has sent {what}, {after_ms} ms ago")
+        await until_ms(c, answered_ms + PROMISE_MS + NEAR_MS)
+        await granted(c, three, term + 8, "no leader was heard for longer "
+                      "than election_min_ms")
 
 
 @test("A new leader's first words count", part="A", points=2, peers=[2, 3],
@@ -167,12 +182,14 @@ async def first_words(c):
       rule=PROMISE)
 async def snapshot_counts(c):
     """The leader sends the first part of a snapshot, and is silent; then a new leader
-    sends another part. At last the voter has all that the snapshot covers."""
+    sends another part, and the last. At last the voter has all that the
+    snapshot covers."""
     seats = await sit(c, 2, 3)
     for ahead in (0, 1):
         await hears(c, *seats, SNAPSHOT, 20 * ahead + 7, ahead=ahead)
-    await seats[0].give(47, 0, 0, [(6, b"")], commit=1)
-    await hears(c, *seats, KNOWN, 47)
+    await hears(c, *seats, LAST, 47)
+    await seats[0].give(67, 0, 0, [(6, b"")], commit=1)
+    await hears(c, *seats, KNOWN, 67)
 
 
 @test("Candidates and leaders hear who leads after them", part="A", points=3,
@@ -192,7 +209,8 @@ async def in_any_role(c):
             await two.asked_on.reply(asked[0], term=term, granted=True)
             await two.asked(Method.APPEND_ENTRIES)
             term += 1
-        await two.append(term)
+        what = APPENDS[0] if restarts == wins else SNAPSHOT
+        await two.answer_to(await speaks(two, what, term))
         await refused(c, three, term + 1, f"the leader of term {term} has spoken")
         if restarts:
             await c.restart(1)
@@ -218,10 +236,22 @@ async def _stands(seat, above):
            "then nobody could be elected.")
 async def old_leader(c):
     """The leader of an old term, who has not heard of the new one, sends all that a
-    leader may send."""
-    seats = await sit(c, 2, 3)
-    for number, what in enumerate((*APPENDS, SNAPSHOT), 1):
-        await hears(c, *seats, what, 20 * number, leads=False)
+    leader may send: it begins no promise, and makes none longer or shorter."""
+    two, three = await sit(c, 2, 3)
+    cases = itertools.product((*APPENDS, SNAPSHOT), GAPS_MS)
+    for term, (what, gap_ms) in zip(itertools.count(20, 20), cases):
+        sent_ms = c.now_ms()
+        await two.append(term)
+        heard_ms = c.now_ms()
+        await c.sleep(gap_ms)
+        await three.answer_to(await speaks(three, what, term - 1))
+        if gap_ms < PROMISE_MS:
+            await until_ms(c, sent_ms + PROMISE_MS - NEAR_MS)
+            await refused(c, three, term + 9, f"the leader of term {term} was "
+                          "heard, whatever an earlier one has sent since")
+        await until_ms(c, heard_ms + PROMISE_MS + NEAR_MS)
+        await granted(c, three, term + 9, "no leader was heard for longer "
+                      f"than election_min_ms, but {what} of term {term - 1}")
 
 
 async def _later_terms(c, seat):

@@ -6,13 +6,15 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+from typing import Any
 
 from conclave import coroutines, power_cut, test
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .tests_words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
                           REFUSED, REPLICA, TOLD, TRIES, UNIQUE, Asked, Cell,
-                          check_copy, overtaken, replicas, shown, stamp_of)
+                          Replica, Stamp, check_copy, overtaken, replicas,
+                          shown, stamp_of)
 
 
 @test("A Set's counter is above all that a majority has told", part="B",
@@ -20,13 +22,14 @@ from .tests_words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
       hint="Phase 1 asks what the newest stamp is; phase 2 writes with a higher "
            "counter.")
 async def above_all(c):
-    """The others have a value with counter 41, and then one whose counter needs
-    more than 32 bits. At last one of them has the very value that is to be set.
+    """The others have a value with counter 41, and then an empty one whose
+    counter needs more than 32 bits. At last one of them has the very value
+    that is to be set.
     Then a Set or a Get hangs in its second phase, while others write newer values."""
     seats = await replicas(c, 2, 3)
     for counter in (41, 5_000_000_000, 5_000_000_009):
         for one in seats:
-            one.cells["x"] = Cell((counter, 7), b"old")
+            one.cells["x"] = Cell((counter, 7), b"old" * (counter % 2))
         if counter == 5_000_000_009:
             seats[0].cells["x"] = Cell((counter, 8), b"above %d" % counter)
         await Asked(c, "SET", "x", f"above {counter}").gives(b"OK")
@@ -268,16 +271,17 @@ async def live_on(c, node: int, life: int) -> None:
       hint="Both have seen the same stamp in their first phase. What do their "
            "own stamps differ in?", about="one_stamp")
 async def two_at_once(c):
-    """The others keep quiet until both Sets have asked them for their stamps:
-    so both hear the same. Between the two another register is set. Meanwhile node 1's
+    """The others keep quiet until twenty Sets have asked for their stamps: so
+    all hear the same. Between two another register is set. Meanwhile node 1's
     replica is given something newer, which has to stay there."""
     seats = await replicas(c, 2, 3)
     for one in seats:
         one.cells["x"] = Cell((5, 7), b"old")
         one.holds = {LOCAL_READ, LOCAL_WRITE}
-    asked = [Asked(c, "SET", *words) for words in (("x", "a"), ("y", "c"), ("x", "b"))]
+    asked = [Asked(c, "SET", key, str(number))
+             for number, key in enumerate("xy" + 19 * "x")]
     await c.until(lambda: all(len(one.requests(LOCAL_READ)) >= 2
-                              for one in seats), what="both Sets ask for stamps")
+                              for one in seats), what="Sets ask for stamps")
     await seats[0].write("x", 9, 7, b"newer")
     for one in seats:
         await one.release()
@@ -287,11 +291,20 @@ async def two_at_once(c):
     for msg in seats[0].requests(LOCAL_WRITE) + seats[1].requests(LOCAL_WRITE):
         values.setdefault(stamp_of(msg), set()).add(msg["value"])
     c.check(values and all(len(one) == 1 for one in values.values()),
-            expected="both values are sent to others, with different stamps",
+            expected="all values are sent to others, with different stamps",
             observed=f"{values}", node=1)
     cell = await seats[0].read("x")
     c.check(cell.stamp >= (9, 7), expected="node 1 has what it has confirmed, or "
             "something newer", observed=shown(cell), rule=REPLICA, node=1)
+
+
+async def sent_with(c: Any, seat: Replica, value: str) -> Stamp:
+    """A Set begins: the stamp that a seat is sent."""
+    Asked(c, "SET", "x", value)
+    return await c.until(
+        lambda: next((stamp_of(msg) for msg in seat.requests(LOCAL_WRITE)
+                      if msg["value"] == value.encode()), None),
+        what=f"'{value}' is sent to node {seat.id}")
 
 
 @test("A stamp is not used again after a restart", part="B", points=2, nodes=3,
@@ -302,7 +315,7 @@ async def two_at_once(c):
 async def after_restart(c):
     """Node 1 has sent a value to the others, and loses its power: nobody has
     confirmed the value, and its own disk was too slow. Restarted, it hears the
-    same stamps as before, and sets another value; so in its second life, and in much
+    same stamps as before, and sets other values; so in its second life, and in much
     later ones. (Slow disks are simulated.) The counter that it hears is above any
     clock."""
     seats = await replicas(c, 2, 3)
@@ -310,16 +323,13 @@ async def after_restart(c):
         one.cells["x"] = Cell((2**62, 7), b"old")
         one.holds = {LOCAL_WRITE}
     seen = []
-    for life, value in ((2, "a"), (257, "b"), (65537, "c"), (65538, "d")):
-        Asked(c, "SET", "x", value)
-        await c.until(lambda: seats[0].requests(LOCAL_WRITE)
-                      and seats[0].requests(LOCAL_WRITE)[-1]["value"]
-                      == value.encode(), what=f"'{value}' is sent to node 2")
-        seen.append(stamp_of(seats[0].requests(LOCAL_WRITE)[-1]))
+    for life in (2, 257, 65537, 65538):
+        for value in (f"{life} a", f"{life} b")[:1 + (life == 2)]:
+            seen.append(await sent_with(c, seats[0], value))
         c.node(1).lives = life - 1
         await power_cut(c, *seats)
-    c.check(len(set(seen)) == 4, expected="four values have four stamps",
-            observed=f"the stamps {seen}", node=1)
+    c.check(len(set(seen)) == len(seen), observed=f"the stamps {seen}", node=1,
+            expected=f"{len(seen)} values have {len(seen)} stamps")
     c.check(min(seen)[0] > 2**62, node=1, observed=f"the stamps {seen}",
             expected=f"their counters are above {2**62}, which all have told",
             hint="Clocks do not know what others have written: phase 1 asks them.")
@@ -373,9 +383,12 @@ async def says_what_it_knows(c):
                 observed=f"it still waits after {LIMIT_MS + 1000} ms", node=1,
                 hint="The second phase has what the first has left of the time.")
     for method in (LOCAL_READ, LOCAL_WRITE):
-        two.holds = three.holds = {method}
-        asked = Asked(c, "SET", "y", "late")
+        for one in (two, three):    # any two copies differ
+            one.cells[method.name] = Cell((one.id, 7), b"late")
+            one.holds = {method}
+        sets, gets = Asked(c, "SET", "y", "late"), Asked(c, "GET", method.name)
         await c.sleep(LIMIT_MS - 2000)
         for one in (two, three):
             await one.release()
-        await asked.gives(b"OK")
+        await sets.gives(b"OK")
+        await gets.gives(b"late")

@@ -38,7 +38,8 @@ async def requests_at_any_time(c):
             if c.rng.random() < 0.4:
                 calls.append((key, NEVER, await two.send_read(key)))
             else:
-                stamp = (turn + c.rng.randint(0, 1) + (turn > 5) * 3 * 2**30,
+                stamp = (turn + c.rng.randint(0, 1) + (turn > 4) * 3 * 2**30
+                         + (turn > 6) * 2**63,
                          c.rng.choice((2, 9, 2**63 + 1)))
                 value = sent[key].setdefault(stamp, c.rng.choice((0, 1, 99))
                                              * f"{key}{turn} ".encode())
@@ -46,14 +47,18 @@ async def requests_at_any_time(c):
                 calls.append((key, stamp,
                               await two.send_write(key, *stamp, value)))
             await c.sleep(c.rng.choice((0, 0, 10, 40, 90)))
-        is_cut = c.rng.random() < 0.5
-        for key, stamp, call in calls[:c.rng.randint(0, 8) if is_cut else 8]:
+        is_cut = c.rng.random() < 0.7
+        count = c.rng.choice((0, 0, c.rng.randint(1, 8))) if is_cut else 8
+        for key, stamp, call in calls[:count]:
             if stamp == NEVER:
                 stamp = (await two.shown_by(call)).stamp
             else:
                 await two.confirmed(call)
             least[key] = max(least[key], stamp)
         if is_cut:
+            for key in sent:    # replica_keeps judges what is shown at once
+                await two.send_read(key)
+            await c.sleep(5)
             await power_cut(c, two)
         for key in sent:
             cell = await two.read(key)
