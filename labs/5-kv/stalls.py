@@ -61,7 +61,7 @@ Prepare = Callable[[Any, int], Awaitable[List[Ask]]]   # cluster, turn
 
 
 class Stalls:
-    """Node 1, its two followers, and the clients that wait for it."""
+    """Node 1, its followers, and the clients that wait for it."""
 
     def __init__(self, c: Any, seats: Sequence[Follower], prepare: Prepare):
         self.c, self.seats, self.prepare = c, seats, prepare
@@ -189,14 +189,16 @@ class Stalls:
             observed=f"node 1 answered {describe_reply(reply)}")
 
     async def depose(self, may_answer: bool = False) -> None:
-        """Node 1 hears of a later term, in every second turn from its leader,
-        and all who wait are refused. Then each follower leads a term: node 1
-        stores both no-ops, and learns of the first that it is committed."""
+        """Node 1 hears of a later term, and all who wait are refused. It
+        stores the no-ops of two other leaders, and learns of the first that it
+        is committed. In every second turn that first one is what it hears."""
         self.c.note("the followers are in a later term")
+        led, log = self.term, list(self.seats[0].log)
+        leaders = list(self.seats[:2])
         if self.turn % 2 == 0:
-            await self.seats[0].append(self.term + 1)
+            await self._lead(leaders.pop(), log)
         for seat in self.seats:
-            seat.term, seat.votes = self.term + 1, False
+            seat.term, seat.votes = led + 1, False
             await seat.release()
         replies = await self._replies(
             "once node 1 is deposed",
@@ -205,24 +207,27 @@ class Stalls:
             if may_answer and word_of(reply) not in REFUSALS:
                 self._check_answer(one, reply)
             else:
-                self._check_refusal(one, reply)
-        log = max((seat.log for seat in self.seats), key=len)
-        for seat in self.seats:
-            self.term = max(self.term, *(one.term for one in self.seats)) + 1
-            await seat.give(self.term, len(log), log[-1][0],
-                            [(self.term, b"")], commit=len(log))
-            log = [*log, (self.term, b"")]
+                self._check_refusal(one, reply, led)
+        for seat in leaders:
+            await self._lead(seat, log)
         for seat in self.seats:
             seat.log, seat.term = list(log), self.term
 
-    def _check_refusal(self, one: Ask, reply: Any) -> None:
+    async def _lead(self, seat: Follower, log: List[Any]) -> None:
+        """A follower leads the next term: node 1 stores its no-op."""
+        self.term = max(self.term, *(one.term for one in self.seats)) + 1
+        await seat.give(self.term, len(log), log[-1][0], [(self.term, b"")],
+                        commit=len(log))
+        log.append((self.term, b""))
+
+    def _check_refusal(self, one: Ask, reply: Any, term: int) -> None:
         words, why = REFUSALS, "node 1 is deposed"
         if one.is_read():
             words = ("MOVED", "CLUSTERDOWN")
             why += ": others may have written, and a read is never LOST"
         elif one.key and any(
                 one.key.encode() in entry[1] and entry not in seat.log
-                for seat in self.seats for msg in seat.sent_since(0, self.term)
+                for seat in self.seats for msg in seat.sent_since(0, term)
                 for entry in msg["entries"]):
             words = ("LOST",)
             why += ", and who was sent the entry may commit it yet"
@@ -235,7 +240,7 @@ class Stalls:
 async def stalled(c: Any, prepare: Prepare, first: Sequence[Ask] = ()
                   ) -> Stalls:
     """Node 1 comes to lead; these are asked before its no-op is stored."""
-    stalls = Stalls(c, await follow(c, 2, 3), prepare)
+    stalls = Stalls(c, await follow(c, *c.ids[1:]), prepare)
     await stalls.elect()
     stalls.asks = list(first)
     await stalls.ask(NEW)

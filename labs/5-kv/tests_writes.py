@@ -162,15 +162,16 @@ async def any_writes(c: Any, turn: int) -> List[Ask]:
 
 
 @test("A write that may yet take effect is called LOST", part="B", points=1,
-      peers=[2, 3], config=STALLED, needs="sets_and_gets", worlds=("sim",),
-      rule=WRITES,
+      nodes=5, peers=[2, 3, 4, 5], config=STALLED, needs="sets_and_gets",
+      worlds=("sim",), rule=WRITES,
       hint="MOVED says that nothing was done: who reads it asks the next node, "
            "and the write is done twice.")
 async def lost_is_open(c):
     """The followers are sent writes; before the leader hears that they are
-    stored, it is deposed. When it leads again, the writes come again. Others
-    come before it has applied its log, and others alone. In the simulated
-    world, where followers may keep quiet without being given up."""
+    stored, it is deposed; the second time they are replaced in its log, too.
+    When it leads again, the writes come again. Others come before it has
+    applied its log, and others alone. In the simulated world, where followers
+    may keep quiet without being given up."""
     stalls = await stalled(c, any_writes)
     for _ in range(2):
         await stalls.run(SILENT, is_deposed=True)
@@ -257,7 +258,7 @@ async def replicas_equal(c):
     """A follower is cut off while keys are written, changed and deleted, and
     sessions come and go, all that it has seen among them, until the log was
     compacted; it is sent a snapshot. Then all take one after the same entry: byte
-    for byte the same."""
+    for byte the same. Then it misses that all keys are deleted."""
     kv = c.kv.client()
     late = others(c, await leader(c))[0]
     for _ in range(2):      # the first of them will be forgotten
@@ -283,6 +284,16 @@ async def replicas_equal(c):
             expected=f"node {late} is sent a snapshot, since the log behind it "
                      "is gone", observed="it was sent entries only",
             rule=COMPACT)
+    await equal_states(c)
+    await c.isolate(late)
+    kv = c.kv.client(others(c, late))
+    for _ in range(4):      # the log behind the follower goes again
+        await kv.set("mortal", bytes(20_000))
+    await kv.run("DEL", "who leads", "mortal", *(
+        f"{name} {step}" for step in range(60) for name in ("key", "n")))
+    await equal_states(c, others(c, late))
+    await c.heal()
+    await leader(c)     # an entry behind the snapshot: each takes its own
     await equal_states(c)
 
 
