@@ -21,8 +21,8 @@ from .tests_words import (ALONE, BOUND, BRISK, ONCE, Deposed,
       rule=ONCE)
 async def at_most_once(c):
     """One node. Requests are repeated at once, late, and within another
-    session; errors are answers too. A read that comes together with a write, and
-    with its number, is not taken for it."""
+    session; refusals of each kind are answers too. A read that comes together
+    with a write, and with its number, is not taken for it."""
     one = await leader(c)
     first = await number(c, one, "SESSION", rule=ONCE)
     second = await number(c, one, "SESSION", rule=ONCE)
@@ -37,11 +37,15 @@ async def at_most_once(c):
     await says(c, one, 6, "REQ", first, 2, "INCRBY", "n", 4, rule=ONCE)
     await says(c, one, "-OLDSEQUENCE", "REQ", first, 1, "INCR", "n", rule=ONCE)
     await says(c, one, b"6", "GET", "n", rule=ONCE)
-    await says(c, one, b"OK", "SET", "text", "word")
-    await says(c, one, "-ERR", "REQ", first, 3, "INCR", "text", rule=ONCE)
-    await says(c, one, b"OK", "SET", "text", "1")
-    await says(c, one, "-ERR", "REQ", first, 3, "INCR", "text", rule=ONCE)
-    await says(c, one, b"1", "GET", "text", rule=ONCE)
+    for step, (value, error, *words) in enumerate((
+            ("word", "-ERR", "INCR", "text"),
+            (bytes(512 << 10), "-ERR", "APPEND", "text", "x"),
+            ("word", "-VERSION", "CAS", "text", 0, "x")), 3):
+        await says(c, one, b"OK", "SET", "text", value)
+        await says(c, one, error, "REQ", first, step, *words, rule=ONCE)
+        await says(c, one, 1, "DEL", "text")
+        await says(c, one, error, "REQ", first, step, *words, rule=ONCE)
+        await says(c, one, None, "GET", "text", rule=ONCE)
     written = await number(c, one, "REQ", first, 9, "CAS", "k", 0, "A")
     await says(c, one, written, "REQ", first, 9, "CAS", "k", 0, "A", rule=ONCE)
     await says(c, one, b"A", "REQ", first, 9, "GET", "k", rule=ONCE)
