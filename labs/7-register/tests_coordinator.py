@@ -282,7 +282,7 @@ async def two_at_once(c):
              for number, key in enumerate("xy" + 19 * "x")]
     await c.until(lambda: all(len(one.requests(LOCAL_READ)) >= 2
                               for one in seats), what="Sets ask for stamps")
-    await seats[0].write("x", 9, 7, b"newer")
+    await seats[0].write("x", 900, 7, b"newer")
     for one in seats:
         await one.release()
     for one in asked:
@@ -294,8 +294,9 @@ async def two_at_once(c):
             expected="all values are sent to others, with different stamps",
             observed=f"{values}", node=1)
     cell = await seats[0].read("x")
-    c.check(cell.stamp >= (9, 7), expected="node 1 has what it has confirmed, or "
-            "something newer", observed=shown(cell), rule=REPLICA, node=1)
+    c.check(cell.stamp >= (900, 7), expected="node 1 has what it has "
+            "confirmed, or something newer", observed=shown(cell),
+            rule=REPLICA, node=1)
 
 
 async def sent_with(c: Any, seat: Replica, value: str) -> Stamp:
@@ -315,9 +316,9 @@ async def sent_with(c: Any, seat: Replica, value: str) -> Stamp:
 async def after_restart(c):
     """Node 1 has sent a value to the others, and loses its power: nobody has
     confirmed the value, and its own disk was too slow. Restarted, it hears the
-    same stamps as before, and sets other values; so in its second life, and in much
-    later ones. (Slow disks are simulated.) The counter that it hears is above any
-    clock."""
+    same stamps as before, and sets other values; so in its second life, and in
+    much later ones. (Slow disks are simulated.) The counter that it hears is
+    above any clock."""
     seats = await replicas(c, 2, 3)
     for one in seats:
         one.cells["x"] = Cell((2**62, 7), b"old")
