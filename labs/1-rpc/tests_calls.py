@@ -68,9 +68,8 @@ async def cancel_stops_work(c):
     await until_served(c, 1, "sleep", [5, 0, 0], "five requests are served "
                        "at the same time",
                        "A handler that waits must not hold up other requests.")
-    await seat.ask_on.send("CANCEL", 0, first)
-    await until_served(c, 1, "sleep", [5, 1, 1], "a CANCEL stops one of them",
-                       "A CANCEL names its request by the call id alone.")
+    await seat.ask_on.send("CANCEL", Service.SLEEP, first)
+    await until_served(c, 1, "sleep", [5, 1, 1], "a CANCEL stops one of them")
     await spoiled.send_raw(bytes(16))
     await until_served(c, 1, "sleep", [5, 3, 3], "a stream that is closed for "
                        "its garbage stops the two requests that came on it",

@@ -42,8 +42,8 @@ async def all_or_nothing(c):
 async def home_first(c):
     """What the coordinator sends to home takes 300 ms. Meanwhile a client meets a
     lock at another group. Then home cannot be reached once all have said yes; and
-    then the other group cannot, which keeps no client waiting."""
-    home, other, _ = await spread(c)
+    then the other group cannot, which keeps no client waiting, refused or not."""
+    home, other, last = await spread(c)
     await c.link(4, 1, delay_ms=300)
     task = transacting(c, 4, ["INCR", home], ["INCR", other])
     for _ in range(10):
@@ -54,11 +54,11 @@ async def home_first(c):
     await c.link(4, 1, delay_ms=0)
     await c.link(2, 4, delay_ms=100)
 
-    async def cut_off_when_prepared(node):
+    async def cut_off_when_prepared(node, *more):
         """A transaction whose coordinator then reaches that node no more."""
         await at_rest(c, home, other)
         count = len(sent(c, 4, PREPARE, SPREAD[1]))
-        task = transacting(c, 4, ["INCR", home], ["INCR", other])
+        task = transacting(c, 4, ["INCR", home], ["INCR", other], *more)
         await until_sent(c, 4, PREPARE, SPREAD[1], count)
         await c.cut_one_way(4, node)
         return task
@@ -72,6 +72,9 @@ async def home_first(c):
     await becomes(c, task, [2, 2])
     await c.link(2, 4, delay_ms=100)
     await becomes(c, await cut_off_when_prepared(2), [3, 3])
+    await c.heal()
+    await c.link(2, 4, delay_ms=100)
+    await becomes(c, await cut_off_when_prepared(2, ["CAS", last, 1, "no"]), None)
 
 
 @test("A coordinator that gives up unlocks what it has locked, and begins above",

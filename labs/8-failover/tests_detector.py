@@ -195,7 +195,7 @@ async def former_life(c):
       hint="Compare the life first. Nothing follows from a word of one that is over.")
 async def last_words(c):
     """Node 3 dies in its life 7, and is suspected. Then words of its life 6 arrive.
-    It comes back, and dies again."""
+    It comes back, and dies again, while such words go on."""
     async def is_suspected() -> bool:
         return not (await beliefs(c, 2))[3].trusted
 
@@ -204,11 +204,11 @@ async def last_words(c):
     for life in (7, 8):
         three.me, three.is_mute = Member(3, life), False
         await c.sleep(1000)
-        three.is_mute, died_ms = True, c.now_ms()
-        await c.until(is_suspected, what=f"node 2 suspects {three.me} as soon as any "
-                      "other", limit_s=limit_s, rule=COMPLETE)
+        three.me, three.is_mute, died_ms = Member(3, 6), life == 7, c.now_ms()
+        await c.until(is_suspected, what=f"node 2 suspects node 3, dead in its life "
+                      f"{life}, as soon as any other", limit_s=limit_s, rule=COMPLETE)
         limit_s = 3 * max(c.now_ms() - died_ms, c.config["detect_ms"]) / 1000
-        three.me, three.is_mute = Member(3, 6), False
+        three.is_mute = False
         for _ in range(8):
             await c.sleep(c.config["detect_ms"] / 8)
             c.check(await is_suspected(), node=2, observed="node 2 trusts it again",
@@ -240,14 +240,17 @@ async def learns_patience(c):
       needs="trusts", rule=COMPLETE,
       hint="A link that was cut for a minute looks like a mistake, too.")
 async def limited_patience(c):
-    """A link is cut again and again, each time until one end suspects the other. Then
-    another node dies, with which nobody needed patience. (In the simulated world,
-    where time may pass ten times as fast.)"""
+    """A link is cut again and again, until one end suspects the other, and once for a
+    minute. Then another node dies, with which nobody needed patience. (In the
+    simulated world, where time may pass ten times as fast.)"""
     async def is_suspected(whom: int = 3) -> bool:
         return not (await beliefs(c, 2))[whom].trusted
 
-    for _ in range(CUTS):
+    for turn in range(CUTS):
+        if c.now_ms() > 35_000:     # a test has a minute
+            break
         await c.cut(2, 3)
+        await c.sleep(60_000 / HASTE * (turn == 1))
         await c.until(is_suspected, what=f"node 2, which has heard nothing for "
                       f"{LONGEST_S:g} s, suspects node 3",
                       limit_s=LONGEST_S / HASTE)
