@@ -204,9 +204,9 @@ struct said *judge_sent(struct judge *judge, const struct seen_frame *seen)
         judge->has_begun = false;
     judge->now_us = seen->time_us;
     if (seen->frame->type == FRAME_REQUEST)
-        judge->has_unread_terms |=
-            !judge->has_begun ||
-            message_method_name(seen->frame->method) == NULL;
+        judge->has_unread_terms |= !judge->has_begun ||
+                                   message_method_name(seen->frame->method) ==
+                                       NULL;
     said = judge->has_begun ? requests_read(judge, seen) : NULL;
     if (said == NULL)
         return NULL;
