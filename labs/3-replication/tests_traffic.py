@@ -189,8 +189,11 @@ async def batches(c):
       hint="Fill a request up to append_max_bytes; one entry that is larger "
            "goes alone.")
 async def requests_are_bounded(c):
-    """Twenty commands of 1500 bytes and one of 9000, all at once."""
+    """Twenty commands of 1500 bytes and one of 9000, all at once. Before
+    them the peers are sent eight such entries of an earlier term."""
     two, three = await follow(c, 2, 3)
+    await two.give(1, entries=[(1, b"old %d " % one + bytes(1500))
+                               for one in range(8)])
     await until_led(c, two, three)
     names = [b"command %d " % one + bytes(1500) for one in range(20)]
     names.insert(10, b"large " + bytes(9000))
