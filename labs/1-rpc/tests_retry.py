@@ -154,6 +154,12 @@ async def same_operation(c):
     c.check(operation(c, attempts[2])[1] == 0,
             expected="a call without a session has sequence 0",
             observed=f"sequence {operation(c, attempts[2])[1]}")
+    order = await begin(c, 1, *call)
+    await seat.answer(await seat.asked(), outcome=REFUSED, text="try again")
+    reply = await seat.answers(order, fail)
+    c.check(reply == "RPC_FAILED never again", observed=short(reply),
+            expected="RPC_FAILED never again: the last attempt's text alone",
+            hint="Take out of reply what a failed attempt has left.")
 
 
 @peer_test("Retries back off, but not for ever", part="B", points=1,

@@ -155,32 +155,40 @@ async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
                  "the transfer was begun, if you still lead it.")
 
 
+async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
+                                 ) -> None:
+    """Node 3 does so to a chunk. The next thing that it hears is a campaign."""
+    frame = await next_chunk(c, three)
+    later = frame.msg["term"] + 100
+    await three.asked_on.reply(frame, term=later, next_offset=next_offset)
+    c.note(f"node 3 answers in term {later}, with next_offset {next_offset}")
+    for _ in range(LATE):
+        frame = await three.asked()
+        if frame.msg["term"] > later:
+            return
+        c.check(frame.method != Method.INSTALL_SNAPSHOT,
+                expected="no more of the snapshot from a leader that was "
+                         f"told of term {later}",
+                observed=f"another piece, in term {frame.msg['term']}")
+    c.check(False, expected=f"a campaign in a term above {later}",
+            observed=f"{LATE} requests of earlier terms")
+
+
 @test("A higher term in the answer to a snapshot deposes the leader", part="B",
       points=1, peers=[2, 3], config=CHUNKS,
       rule="Raft paper, Figure 2, Rules for Servers, All Servers 2",
       hint="election_saw_term(answer.term), as after every other call.",
       about="steps-down")
 async def deposed_by_chunk(c):
-    """A follower that is sent a snapshot is in a later term, and says so.
-    Node 1 must campaign in a term above that: it leads no more. When it leads
-    again, another leader's heartbeat comes while it reads a chunk."""
+    """A follower that is sent a snapshot is in a later term, and says so,
+    with any offset. Node 1 must campaign in a term above that: it leads no more.
+    At last another leader's heartbeat comes while it reads a chunk."""
     two, three = await sit(c, 2, 3)
     _, _, following = await lead_with_snapshot(c, (two, three))
     try:
-        frame = await next_chunk(c, three)
-        later = frame.msg["term"] + 100
-        await three.asked_on.reply(frame, term=later, next_offset=0)
-        c.note(f"node 3 answers in term {later}")
-        for _ in range(LATE):
-            frame = await three.asked()
-            if frame.msg["term"] > later:
-                return await deposed_while_reading(c, two, three)
-            c.check(frame.method != Method.INSTALL_SNAPSHOT,
-                    expected="no more of the snapshot from a leader that was "
-                             f"told of term {later}",
-                    observed=f"another piece, in term {frame.msg['term']}")
-        c.check(False, expected=f"a campaign in a term above {later}",
-                observed=f"{LATE} requests of earlier terms")
+        for next_offset in (0, CHUNKS["snapshot_chunk_bytes"], 2**64 - 1):
+            await answer_in_a_later_term(c, three, next_offset)
+        await deposed_while_reading(c, two, three)
     finally:
         following.cancel()
 
