@@ -10,15 +10,14 @@ from conclave_lab_10_sharding.tests_words import ALONE, key_in, move
 
 from .messages import END, PREPARE
 from .rules import UNTOLD, Stamp, sent
-from .tests_words import (ENDS, FIVE, HIGH, SPREAD, WHOLE, asked, commit, end,
-                          gets, spread, transact, transacting, until_sent,
-                          votes_yes)
+from .tests_words import (CUT_MS, ENDS, FIVE, HIGH, SPREAD, WHOLE, asked,
+                          commit, end, gets, spread, transact, transacting,
+                          until_sent, votes_yes)
 from .tests_words import sent as sent_for
 
 # Of each shard, the node that serves it.
 AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
       SPREAD[2]: 3}
-CUT_MS = 11_000     # longer than anybody would choose to wait
 TASK_7 = "labs/11-transactions/README.md, Task 7"
 FATES = ("COMMIT", "ABORT", "COMMIT", None)   # one after the other
 BECAME = {"COMMIT": "COMMITTED", "ABORT": "ABORTED"}

@@ -10,7 +10,7 @@ from conclave_lab_10_sharding.tests_words import (ALONE, ask, key_in, says,
                                                   word_of)
 
 from .messages import PREPARE
-from .tests_words import (FIVE, HELD, HIGH, LAST, SHARD, SPREAD, WHOLE, abort, asked,
+from .tests_words import (CUT_MS, FIVE, HELD, HIGH, LAST, SHARD, SPREAD, WHOLE, abort, asked,
                           at_rest, becomes, gets, sent, spread, transact, transacting,
                           until_sent, votes_yes)
 
@@ -42,7 +42,7 @@ async def all_or_nothing(c):
 async def home_first(c):
     """What the coordinator sends to home takes 300 ms. Meanwhile a client meets a
     lock at another group. Then home cannot be reached once all have said yes; and
-    then the other group cannot, which keeps no client waiting, refused or not."""
+    then the next group cannot, for long, which keeps no client waiting, refused or not."""
     home, other, last = await spread(c)
     await c.link(4, 1, delay_ms=300)
     task = transacting(c, 4, ["INCR", home], ["INCR", other])
@@ -71,10 +71,11 @@ async def home_first(c):
     await c.heal()
     await becomes(c, task, [2, 2])
     await c.link(2, 4, delay_ms=100)
-    await becomes(c, await cut_off_when_prepared(2), [3, 3])
+    await becomes(c, await cut_off_when_prepared(2, ["INCR", last]), [3, 3, 1])
+    await c.sleep(CUT_MS)
     await c.heal()
     await c.link(2, 4, delay_ms=100)
-    await becomes(c, await cut_off_when_prepared(2, ["CAS", last, 1, "no"]), None)
+    await becomes(c, await cut_off_when_prepared(2, ["CAS", last, 0, "no"]), None)
 
 
 @test("A coordinator that gives up unlocks what it has locked, and begins above",

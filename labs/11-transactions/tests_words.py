@@ -17,6 +17,7 @@ ENDS = "labs/11-transactions/README.md, Part C: a coordinator that has died"
 
 # Locks stay until the test ends their transaction.
 HELD = {**ALONE, "lock_ms": HOUR_MS}
+CUT_MS = 11_000  # longer than anybody would choose to wait
 WRITER = 7      # of the test's own stamps
 HIGH = 1 << 62  # above any counter, though it be the nanoseconds since 1970
 LAST = (1 << 64) - 1    # no writer is above it: of two equal counters it wins

@@ -100,8 +100,8 @@ async def majority(c):
            "has failed. The next Get may ask others.")
 async def writes_back(c):
     """Node 2 alone has a newer value than nodes 1 and 3; nodes 4 and 5 are silent.
-    Node 3 shows what it has, and is silent, too. Meanwhile nodes 1 to 3 are given a
-    later value, a second client asks, and node 1 alone is given something newer still.
+    Node 3 shows what it has, and is silent, too: two Gets wait. Then nodes 1 to 3 get a
+    later value, another client asks, and node 1 alone is given something newer still.
     Then node 4 is there again. Then of nodes 1 to 3 one after the other has another
     copy than the two others: none, a long value, an empty one with a higher writer, the
     same value with a newer stamp."""
@@ -113,8 +113,10 @@ async def writes_back(c):
     three.cells["x"] = Cell((4, 9), b"old")
     asked = Asked(c, "GET", "x")
     await c.until(lambda: three.requests(LOCAL_READ), what="node 3 is asked")
-    await asked.waits("nodes 3 to 5 have not got the newest value yet, and without "
-                      "one of them no majority has")
+    await c.sleep(20)
+    await asyncio.gather(*(one.waits(
+        "nodes 3 to 5 have not got the newest value yet, and without one of them no "
+        "majority has") for one in (asked, Asked(c, "GET", "x"))))
     two.cells["x"] = three.cells["x"] = Cell((5, 8), b"later")
     await two.write("x", 5, 8, b"later")
     second = Asked(c, "GET", "x")
@@ -129,7 +131,7 @@ async def writes_back(c):
             observed=repr(reply), node=1)
     reply = await second.reply()
     c.check(reply in (b"later", b"newest"), node=1, observed=repr(reply),
-            expected="the second client gets 'later', which a majority had before it "
+            expected="the last client gets 'later', which a majority had before it "
                      "asked, or 'newest'",
             hint="The first Get began before that, and its answer may be older.")
     await three.release()

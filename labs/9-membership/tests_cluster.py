@@ -39,7 +39,7 @@ async def grows(c):
            "any more: neither a write nor the newcomer's removal.")
 async def keeps_up_first(c):
     """Node 3 is dead, and node 4, which does not run, is to be added. Writes go
-    on."""
+    on. At last node 3 is removed, and is to be added again."""
     await c.kv.client().set("x", "before")
     await c.kill(3)
     kv = c.kv.client([1, 2])
@@ -54,6 +54,10 @@ async def keeps_up_first(c):
     await c.start(4)
     await change(c, "ADD", 4, among=[1, 2])
     await change(c, "REMOVE", 3, among=[1, 2, 4])       # long dead
+    await kv.run("SET", "x", "at last", limit_s=10)
+    reply = await kv.ask(kv.found, "MEMBER", "ADD", 3, timeout_s=50)
+    c.check(reply != b"OK", expected="node 3, which is dead, does not get its vote "
+            "back", observed="MEMBER ADD 3 is answered by OK")
 
 
 @test("A newcomer has ten rounds to keep up", part="C", points=2,
