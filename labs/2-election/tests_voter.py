@@ -171,6 +171,13 @@ async def vote_survives_crash(c):
                     "the answer leave.")
     check_vote(c, await two.ask_vote(5), True, 5, "node 2 has it already",
                VOTE_2)
+    calls = [await two.send(Method.REQUEST_VOTE, budget_ms=budget_ms, term=6,
+                            candidate=2) for budget_ms in (60_000, 100)]
+    check_vote(c, await two.answer_to(calls[0]), True, 6, "nobody has it yet",
+               VOTE_2)
+    check_vote(c, await three.ask_vote(6), False, 6, "node 2 has it", VOTE_2,
+               hint="A vote is never taken back, though one of those who "
+                    "waited for its sync has given up.")
 
 
 async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:

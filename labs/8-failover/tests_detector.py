@@ -156,6 +156,8 @@ async def notices_restart(c):
         await c.start(3)
         await until_trusted(c, [3], [2], ACCURATE, "node 2 trusts node 3 again")
         await is_back_at_once()
+    if c.proxy.name == "sim":
+        await c.sleep(2000)     # heartbeats tell of the views that have come
 
 
 @test("A late word of a former life changes nothing", part="A", points=1,
