@@ -157,7 +157,7 @@ async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
 
 async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
                                  ) -> None:
-    """Node 3 does so to a chunk. The next thing that it hears is a campaign."""
+    """Node 3 does so to a chunk. Next it must hear of a campaign."""
     frame = await next_chunk(c, three)
     later = frame.msg["term"] + 100
     await three.asked_on.reply(frame, term=later, next_offset=next_offset)
@@ -181,8 +181,8 @@ async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
       about="steps-down")
 async def deposed_by_chunk(c):
     """A follower that is sent a snapshot is in a later term, and says so,
-    with any offset. Node 1 must campaign in a term above that: it leads no more.
-    At last another leader's heartbeat comes while it reads a chunk."""
+    with any offset. Node 1 must campaign in a term above that: it leads no
+    more. At last another leader's heartbeat comes while it reads a chunk."""
     two, three = await sit(c, 2, 3)
     _, _, following = await lead_with_snapshot(c, (two, three))
     try:

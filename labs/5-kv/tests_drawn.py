@@ -32,13 +32,16 @@ class Drawn:
 
     async def pass_expiries(self) -> None:
         """Waits until keys that are about to go have gone."""
-        ends = [pair.goes_ms for pair in self.model.keys.values()
-                if pair.goes_ms and pair.goes_ms < self.c.now_ms() + 500]
-        if ends:
-            await self.c.sleep(max(ends) - self.c.now_ms() + 100
-                               + self.model.late_ms())
-        self.model.now_ms = self.c.now_ms()
-        self.model.expire()
+        while True:     # after a wait, another key may be near its end
+            self.model.now_ms = self.c.now_ms()
+            ends = [pair.goes_ms for pair in self.model.keys.values()
+                    if pair.goes_ms and pair.goes_ms < self.c.now_ms() + 500]
+            if not ends:
+                return
+            gone_ms = max(ends) + 100 + self.model.late_ms()
+            await self.c.sleep(max(0, gone_ms - self.c.now_ms()))
+            self.model.now_ms = max(ends)   # later ones have their own wait
+            self.model.expire()
 
     async def send(self, commands: Sequence[Words]) -> None:
         """Commands in one packet."""
