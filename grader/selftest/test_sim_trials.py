@@ -136,6 +136,8 @@ class Trials(unittest.TestCase):
             file.write_text(text)
             changed += count
         self.assertGreater(changed, 3)
+        # What an earlier run has built depends on a folder that is gone.
+        shutil.rmtree(self.nodes.with_name("sim-unsynced"), ignore_errors=True)
         return build("sim-unsynced", f"STAGE_persistence={folder}")[1]
 
     def test_without_syncs_nothing_passes(self):
