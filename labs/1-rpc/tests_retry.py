@@ -106,11 +106,6 @@ async def same_operation(c):
         elif number > 2:
             await seat.answer(request, body=b"third time lucky")
 
-    async def fail(_: int, request: Frame) -> None:
-        if operation(c, request) not in first:  # a straggler may be
-            attempts.append(request)
-            await seat.answer(request, outcome=FAILED, text="never again")
-
     order = await begin(c, 1, "RPC.CALL", 2, "echo", 1, "ATTEMPT", 200,
                         "SESSION", "a")
     reply = await seat.answers(order, third_time_lucky)
@@ -124,8 +119,19 @@ async def same_operation(c):
     c.check(len({one.call_id for one in attempts}) == len(attempts),
             expected="each attempt is a call with an id of its own",
             observed=f"call ids {[one.call_id for one in attempts]}")
+    await later_calls(c, seat, first)
 
-    attempts.clear()
+
+async def later_calls(c: Any, seat: Seat, first: Set[Tuple[int, int]]) -> None:
+    """Each is another operation than those in `first`, and ends with the first
+    answer that is final."""
+    attempts: List[Frame] = []
+
+    async def fail(_: int, request: Frame) -> None:
+        if operation(c, request) not in first:  # a straggler may be
+            attempts.append(request)
+            await seat.answer(request, outcome=FAILED, text="never again")
+
     last = await timed_out(c, 1, seat, "x", "TIMEOUT", 100, "SESSION", "a")
     first.add(operation(c, last))
     call = ("RPC.CALL", 2, "add", 1, "ATTEMPT", 10000)

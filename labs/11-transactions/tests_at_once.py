@@ -10,8 +10,8 @@ from conclave_lab_10_sharding.tests_words import ALONE, key_in, move
 
 from .messages import END, PREPARE
 from .rules import UNTOLD, Stamp, sent
-from .tests_words import (CUT_MS, ENDS, FIVE, HIGH, SPREAD, WHOLE, asked,
-                          commit, end, gets, spread, transact, transacting,
+from .tests_words import (CUT_MS, ENDS, FIVE, HIGH, SPREAD, WHOLE, abort,
+                          asked, commit, gets, spread, transact, transacting,
                           until_sent, votes_yes)
 from .tests_words import sent as sent_for
 
@@ -19,8 +19,7 @@ from .tests_words import sent as sent_for
 AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
       SPREAD[2]: 3}
 TASK_7 = "labs/11-transactions/README.md, Task 7"
-FATES = ("COMMIT", "ABORT", "COMMIT", None)   # one after the other
-BECAME = {"COMMIT": "COMMITTED", "ABORT": "ABORTED"}
+FATES = (commit, abort, commit, None)   # one after the other
 Key = Tuple[int, str]   # its shard, and its name
 
 
@@ -47,12 +46,13 @@ async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
     """Clients meet the locks of dead coordinators, with a pause between them:
     where the keys are served, or by way of node 5."""
     left = [await left_behind(c, *stamp) for stamp in stamps]
-    for (counter, writer), (((home, _), fate), *_) in zip(stamps, left):
+    for (counter, writer), keys in zip(stamps, left):
+        (home, _), fate = keys[0]
         if fate:
-            await end(c, home, counter, fate, BECAME[fate], writer=writer)
+            await fate(c, home, counter, writer=writer)
     reads = []
     for (shard, key), fate in sum(left, []):
-        wanted = b"new" if fate == "COMMIT" else None
+        wanted = b"new" if fate is commit else None
         reads.append((key, wanted, asked(c, AT[shard], "GET", key))
                      if c.rng.random() < 0.7 else
                      (key, [wanted], transacting(c, 5, ["GET", key])))

@@ -65,8 +65,9 @@ async def end(c: Any, shard: int, counter: int, wish: str, became: str,
             observed=f"shard {shard} answered {reply!r}")
 
 
-async def commit(c: Any, shard: int, counter: int, node: int = 1) -> None:
-    await end(c, shard, counter, "COMMIT", "COMMITTED", node)
+async def commit(c: Any, shard: int, counter: int, node: int = 1,
+                 writer: int = WRITER) -> None:
+    await end(c, shard, counter, "COMMIT", "COMMITTED", node, writer)
 
 
 async def abort(c: Any, shard: int, counter: int, node: int = 1,

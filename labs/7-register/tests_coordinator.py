@@ -11,10 +11,10 @@ from typing import Any
 from conclave import coroutines, power_cut, test
 
 from .messages import LOCAL_READ, LOCAL_WRITE
-from .tests_words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
+from .tests_words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NO_COPY,
                           REFUSED, REPLICA, TOLD, TRIES, UNIQUE, Asked, Cell,
-                          Replica, Stamp, check_copy, overtaken, replicas,
-                          shown, stamp_of)
+                          Replica, Stamp, check_copy, one_differs, overtaken,
+                          replicas, shown, stamp_of)
 
 
 @test("A Set's counter is above all that a majority has told", part="B",
@@ -143,26 +143,7 @@ async def writes_back(c):
             observed=f"the stamps of LocalWrite are {sorted(stamps)}", node=1,
             hint="With a new stamp an old value would overtake a Set that has "
                  "come in between.")
-    long = b"a\0" * 300
-    cells = (Cell(), Cell((1, 7), long), Cell((1, 8), b""), Cell((2, 3), b""))
-    for one, other in itertools.permutations(cells, 2):
-        for place in range(3):
-            key = f"\0{cells.index(one)}{cells.index(other)}{place} "
-            copies = [other if place == at else one for at in range(3)]
-            newest = max(copies)
-            two.cells[key], three.cells[key] = copies[1:]
-            if copies[0].stamp != NEVER:
-                await two.write(key, *copies[0].stamp, copies[0].value)
-            await Asked(c, "GET", key).gives(newest.value)
-            have = [await two.read(key), two.cells[key], three.cells[key]]
-            told = {stamp_of(msg) for seat in (two, three, four, five)
-                    for msg in seat.requests(LOCAL_WRITE, key)}
-            c.check(have == [newest] * 3 and told <= {newest.stamp}, node=1,
-                    expected="of nodes 1 to 3, which answer, all have "
-                             f"{shown(newest)} once a Get has returned it",
-                    observed=", ".join(map(shown, have)),
-                    hint="The next Get may ask others. Two copies agree if their "
-                         "stamps do, whatever their values are.")
+    await one_differs(c, two, three, four, five)
 
 
 @test("A Get whose answers agree writes nothing", part="B", points=1, nodes=3,

@@ -13,6 +13,7 @@ counts, one may be its own, which nobody sees.
 from __future__ import annotations
 
 import asyncio
+import itertools
 from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from conclave import Failure, Frame, RespError, Seat
@@ -281,3 +282,29 @@ def _why(is_get: bool, wanted: Any, reply: Any) -> Optional[str]:
     if isinstance(wanted, str):
         return "No majority has that value yet: the next Get may not find it."
     return None
+
+
+async def one_differs(c: Any, two: Replica, three: Replica, four: Replica,
+                      five: Replica) -> None:
+    """Of nodes 1 to 3 one after the other has another copy than the two others.
+    A Get leaves the newest on all three."""
+    long = b"a\0" * 300
+    cells = (Cell(), Cell((1, 7), long), Cell((1, 8), b""), Cell((2, 3), b""))
+    for one, other in itertools.permutations(cells, 2):
+        for place in range(3):
+            key = f"\0{cells.index(one)}{cells.index(other)}{place} "
+            copies = [other if place == at else one for at in range(3)]
+            newest = max(copies)
+            two.cells[key], three.cells[key] = copies[1:]
+            if copies[0].stamp != NEVER:
+                await two.write(key, *copies[0].stamp, copies[0].value)
+            await Asked(c, "GET", key).gives(newest.value)
+            have = [await two.read(key), two.cells[key], three.cells[key]]
+            told = {stamp_of(msg) for seat in (two, three, four, five)
+                    for msg in seat.requests(LOCAL_WRITE, key)}
+            c.check(have == [newest] * 3 and told <= {newest.stamp}, node=1,
+                    expected="of nodes 1 to 3, which answer, all have "
+                             f"{shown(newest)} once a Get has returned it",
+                    observed=", ".join(map(shown, have)),
+                    hint="The next Get may ask others. Two copies agree if their "
+                         "stamps do, whatever their values are.")

@@ -22,6 +22,8 @@ HASTE = 10.0        # how fast time passes where patience is tried
 LONGEST_S = 100.0   # that patience may last
 STRANGE = View(1_000_000, (Member(99, 1),))
 CUTS = 11           # it would last longer by then, had it no limit
+SHOWN = ("TRUSTS shows what detector_life said when detector_changed was "
+         "broadcast last. That is due when a life changes, too.")
 
 
 async def mistakes(c: Any, node: int) -> int:
@@ -48,8 +50,7 @@ def check_life(c: Any, node: int, other: int, known: int, life: int) -> None:
     c.check(known == life, node=node, rule=LIVES,
             expected=f"node {node} tells of node {other}'s life {life}",
             observed=f"it tells of life {known}" if known else "it tells of no life",
-            hint="TRUSTS shows what detector_life said when detector_changed was "
-                 "broadcast last. That is due when a life changes, too."
+            hint=SHOWN
                  + " And whoever has heard of a life knows that the ones before are "
                    "over." * (known > 0))
 
@@ -175,9 +176,7 @@ async def former_life(c):
         return await known() == 7
 
     await c.until(is_heard, what="node 2 tells of node 3's life 7, which is "
-                  "in its heartbeats and in its answers", hint="TRUSTS shows "
-                  "what detector_life said when detector_changed was "
-                  "broadcast last. That is due when a life changes, too.")
+                  "in its heartbeats and in its answers", hint=SHOWN)
     three.me = Member(3, 6)
     await three.ask(Method.HEARTBEAT, life=6, view=NO_VIEW.span())
     await c.sleep(c.config["detect_ms"])

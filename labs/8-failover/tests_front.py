@@ -142,11 +142,12 @@ async def asks(c: Any) -> None:
     await group.begin()
     await group.serve_nobody()
     await group.next_view()
-    for delay_ms in (0, 300):
-        for turn, others in enumerate(c.rng.sample(OTHERS, len(OTHERS))):
+    for delay_ms, digits in (0, "0123"), (300, "5678"):
+        for digit, trouble, others in zip(digits, TROUBLES,
+                                          c.rng.sample(OTHERS, len(OTHERS))):
             group.others = others
-            keys = [f"{turn + delay_ms // 60}{letter}" for letter in "abc"]
-            await group.serve(keys, TROUBLES[turn], delay_ms)
+            await group.serve([digit + letter for letter in "abc"], trouble,
+                              delay_ms)
     c.note("from now on nodes 3 and 4 send and answer no heartbeats")
     for one in group.servers:
         one.is_mute = True
