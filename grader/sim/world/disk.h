@@ -36,7 +36,7 @@
 #define DISK_MAX_FILES 1024 /* names at once */
 #define DISK_MAX_BYTES \
     (UINT64_C(1) << 30)    /* of all files, unless less is set */
-#define DISK_MAX_ERROR 200 /* a sentence, with its NUL */
+#define DISK_MAX_ERROR 256 /* a sentence, with its NUL */
 
 /* What is wrong with a disk. The standard one only forgets. */
 struct disk_faults {
