@@ -1,15 +1,18 @@
-"""acts.py: the file of a node's acts is read."""
+"""A node's acts: their file is read, and they say how far the node is."""
 
 import pathlib
 import struct
 import sys
 import tempfile
+import types
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+from conclave.language.log import Log  # noqa: E402
 from conclave.observed import acts  # noqa: E402
-from conclave.observed.record import APPLY, Act  # noqa: E402
+from conclave.observed.record import (APPLY, RESTORE, SNAPSHOT,  # noqa: E402
+                                      START, Act)
 
 
 class Reading(unittest.TestCase):
@@ -21,6 +24,22 @@ class Reading(unittest.TestCase):
             path.write_bytes(whole + whole[:-1])
             self.assertEqual(acts.read(path),
                              [Act(APPLY, 7, 3, 70, b"y" * 64, 5)])
+
+
+def reached(*done):
+    proxy = types.SimpleNamespace(acts_of=lambda node: list(done))
+    return Log(types.SimpleNamespace(proxy=proxy)).reached(1)
+
+
+class Reached(unittest.TestCase):
+    def test_a_snapshot_that_ends_behind_later_entries(self):
+        self.assertEqual(reached(Act(START), Act(APPLY, 1), Act(APPLY, 2),
+                                 Act(SNAPSHOT, 1)), 2)
+
+    def test_only_the_latest_life_counts(self):
+        former = Act(START), Act(APPLY, 1), Act(APPLY, 2), Act(START)
+        self.assertEqual(reached(*former), 0)
+        self.assertEqual(reached(*former, Act(RESTORE, 1)), 1)
 
 
 if __name__ == "__main__":

@@ -322,7 +322,7 @@ async def crash_among(c: Any, *tasks: Any) -> None:
     await asyncio.gather(*tasks)
     await c.power_cut(1)
     await leads_again(c)
-    if c.log.acts(1)[-1].index <= max([0, *(one.index for one in c.log.proposals)]):
+    if c.log.reached(1) <= max([0, *(one.index for one in c.log.proposals)]):
         await has_all(c, [1])
 
 

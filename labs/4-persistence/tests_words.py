@@ -219,7 +219,7 @@ def latest_life(c: Any, node: int) -> List[Any]:
 async def take_snapshot(c: Any, node: int = 1) -> None:
     """SNAPSHOT, which must be answered by OK, when there is one of all that had
     been applied before."""
-    held = max((act.index for act in latest_life(c, node)), default=0)
+    held = c.log.reached(node)
     reply = await c.cmd(node, "SNAPSHOT", timeout_s=SOON_S)
     c.check(reply == b"OK", expected=f"node {node} takes a snapshot",
             observed=f"it answered {reply!r}", rule=COMPACT, node=node)

@@ -6,7 +6,7 @@ import asyncio
 import itertools
 from typing import Any, Awaitable, Callable, Dict, List, Sequence, Union
 
-from conclave import APPLY, RESTORE, SNAPSHOT, START, Failure, RespError
+from conclave import APPLY, RESTORE, SNAPSHOT, Failure, RespError
 
 # A node that is its whole cluster, and leads soon after it has started.
 ALONE = {"heartbeat_ms": 20, "election_min_ms": 40, "election_max_ms": 80,
@@ -185,20 +185,12 @@ async def version_of(c: Any, node: int, key: str, value: bytes) -> int:
     return reply[1]
 
 
-def place_of(c: Any, node: int) -> int:
-    """How far a node's state machine has come."""
-    last = 0
-    for act in c.log.acts(node):
-        last = 0 if act.kind == START else max(last, act.index)
-    return last
-
-
 async def same_place(c: Any, nodes: Sequence[int] = ()) -> int:
     """Waits until all have applied equally much: that index."""
     chosen = list(nodes or [one for one in c.nodes if c.alive(one)])
 
     def level() -> int:
-        places = {place_of(c, node) for node in chosen}
+        places = {c.log.reached(node) for node in chosen}
         return places.pop() if len(places) == 1 else 0
 
     return await c.until(level, what="all nodes have applied equally much",

@@ -204,6 +204,15 @@ class Log:
                 latest.append(act)
         return latest
 
+    def reached(self, node: int) -> int:
+        """The last entry that a node has applied or restored since its latest
+        start. Its last act does not say so: a snapshot is recorded when it is
+        whole, and later entries may have been applied by then."""
+        last = 0
+        for act in self.acts(node):
+            last = 0 if act.kind == START else max(last, act.index)
+        return last
+
     async def all_applied(self, nodes: Optional[Iterable[int]] = None,
                           limit_s: Optional[float] = None) -> None:
         """Waits until these nodes (all that run) have everything that was
@@ -216,7 +225,7 @@ class Log:
             patience = Patience(limit_s or PROGRESS_LIMIT_S)
             while True:
                 late = [node for node in chosen
-                        if _reached(self.acts(node)) < top.index]
+                        if self.reached(node) < top.index]
                 if not late or patience.over():
                     break
                 await asyncio.sleep(POLL_S)
@@ -225,7 +234,7 @@ class Log:
                     f"node {late[0]} applies everything up to {top.shown}, "
                     f"which node {top.node} said is committed at index "
                     f"{top.index}", f"after {patience.limit_s:g} s it has "
-                    f"applied {_reached(self.acts(late[0]))} entries",
+                    f"applied {self.reached(late[0])} entries",
                     rule=_PROMISE, node=late[0])
         self.check_applied()
         self._c.note(f"nodes {chosen} have applied all that was promised")
@@ -259,14 +268,6 @@ class Log:
             where.setdefault((act.head, act.size), []).append(index)
         for made in self.proposals:
             _check_fate(made, book, where)
-
-
-def _reached(acts: List[Act]) -> int:
-    """The last entry that takes effect in the latest life."""
-    last = 0
-    for act in acts:
-        last = 0 if act.kind == START else act.index
-    return last
 
 
 def _check_fate(made: Proposal, book: Dict[int, Tuple[int, Act]],
