@@ -28,6 +28,7 @@ class Model:
         self.version = version       # the last that was given
         self.now_ms = 0.0            # when the command was sent,
         self.until_ms = 0.0          # and when it was answered
+        self.written_ms = 0.0        # when the last write was sent
         self.stood_ms = 0.0          # restarts: no time passes for keys
         self.slowest_ms = 0.0        # from a command to its answer
         self.gone: List[str] = []    # what has expired since all was read
@@ -43,6 +44,12 @@ class Model:
         """What was sent together has its answers now."""
         self.until_ms = now_ms
         self.slowest_ms = max(self.slowest_ms, now_ms - self.now_ms)
+
+    def restarted(self, now_ms: float) -> None:
+        """The node leads again. It knows the time of its last entry, and not
+        what has passed since (kv_clock.h)."""
+        self.stood_ms += now_ms - self.written_ms
+        self.now_ms = now_ms
 
     def expire(self) -> None:
         """What has had its time is gone."""
@@ -85,6 +92,7 @@ class Model:
 
     def _write(self, key: str, value: bytes, goes_ms: Optional[float]) -> int:
         self.version += 1
+        self.written_ms = self.now_ms
         self.keys[key] = Pair(value, self.version, goes_ms)
         return self.version
 

@@ -149,10 +149,9 @@ class Drawn:
             await says(self.c, self.node, b"OK", "SNAPSHOT", rule=STATE)
         if self.rng.random() < 0.5:
             await self.send([self.command()])
-        before_ms = self.c.now_ms()
         await self.c.restart(self.node)
         await leader(self.c)
-        self.model.stood_ms += self.c.now_ms() - before_ms
+        self.model.restarted(self.c.now_ms())
         self.model.answer(("SET", "who leads", b"?"))
         self.is_restored = True
 
