@@ -43,8 +43,9 @@ def reference(flavour="release", compiler="", build=BUILD, lab="election"):
     return folder / "sim", folder / "ref" / f"node-{lab}.so"
 
 
-def holds(case, lab, function, seeds):
-    """A scenario must pass in the simulated world, on the reference of a lab."""
+def holds(case, lab, function, seeds, replaced=()):
+    """A scenario must pass in the simulated world, on the reference of a lab.
+    replaced: rules that do not hold there."""
     if not (ROOT / "solution").is_dir():
         raise unittest.SkipTest("there is no solution/ here")
     sim, code = reference(lab=lab)
@@ -54,7 +55,8 @@ def holds(case, lab, function, seeds):
         result = trial.run_sim(trial.Trial(
             spec=function.conclave_test, name=f"{lab}/{function.__name__}",
             stack=results.OWN, binary=code, proxy=sim, seed=seed, replay="none",
-            raft=has_raft, sanitized=False, trace=False, world=SIM))
+            raft=has_raft, sanitized=False, trace=False, world=SIM,
+            replaced=replaced))
         case.assertTrue(result.passed, f"{result.name}, seed {seed}: "
                         f"{result.expected}, {result.observed} {result.story}")
 

@@ -70,10 +70,50 @@ async def under_load(c):
             observed=repr(value))
 
 
+async def first_write(c, node, *words):
+    """It is taken the moment the node leads, before that has applied anything."""
+    while await c.cmd(node, *words) != b"OK":
+        await c.sleep(1)
+
+
+@test("A write comes before the log is applied again", points=1, nodes=1,
+      config=BRISK)
+async def write_before_replay(c):
+    """The clock on the wall has jumped ahead meanwhile."""
+    kv = c.kv.client()
+    await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
+    await c.kill(1)
+    await c.disk.set(1, sync_us=20_000)
+    await c.start(1, wall_offset_ms=HOUR_MS)
+    await first_write(c, 1, "SET", "other", "x")
+    await check_left(c, kv, GIVEN_MS - 2_000)
+
+
+@test("Such a write is the last one of its leader", points=1, nodes=3,
+      config=BRISK, clocks={1: 3.0})
+async def last_write_before_replay(c):
+    """Node 1 leads, for its clock is fast. The others have measured a long time
+    without a write, which the new key has not lived through."""
+    await first_write(c, 1, "SET", "other", "x")
+    await c.sleep(20_000)
+    await c.kill(1)
+    await c.disk.set(1, sync_us=20_000)
+    await c.start(1)
+    await first_write(c, 1, "SET", "lock", "me", "PX", GIVEN_MS)
+    await c.sleep(200)
+    await c.kill(1)
+    await check_left(c, c.kv.client(), GIVEN_MS - 2_000)
+
+
 class TimeToLive(unittest.TestCase):
     def test_holds_in_the_simulated_world(self):
-        for function in (all_at_once, one_by_one, under_load):
+        for function in (all_at_once, one_by_one, under_load,
+                         write_before_replay, last_write_before_replay):
             holds(self, "kv", function, range(1, 6))
+
+    def test_holds_where_members_change(self):
+        for function in (all_at_once, write_before_replay):
+            holds(self, "membership", function, range(1, 3), ("confirmed",))
 
 
 if __name__ == "__main__":

@@ -14,7 +14,11 @@
  * ago they were made: for it no time has passed since the last one. So while keys
  * expire and nobody writes, the leader makes an entry for the time every few seconds.
  * What nobody has measured, because no node ran, does not count: a key may then live
- * longer than it was given, and never goes early.
+ * longer than it was given.
+ *
+ * A key goes early in one case. Such a node leads, writes the key, and dies before the
+ * next leader has applied any of its writes. That one has measured more time since the
+ * entry before, and takes the key for so much older.
  */
 #ifndef CONCLAVE_KV_CLOCK_H
 #define CONCLAVE_KV_CLOCK_H
