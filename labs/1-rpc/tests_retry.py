@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Set, Tuple
+from typing import Any, Dict, List, Set, Tuple
 
 from conclave import Frame
 
@@ -94,7 +94,8 @@ def operation(c: Any, frame: Frame) -> Tuple[int, int]:
 async def same_operation(c):
     """Node 2 refuses the first attempt, is silent at the second and answers the
     third. The session's next call times out, and the one after it fails; then
-    come another session and a call without one."""
+    come another session and a call without one. At last a call is refused
+    until its time is up, after one attempt that has no answer."""
     [seat] = await around(c, 1, 2)
     attempts: List[Frame] = []
     first: Set[Tuple[int, int]] = set()  # the first call's operation
@@ -120,6 +121,7 @@ async def same_operation(c):
             expected="each attempt is a call with an id of its own",
             observed=f"call ids {[one.call_id for one in attempts]}")
     await later_calls(c, seat, first)
+    await refused_at_last(c, seat)
 
 
 async def later_calls(c: Any, seat: Seat, first: Set[Tuple[int, int]]) -> None:
@@ -166,6 +168,26 @@ async def later_calls(c: Any, seat: Seat, first: Set[Tuple[int, int]]) -> None:
     c.check(reply == "RPC_FAILED never again", observed=short(reply),
             expected="RPC_FAILED never again: the last attempt's text alone",
             hint="Take out of reply what a failed attempt has left.")
+
+
+async def refused_at_last(c: Any, seat: Seat) -> None:
+    """A refusal says nothing of the attempts before it."""
+    methods: Dict[Tuple[int, int], Set[int]] = {}    # of each operation
+
+    async def refuse(number: int, request: Frame) -> None:
+        methods.setdefault(operation(c, request), set()).add(request.method)
+        if number > 1:
+            await seat.answer(request, outcome=REFUSED, text="try again")
+
+    for method in "add", "echo":
+        await seat.answers(await begin(
+            c, 1, "RPC.CALL", 2, method, 1, "ATTEMPT", 20, "TIMEOUT", 150,
+            "SESSION", "c"), refuse)
+    twice = [one for one, seen in methods.items() if len(seen) > 1]
+    c.check(not twice, expected="each call of a session has its own sequence",
+            observed=f"two calls have client and sequence {twice[:1]}",
+            hint="The last attempt was refused, but the first one may have been "
+                 "executed: its sequence is used up.")
 
 
 @peer_test("Retries back off, but not for ever", part="B", points=1,

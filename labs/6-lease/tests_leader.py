@@ -39,13 +39,18 @@ async def no_round(c):
 async def lease_ends(c):
     """The voters fall silent. The lease goes on for 1636 ms at most from when
     the latest AppendEntries was sent that one of them has answered, and for
-    most of that time; the wall clock, meanwhile, jumps ahead and back."""
+    most of that time, though later calls fail; the wall clock, meanwhile, jumps
+    ahead and back."""
     two, three = await led(c, 2, 3)
     began_ms = silence(c, two, three)
     await c.jump_wall(1, HOUR_MS)
+    await until_ms(c, began_ms + LEAST_MS - NEAR_MS)
+    for seat in two, three:
+        while seat.held:
+            await seat.fail(seat.held.pop())
     await until_ms(c, began_ms + LEAST_MS)
     await check_held(c, "a voter has answered what was sent "
-                        f"{LEAST_MS:.0f} ms ago")
+                        f"{LEAST_MS:.0f} ms ago, whatever has failed since")
     await c.jump_wall(1, -3 * HOUR_MS)
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
     first = await check_over(
