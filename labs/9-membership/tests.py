@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import tests_log, tests_leader, tests_drawn, tests_cluster, tests_storm
+from . import (tests_log, tests_leader, tests_below, tests_drawn, tests_cluster,
+               tests_storm)
 
 LAB = Lab(
     title="Elective: Membership", hours="9-13",
@@ -20,4 +21,5 @@ LAB = Lab(
     elective=True, replaces=("confirmed",))  # as in lab 6, whose leases its nodes have
 
 # In the order of the parts.
-FILES = (tests_log, tests_leader, tests_drawn, tests_cluster, tests_storm)
+FILES = (tests_log, tests_leader, tests_below, tests_drawn, tests_cluster,
+         tests_storm)

@@ -99,8 +99,9 @@ def write(folder: pathlib.Path, command: str, catches: Sequence[Catch],
               "that it loses, with tests that are not run since they",
               "need one that fails. A bug in a stage below its lab costs them "
               "on those stages;", "where the lab is graded on the reference's "
-              "too, the better result counts.", "`seeds` and `seconds` are those "
-              "that the test took until it failed: of the seeds the most,",
+              "too, only tests of `own_stages` cost points.",
+              "`seeds` and `seconds` are those that the test took until it "
+              "failed: of the seeds the most,",
               "of the seconds the median over the first seeds.", ""]
     also = [row for row in map(_also, catches) if row]
     if also:

@@ -17,7 +17,8 @@ from typing import Any, Dict, List, Optional, Sequence
 from ..common import surroundings
 from ..common.failure import (CRASHED, GRADER_ERROR, NOT_BUILT, PASSED,
                               Failure, GraderError)
-from ..course.results import BOTH, Grade, TestResult
+from ..course.results import (BOTH, ON_REFERENCE, OWN, Grade, LabResult,
+                              TestResult)
 from ..course.spec import Test
 
 EXIT_FULL_MARKS = 0
@@ -27,12 +28,15 @@ EXIT_NOT_BUILT = 3
 EXIT_GRADER = 4
 EXIT_INTERRUPTED = 130  # as shells say it of SIGINT
 
+_OWED = ("This was seen on your own stages below. It counts on the "
+         "reference's too, since this lab asks you to change them.")
+
 
 def judge(spec: Test, result: TestResult, error: Optional[BaseException]
           ) -> None:
     """Turns what went wrong into a verdict."""
     result.rule = spec.rule
-    result.also = _beside_rules(error)
+    _note_beside_rules(result, error)
     if error is None:
         result.status = PASSED
         return
@@ -64,13 +68,15 @@ def close(result: TestResult, error: Optional[BaseException]) -> None:
     """The end of a run in which a rule was noted, and judged: the test has
     held if nothing else went wrong."""
     result.held = error is None
-    result.also = _beside_rules(error)
+    _note_beside_rules(result, error)
 
 
-def _beside_rules(error: Optional[BaseException]) -> str:
-    """The status that a failure gives which is no broken rule; "": none."""
-    return error.status if isinstance(error, Failure) and not error.broken \
-        else ""
+def _note_beside_rules(result: TestResult, error: Optional[BaseException]
+                       ) -> None:
+    """What is kept of a failure that is no broken rule."""
+    result.also, result.own = "", False
+    if isinstance(error, Failure) and not error.broken:
+        result.also, result.own = error.status, error.own
 
 
 def combine(sim: Optional[TestResult], last: TestResult) -> TestResult:
@@ -109,6 +115,20 @@ def settled(tests: Sequence[TestResult]) -> List[TestResult]:
                 f"{payers[one.broken].rule}")])
             if one.held and one is not payers[one.broken] else one
             for one in tests]
+
+
+def settle(lab: LabResult) -> None:
+    """When all of a lab's tests have ended, on each stack. What the lab asks
+    of the stages below (own_stages) is not made good by the reference's."""
+    for run in lab.runs:
+        run.tests = settled(run.tests)
+    own, other = lab.run(OWN), lab.run(ON_REFERENCE)
+    if own and other:
+        owed = {one.name: one for one in own.tests if one.own}
+        other.tests = [
+            replace(owed[one.name], stack=ON_REFERENCE, hint=" ".join(
+                filter(None, (owed[one.name].hint, _OWED))))
+            if one.passed and one.name in owed else one for one in other.tests]
 
 
 def exit_status(grade: Grade) -> int:
