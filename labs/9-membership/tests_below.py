@@ -7,7 +7,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Set, Tuple
 
-from conclave import Follower, Method, own_stages, test
+from conclave import Follower, Method, RespError, own_stages, test
 
 from .tests_words import (EAGER, TERM, Change, entry, fall_silent, is_elected,
                           stands_in_vain, voters)
@@ -38,6 +38,7 @@ async def elects(c: Any, seats: Seats, who: Set[int]) -> None:
     for one in seats:
         one.votes = one in few
     await seats[0].append(2 * TERM + seats[0].term)
+    await c.sleep(20)       # what it has sent as a leader arrives
     await stands_in_vain(c, seats, told(few, who), COUNTS)
     term = TERM + seats[0].term
     msg = await seats[-1].ask_vote(term, 1000, term - 1)
@@ -55,12 +56,20 @@ async def only(c: Any, seats: Seats, some: Seats) -> None:
     await fall_silent(c, *(one for one in seats if one not in some))
 
 
-async def waits(c: Any, why: str, *words: str) -> None:
-    """A command has no answer for a while."""
+async def is_not_done(c: Any, why: str, *words: Any) -> None:
+    """A command waits, or is refused by a leader that has given up."""
     asked = asyncio.ensure_future(c.cmd(1, *words, timeout_s=50))
-    await asyncio.wait({asked}, timeout=0.3)
-    c.check(not asked.done(), expected=f"{words[0]} waits: only {why}",
-            observed="it is answered", node=1)
+    done, _ = await asyncio.wait({asked}, timeout=0.3)
+    c.check(not done or isinstance(asked.result(), RespError), node=1,
+            expected=f"{' '.join(map(str, words))} is not done: only {why}",
+            observed="it is done")
+
+
+async def is_written(c: Any) -> bool:
+    """Whether node 1 does a SET within a second."""
+    asked = asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
+    done, _ = await asyncio.wait({asked}, timeout=1)
+    return bool(done) and asked.result() == b"OK"
 
 
 async def serves(c: Any, seats: Seats, who: Set[int]) -> None:
@@ -68,14 +77,11 @@ async def serves(c: Any, seats: Seats, who: Set[int]) -> None:
     few, enough = sides(seats, who)
     await only(c, seats, seats)
     await only(c, seats, few)
-    await waits(c, told(few, who), "GET", "x")
-    await waits(c, told(few, who), "SET", "x", "1")
+    await is_not_done(c, told(few, who), "GET", "x")
+    await is_not_done(c, told(few, who), "SET", "x", "1")
     await only(c, seats, enough)
-    asked = asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
-    await asyncio.wait({asked}, timeout=5)
-    c.check(asked.done() and asked.result() == b"OK", node=1,
-            expected=f"SET is done: {told(enough, who)}",
-            observed=repr(asked.result()) if asked.done() else "it waits")
+    await c.until(lambda: is_written(c), limit_s=5,
+                  what=f"a SET is done: {told(enough, who)}")
     await c.sleep(200)
     since, began_ms = len(seats[0].appends), c.now_ms()
     with c.story.quiet():
@@ -104,9 +110,10 @@ async def spare_waits(c: Any) -> None:
 async def leaves(c: Any, seats: Seats) -> None:
     """Node 1 is to leave, and node 3 does not hear of it."""
     few, _ = sides(seats, {2, 3})
+    seats[1].holding = True
+    await is_not_done(c, told(few, {2, 3}), "MEMBER", "REMOVE", 1)
     await only(c, seats, few)
-    await Change(c, "REMOVE", 1).waits(f"only {told(few, {2, 3})}", COUNTS)
-    await waits(c, told(few, {2, 3}), "GET", "x")
+    await is_not_done(c, told(few, {2, 3}), "GET", "x")
     await elects(c, seats, {2, 3})
 
 
