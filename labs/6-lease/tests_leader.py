@@ -20,6 +20,7 @@ from .tests_words import (LEASE, LEASE_MS, LED, LONG_MS, NEAR_MS, NO_ROUND,
                           until_ms)
 
 HOUR_MS = 3_600_000
+NO_METHOD, REFUSED, FAILED = -4, -5, -6    # handout/runtime/outcome.h
 MAJORITY = "majority(n) is n/2 + 1, this node included."
 LEAST_MS = 0.8 * LEASE_MS   # who is more careful than it must be is right, too
 
@@ -32,6 +33,23 @@ async def no_round(c):
     await check_no_round(c, seats, "the lease holds")
     await c.sleep(LONG_MS)
     await check_no_round(c, seats, "heartbeats renew the lease")
+
+
+async def answers_in_vain(c: Any, two: Follower, three: Follower) -> Any:
+    """Node 3 answers a heartbeat with each error that a server has, node 2
+    with bytes that do not decode: a read that waits."""
+    for outcome in NO_METHOD, REFUSED, FAILED:
+        two.held.clear()
+        three.held.clear()
+        await c.until(lambda: two.held and three.held, what="a heartbeat")
+        await three.asked_on.reply(three.held.pop(), outcome=outcome, text="no")
+        frame = two.held.pop()
+        await two.asked_on.send("REPLY", frame.method, frame.call_id, bytes(5))
+        await c.sleep(NEAR_MS)
+        read = await check_over(
+            c, f"the heartbeats since were sent in vain: an error ({outcome}) "
+            "tells no term, nor do bytes that do not decode")
+    return read
 
 
 @test("A lease ends before the promises do", part="B", points=3, peers=[2, 3],
@@ -62,14 +80,7 @@ async def lease_ends(c):
              "read when somebody asks, and not before?")
     second = await check_over(c, "a read that waits changes nothing")
     await c.sleep(LONG_MS)
-    for frame in three.held:
-        await three.fail(frame)
-    frame = two.held.pop()
-    await two.asked_on.send("REPLY", frame.method, frame.call_id, bytes(5))
-    await c.sleep(NEAR_MS)
-    third = await check_over(c, "the heartbeats since were sent in vain: an "
-                             "error tells no term, nor do bytes that do not "
-                             "decode")
+    third = await answers_in_vain(c, two, three)
     await two.release()
     for one in (first, second, third):
         reply = await one.reply()

@@ -167,6 +167,25 @@ async def hears(c, two, three, what, term, ahead=0):
                       "than election_min_ms")
 
 
+async def one_of_two_fails(c, two, three, term):
+    """While the disk is slow, one request of the leader comes to nothing, and a
+    later one is answered."""
+    await c.disk.set(1, sync_us=300_000)
+    for term, what in zip((term, term + 10), (APPENDS[1], SNAPSHOT)):
+        await two.send_append(term - 1)     # its term takes up the disk
+        await c.sleep(5)
+        first = await speaks(two, what, term)
+        await c.sleep(NEAR_MS)
+        sent_ms = c.now_ms()
+        second = await two.send_append(term)
+        await c.sleep(5)
+        await two.ask_on.send("CANCEL", call_id=first)
+        await two.answer_to(second)
+        await until_ms(c, sent_ms + PROMISE_MS - NEAR_MS)
+        await refused(c, three, term + 8, "the leader has been answered, "
+                      "whatever became of its request before")
+
+
 @test("A new leader's first words count", part="A", points=2, peers=[2, 3],
       config=WATCH, worlds=("sim",), needs="refuses", rule=PROMISE)
 async def first_words(c):
@@ -175,6 +194,7 @@ async def first_words(c):
     seats = await sit(c, 2, 3)
     for number, what in enumerate(2 * APPENDS, 1):
         await hears(c, *seats, what, 20 * number, ahead=number % 2)
+    await one_of_two_fails(c, *seats, 200)
 
 
 @test("A snapshot's chunk is the leader's voice, too", part="A", points=1,

@@ -227,12 +227,13 @@ async def accuse(seat, other):
       hint="A View call waits in its handler. Its token ends the wait when the "
            "caller gives up.")
 async def subscribers(c):
-    """Node 3 asks for the view after the present one, and is answered by a
-    change. Node 4 asks for that view and for ninety-nine later ones, and gives up each
-    time; then for the one after 0, which is long over."""
+    """Node 3 asks for the view after the present one, and for the one after
+    that: two changes answer it. Node 4 asks for the first and for ninety-nine
+    later ones, and gives up each time; then for the one after 0, which is long over."""
     two, three, four = await around(c, 1, 2, 3, 4)
     await two.change(0, True, TWO)
     waits = await three.send(Method.VIEW, after=1, budget_ms=100_000)
+    ahead = await three.send(Method.VIEW, after=2, budget_ms=100_000)
     before = await coroutines(c, 1)
     for after in range(1, 101):
         call = await four.send(Method.VIEW, after=after, budget_ms=100_000)
@@ -258,6 +259,9 @@ async def subscribers(c):
             expected="a View call after 0 is answered by view 2 at once: who has missed a "
                      "view waits for none", hint="Any higher number will do.")
     expect(c, view_in(msg["view"]), 2, TWO, THREE)
+    await two.change(2, False, THREE)
+    expect(c, view_in((await three.answer_to(ahead))["view"]), 3, TWO,
+           hint="Who asks for a view after 2 waits on when view 2 comes.")
 
 
 class Source(Monitor):
