@@ -248,8 +248,9 @@ async def any_step_fails(c):
 async def large_on_bad_disk(c):
     """A state of more than a megabyte is taken, and then installed. The n-th
     sync fails, for every n but the last two, which a small state has as well.
-    Then the power fails. Before, a sync of the folder fails that the log and a
-    snapshot share; here the log has no old files to use again."""
+    The transfer goes on, and then the power fails. Before, a sync of the
+    folder fails that the log and a snapshot share; here the log has no old
+    files to use again."""
     lead = await begin(c)
     for after_ms in BESIDE_MS:
         await beside_the_log(lead, after_ms, 1000 * STEP_MS,
@@ -267,4 +268,5 @@ async def large_on_bad_disk(c):
     for n in range(1, installs - 1):
         it = lead.transfer(lead.top + 1, state, LARGE_CHUNKS)
         await with_fault(lead, {"fail_at": n}, until_it_stalls(lead, it))
+        await lead.finish(it)
         await lead.restart()
