@@ -47,6 +47,15 @@ class Belonging(RealCluster):
         port = self.cluster.clients[self.cluster.leader()]
         self.assertEqual(ask(port, f"SET key {value}")[0], "+OK")
 
+    def arrives(self, node, value):
+        """Waits until a node has a value: so the others have heard from it."""
+        give_up = time.monotonic() + LIMIT_S
+        while ask(self.cluster.clients[node], "READONLY\r\nGET key")[1:3] \
+                != ["$1", str(value)]:
+            self.assertLess(time.monotonic(), give_up)
+            self.assertIsNone(self.cluster.processes[node].poll())
+            time.sleep(0.05)
+
     def test_a_folder_keeps_its_voters(self):
         with self.cluster:
             self.set(1)
@@ -108,12 +117,7 @@ class Belonging(RealCluster):
             shutil.rmtree(self.where / "2")
             self.cluster.start(2)
             self.set(2)
-            give_up = time.monotonic() + LIMIT_S
-            while ask(self.cluster.clients[2], "READONLY\r\nGET key")[1:3] \
-                    != ["$1", "2"]:
-                self.assertLess(time.monotonic(), give_up)
-                self.assertIsNone(self.cluster.processes[2].poll())
-                time.sleep(0.05)
+            self.arrives(2, 2)
 
     def test_a_folder_of_an_older_kit_learns_who_belongs(self):
         with self.cluster:
@@ -131,9 +135,10 @@ class Belonging(RealCluster):
             self.set(1)
             self.cluster.stop(2)
             shutil.copytree(self.where / "2", self.where / "copy")
-            for _ in range(2):
+            for value in 4, 5:
                 self.cluster.start(2)
-                self.set(2)
+                self.set(value)
+                self.arrives(2, value)
                 self.cluster.stop(2)
             self.assertIn("its data folder is an old copy",
                           self.refusal(2, self.given(), "copy"))
