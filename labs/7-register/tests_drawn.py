@@ -93,6 +93,7 @@ class Round:
         self.reading = asyncio.Lock()
         # Who misbehaves until the end. Of two there is no majority without.
         self.lasting = c.rng.sample(seats[1:], c.rng.choice((0, 1, 1, 2, 2)))
+        self.far: Optional[Replica] = None
         self.methods = c.rng.choice((_BOTH, (LOCAL_READ,), (LOCAL_WRITE,),
                                      (LOCAL_WRITE,)))
         self.floor = {key: sorted(self.copies(key))[-_NEED] for key in _KEYS}
@@ -112,6 +113,11 @@ class Round:
                 for one in seat.asked_for[begun:] if one.method == LOCAL_WRITE
                 and one.msg and one.msg["key"] == key.encode()}
 
+    def needs_a_far_one(self) -> None:
+        """One replica is lost, and the answers of another one take long."""
+        self.lasting, self.far = [self.seats[1]], self.seats[2]
+        self.methods = _BOTH
+
     async def misbehave(self, seat: Replica) -> None:
         """One seat does not do what it is asked, for a while."""
         c, until_ms = self.c, self.c.rng.choice((0, 300, 300, 300))
@@ -120,7 +126,7 @@ class Round:
             moods += ["away", *["slow"] * 5]
         if seat in self.lasting:
             moods, until_ms = ["silent", "late", "away"], LIMIT_MS + 500
-        mood = c.rng.choice(moods)
+        mood = "slow" if seat == self.far else c.rng.choice(moods)
         c.note(f"node {seat.id} is {mood} for {until_ms} ms")
         if mood == "late":
             seat.holds = set(self.methods)
@@ -216,7 +222,7 @@ async def among_odd_replicas(c):
     clock jumps."""
     seats = await replicas(c, 0, 9, 15)
     own = {key: Cell() for key in _KEYS}
-    for _ in range(8):
+    for turn in range(8):
         key = c.rng.choice(_KEYS)       # another coordinator has told a few
         above = own[key].stamp[0] + c.rng.choice((0, 1, 10**16))
         newer = Cell((max(above, 1), c.rng.getrandbits(62)),    # it alone has
@@ -224,6 +230,8 @@ async def among_odd_replicas(c):
         for seat in c.rng.sample(seats, c.rng.randint(1, 2)):
             seat.cells[key] = max(newer, seat.cells.get(key, Cell()))
         now = Round(c, seats, own)
+        if turn == 7:
+            now.needs_a_far_one()
         moods = [asyncio.ensure_future(now.misbehave(seat)) for seat in seats]
         await c.sleep(1)
         asked = [(key, value) for key in _KEYS
