@@ -76,7 +76,8 @@ _NEED = 3                        # of nodes 0, 1, 9 and 15
 _KEYS = ("x", "y")
 _VALUES = ("", "a", "b", "long " * 1000)
 _BOTH = (LOCAL_READ, LOCAL_WRITE)
-# There is a right design that asks eight times, and then no more.
+# There is a right design that asks eight times, and then no more. So a replica
+# that is needed is never away: calls to it would fail at once, and more often.
 _REFUSALS = 7
 _ANSWERS = {"refusing": REFUSED, "failing": FAILED, "no copy": NO_COPY}
 
@@ -123,7 +124,7 @@ class Round:
         c, until_ms = self.c, self.c.rng.choice((0, 300, 300, 300))
         moods = ["good", "silent", "late", *_ANSWERS, *_ANSWERS]
         if seat != self.seats[0]:     # which looks at node 1's copies
-            moods += ["away", *["slow"] * 5]
+            moods += ["slow"] * 5
         if seat in self.lasting:
             moods, until_ms = ["silent", "late", "away"], LIMIT_MS + 500
         mood = "slow" if seat == self.far else c.rng.choice(moods)
