@@ -181,6 +181,24 @@ class Shard(Keys):
         await self.ends(later)
         await self.prepares(one)
 
+    async def asks_again_later(self):
+        """A Prepare that writes a key with a time to live comes again after two
+        seconds, and is undone."""
+        for stamp in list(self.held):
+            await self.ends(stamp)
+        first, second = (self.base + 80, 1), (self.base + 81, 1)
+        self.known[first] = self.number, [
+            ("SET", self.names[0], b"x", "PX", 3_600_000)]
+        self.known[second] = self.number, [("SET", self.names[0], b"y")]
+        await self.prepares(first)
+        await self.ends(first, commits=True)
+        await self.prepares(second)
+        await self.c.sleep(2000)
+        await self.prepares(second)
+        self.promised.discard(second)
+        await self.ends(second)
+        await self.look(self.at, self.locked())
+
     async def breaks(self):
         """A snapshot and a new start, or another group. Then all that is
         prepared is asked again, others meet its locks, and one is ended. The
@@ -227,6 +245,7 @@ async def take_steps(c, breaks, number=3):
         else:
             await shard.write(shard.at, shard.locked())
         await shard.look(shard.at, shard.locked())
+    await shard.asks_again_later()
     await shard.closes()
 
 
