@@ -182,8 +182,8 @@ class Shard(Keys):
         await self.prepares(one)
 
     async def asks_again_later(self):
-        """A Prepare that writes a key with a time to live comes again after two
-        seconds, and is undone."""
+        """A Prepare that writes a key with a time to live comes again after
+        two seconds, and is undone."""
         for stamp in list(self.held):
             await self.ends(stamp)
         first, second = (self.base + 80, 1), (self.base + 81, 1)
