@@ -47,7 +47,7 @@ class Begun(unittest.TestCase):
         for name, number in (("1.0+cf00287cba", "1.0"),
                              ("1.0+1fed61e21f", "1.1")):
             self.assertEqual(self.kits("", name).of(LABS["kv"]), number)
-        with self.assertRaisesRegex(BadKit, "there is no kit 7: take 1.0 or"):
+        with self.assertRaisesRegex(BadKit, "there is no kit 7; .* are 1.0, "):
             self.kits("", "7")
 
     def test_the_compiler_finds_the_interface_out(self):
@@ -89,6 +89,16 @@ class Begun(unittest.TestCase):
                  self.kits("1.0").asked(course.lab, tests)}
         self.assertIn("secret", names)
         self.assertNotIn("of_today", names)
+
+    def test_a_test_knows_which_kit_the_lab_was_started_with(self):
+        course = COURSES["kv"]
+        secret = dataclasses.replace(course.tests[0], name="secret", hidden=True)
+        for one in self.kits("1.1").asked(course.lab, [course.tests[0], secret]):
+            self.assertEqual([one.kit_at_least(number) for number in
+                              ("1.0", "1.1", "1.3", "1.10")],
+                             [True, True, False, False])
+        today = self.kits().asked(course.lab, course.tests)[0]
+        self.assertTrue(today.kit_at_least(kit.number(ROOT)))
 
     def test_a_header_that_came_later_is_a_name_like_any_other(self):
         lab = LABS["replication"]
