@@ -103,7 +103,8 @@ class Follower:
         self._lab = lab
         self._lines = {node: Line(address)
                        for node, address in addresses.items()}
-        self._ids = {address: node for node, address in addresses.items()}
+        self._ids = {address.rpartition(":")[2]: node   # by port
+                     for node, address in addresses.items()}
         self.limit_s = ANSWER_LIMIT_S
         self._whom = Whom(sorted(addresses), min(addresses))
         self._session = 0
@@ -147,7 +148,7 @@ class Follower:
                 self._whom.silent()
             else:
                 if _begins(reply, "MOVED"):
-                    leader = self._ids.get(reply.split()[-1], node)
+                    leader = self._ids.get(reply.rpartition(":")[2], node)
                     last = f"node {node} names node {leader} as leader"
                     self._whom.named(leader)
                 elif _begins(reply, "CLUSTERDOWN", "LOST", "BUSY",

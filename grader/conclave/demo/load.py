@@ -189,8 +189,9 @@ class Load:
         self._total += 1
 
     def place(self, address: str, other: int) -> int:
-        return self.addresses.index(address) if address in self.addresses \
-            else other
+        known = [one.rpartition(":")[2] for one in self.addresses]
+        port = address.rpartition(":")[2]
+        return known.index(port) if port in known else other
 
     async def run(self) -> None:
         clients = [asyncio.ensure_future(one.run()) for one in self.writers]
