@@ -64,3 +64,7 @@ def _quota(directory: Path) -> Optional[float]:
     except ValueError:
         return None
     return quota_us / period_us if quota_us > 0 and period_us > 0 else None
+
+
+if __name__ == "__main__":  # the Makefile's default for -j
+    print(usable_cpus())

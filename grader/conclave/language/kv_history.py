@@ -96,6 +96,14 @@ class History:
                 and (one.return_us >= 0 or str(one.request[0]) not in READS)]
         return [_line(one) for one in kept]
 
+    def save(self, path: pathlib.Path) -> None:
+        """Writes the history in the checker's own format (`grade --history`)."""
+        try:
+            lines = self.lines()
+        except Failure:  # a malformed reply, which the test itself reports
+            lines = []
+        path.write_text("".join(f"{line}\n" for line in lines))
+
     def judge(self, checker: Optional[pathlib.Path]) -> List[str]:
         """Asks the checker: [], or its reasons why no store explains it. A
         Failure if an answer is one that no store ever gives."""
