@@ -6,20 +6,26 @@ lab's tests. It costs their points those that are about the rule (`about`, in
 spec.py). Any other test notes it and goes on. If all that it asks for comes
 about, it has held, and keeps its points when another test has lost its own for
 that rule.
+
+A lab is graded on the submission's own earlier labs and on the reference
+solution's, and the better run counts. A bug in an earlier lab that only this lab
+exposes would then cost nothing, so it is charged to one test: see
+charge_earlier_bugs.
 """
 
 from __future__ import annotations
 
 import traceback
 from dataclasses import replace
-from typing import Any, Dict, List, Optional, Sequence
+from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from ..common import surroundings
-from ..common.failure import (CRASHED, GRADER_ERROR, NOT_BUILT, PASSED,
-                              Failure, GraderError)
+from ..common.failure import (CRASHED, FAILED, GRADER_ERROR, NOT_BUILT, PASSED,
+                              TIMEOUT, Failure, GraderError)
+from ..course.discover import Course
 from ..course.results import (BOTH, ON_REFERENCE, OWN, Grade, LabResult,
                               TestResult)
-from ..course.spec import Test
+from ..course.spec import SIM, Lab, Test
 
 EXIT_FULL_MARKS = 0
 EXIT_POINTS_LOST = 1
@@ -28,8 +34,15 @@ EXIT_NOT_BUILT = 3
 EXIT_GRADER = 4
 EXIT_INTERRUPTED = 130  # as shells say it of SIGINT
 
-_OWED = ("This was seen on your own stages below. It counts on the "
-         "reference's too, since this lab asks you to change them.")
+CHARGES_SINCE = "1.3"  # older kits promised that only the better run counts
+
+_OWED = ("This failure occurred with your own code for the earlier labs. It "
+         "counts even though the test passes with the reference solution's "
+         "code, because this lab asks you to change that code.")
+_EARLIER_BUG = ("This test passes with the reference solution's code for the "
+                "earlier labs and fails with yours, so look for the bug there "
+                "first. No earlier test exposes the bug, so it costs the points "
+                "of this one test.")
 
 
 def judge(spec: Test, result: TestResult, error: Optional[BaseException]
@@ -56,7 +69,7 @@ def judge(spec: Test, result: TestResult, error: Optional[BaseException]
     if result.lacked:
         result.observed = f"not run, because {result.lacked}"
         return
-    result.expected = "the grader does its work"
+    result.expected = "the grader runs the test without an internal error"
     result.observed = f"the grader failed: {error}" if \
         isinstance(error, GraderError) else f"the test raised {error!r}"
     if not isinstance(error, GraderError):
@@ -110,11 +123,79 @@ def settled(tests: Sequence[TestResult]) -> List[TestResult]:
     payers = {one.broken: one for one in sorted(
         tests, key=lambda one: (not one.held, one.max_score))}
     return [replace(one, status=PASSED, advice=[*one.advice, (
-                "all that it asks for came about, so it keeps its points; a "
-                "rule was broken in it that costs others theirs: "
+                "this test's own checks passed, so it keeps its points; it also "
+                "violated a rule for which another test lost points: "
                 f"{payers[one.broken].rule}")])
             if one.held and one is not payers[one.broken] else one
             for one in tests]
+
+
+def charge_earlier_bugs(grade: Grade, chosen: Sequence[Course],
+                        all_courses: Callable[[], Sequence[Course]],
+                        run_own: Callable[[Course], List[TestResult]]) -> None:
+    """Marks one test of a lab as failed on both stacks if it exposes a bug in
+    an earlier lab that has cost nothing so far. Call it before settle().
+
+    A bug has cost nothing if the submission's own code passes every public test
+    of every earlier lab in the simulator. So only the first lab that exposes a
+    bug charges for it, whichever labs are graded together.
+
+    chosen has the tests of this grade; a lab that is graded in part is never
+    charged. run_own runs a lab that this grade lacks, and returns no result if
+    the submission has not started that lab.
+    """
+    suspects = [(lab, test) for lab in grade.labs
+                for test in [_exposes_earlier_bug(lab)] if test is not None]
+    if not suspects:
+        return
+    courses = all_courses()
+    complete = {one.lab.name for one in chosen for whole in courses
+                if whole.lab.name == one.lab.name
+                and {test.name for test in whole.tests}
+                <= {test.name for test in one.tests}}
+    results = {lab.name: run.tests for lab in grade.labs
+               for run in lab.runs if run.stack == OWN and lab.name in complete}
+
+    def has_failure(course: Course) -> bool:
+        if course.lab.name not in results:
+            results[course.lab.name] = run_own(course)
+        return any(map(_failed_in_simulator, results[course.lab.name]))
+
+    labs = {one.lab.name: one.lab for one in chosen if one.lab.name in complete
+            and all(test.kit_at_least(CHARGES_SINCE) for test in one.tests)}
+    for lab, test in suspects:
+        if lab.name in labs and not any(
+                has_failure(one) for one in reversed(courses)
+                if _is_earlier(one.lab, labs[lab.name])):
+            test.own = True
+            test.hint = f"{test.hint} {_EARLIER_BUG}".lstrip()
+
+
+def _is_earlier(one: Lab, other: Lab) -> bool:
+    """Whether a lab comes before another and runs some of the same code."""
+    return one.number < other.number and bool({*one.stages} & {*other.stages})
+
+
+def _failed_in_simulator(test: TestResult) -> bool:
+    return test.status in (FAILED, CRASHED, TIMEOUT) and test.was_run \
+        and test.world == SIM and not test.hidden
+
+
+def _exposes_earlier_bug(lab: LabResult) -> Optional[TestResult]:
+    """The test with the fewest points that fails only on the submission's own
+    earlier labs, or None."""
+    own, other = lab.run(OWN), lab.run(ON_REFERENCE)
+    if own is None or other is None or any(one.own for one in own.tests):
+        return None
+    passed = {one.name for one in other.tests if one.passed}
+    failed = [one for one in other.tests if _failed_in_simulator(one)]
+    # A bug in this lab's own code can show in other tests on the other stack.
+    # If there is such a bug, only another rule is evidence of a second one.
+    known = {"", *(one.broken for one in failed)} if failed else set()
+    return min((one for one, final in zip(own.tests, settled(own.tests))
+                if _failed_in_simulator(final) and one.name in passed
+                and one.max_score > 0 and one.broken not in known),
+               key=lambda one: one.max_score, default=None)
 
 
 def settle(lab: LabResult) -> None:
@@ -126,9 +207,15 @@ def settle(lab: LabResult) -> None:
     if own and other:
         owed = {one.name: one for one in own.tests if one.own}
         other.tests = [
-            replace(owed[one.name], stack=ON_REFERENCE, hint=" ".join(
-                filter(None, (owed[one.name].hint, _OWED))))
+            _on_both_stacks(owed[one.name])
             if one.passed and one.name in owed else one for one in other.tests]
+
+
+def _on_both_stacks(test: TestResult) -> TestResult:
+    """A failure on the submission's own stack, as the other stack shows it."""
+    hint = test.hint if test.hint.endswith(_EARLIER_BUG) \
+        else f"{test.hint} {_OWED}".lstrip()
+    return replace(test, stack=ON_REFERENCE, hint=hint)
 
 
 def exit_status(grade: Grade) -> int:
