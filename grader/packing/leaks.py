@@ -64,7 +64,7 @@ def _secret_lines(solution: pathlib.Path) -> Iterator["tuple[str, List[str]]"]:
         yield _name(solution, path), [
             line for line in path.read_text().splitlines()
             if not _IMPORT.match(line)]
-    for path in sorted((solution / "bugs").glob("*.patch")):
+    for path in sorted((solution / "bugs").rglob("*.patch")):
         yield _name(solution, path), list(_bug_lines(path.read_text()))
 
 

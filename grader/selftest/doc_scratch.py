@@ -107,14 +107,16 @@ class Scratch:
         """Leaves the first node of each kind to hunts, and no other bugs and
         designs. The tests that catch these bugs."""
         wanted, tests = set(), set()
-        for path in (self.kit / "solution" / "hunt").glob("[!.]*[!.py]"):
+        for path in (self.kit / "solution" / "12-hunt").glob("*"):
+            if path.suffix:
+                continue
             lines = path.read_text().splitlines()
             kept = [line for before, line in zip(["#", *lines], lines)
                     if re.match("#|hidden:|$", line)
                     or re.match("#|hidden:", before)]
             path.write_text("\n".join(kept) + "\n")
             wanted |= set(kept)
-        for path in (self.kit / "solution" / "bugs").glob("*.patch"):
+        for path in (self.kit / "solution" / "bugs").rglob("*.patch"):
             if path.stem in wanted:
                 text = re.sub(r"(?m)^(Caught by: [^,\n]+),(.*\n )*.*",
                               r"\1", path.read_text(), count=1)
@@ -123,7 +125,7 @@ class Scratch:
                                         re.MULTILINE))
             else:
                 path.unlink()
-        for path in (self.kit / "solution" / "right").glob("*.patch"):
+        for path in (self.kit / "solution" / "right").rglob("*.patch"):
             if path.stem not in wanted:
                 path.unlink()
         return tests

@@ -63,7 +63,7 @@ def stages(folder: str, names: Tuple[str, ...] = STAGES) -> Files:
 def some_bugs() -> List[bugs.Bug]:
     """Some of each stage, from all over the list."""
     found = [bugs.load(path) for path in
-             sorted((ROOT / "solution" / "bugs").glob("*.patch"))]
+             sorted((ROOT / "solution" / "bugs").rglob("*.patch"))]
     chosen: List[bugs.Bug] = []
     for stage, count in BUGS_OF.items():
         mine = [bug for bug in found if bug.stage == stage and bug.changes]

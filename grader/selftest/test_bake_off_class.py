@@ -46,7 +46,7 @@ class Class(unittest.TestCase):
         """A whole submission, of a seeded bug or a right design."""
         made = self.folder / "class" / name
         load = planted.load if kind == "bugs" else planted.load_design
-        planted.plant(load(ROOT / "solution" / kind / f"{name}.patch"), ROOT,
+        planted.plant(load(planted.path_of(ROOT / "solution", name)), ROOT,
                       made)
         return made
 

@@ -167,14 +167,20 @@ class Planted(unittest.TestCase):
         self.assertEqual(names("16", ["rpc"]), [])
 
     def test_every_file_is_a_bug(self):
-        strays = [path.name for path in BUGS.iterdir()
-                  if path.suffix != ".patch"
+        strays = [path.name for path in BUGS.rglob("*") if path.is_file()
+                  and path.suffix != ".patch"
                   and path.name not in ("README.md", "unguarded.md",
                                         "explored.md")]
-        strays += [path.name for path in (SOLUTION / "right").iterdir()
-                   if path.name != "README.md"
-                   and not path.with_suffix(".patch").is_file()]
+        strays += [path.name for path in SOLUTION.glob("right/*/*")
+                   if not path.with_suffix(".patch").is_file()]
         self.assertEqual(strays, [])
+
+    def test_every_patch_is_in_the_directory_of_its_lab(self):
+        patches = {path.stem: path for path in SOLUTION.rglob("*.patch")}
+        self.assertEqual(len(patches), len(self.known))
+        self.assertEqual(
+            [bug.name for bug in self.known if bug.stage !=
+             patches[bug.name].parent.name.partition("-")[2]], [])
 
     def test_the_list_is_covered(self):
         """Lab 1's are 1 to 15 (11 is lab 2's too), lab 2's 16 to 32."""

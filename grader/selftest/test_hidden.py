@@ -243,8 +243,8 @@ async def unseen(c):
         for bug, name in caught().items():
             with self.subTest(bug):
                 planted = self.folder / bug
-                bugs.plant(bugs.load(ROOT / "solution" / "bugs" /
-                                     f"{bug}.patch"), ROOT, planted)
+                bugs.plant(bugs.load(bugs.path_of(ROOT / "solution", bug)),
+                           ROOT, planted)
                 _, found = self.grade(
                     name.split("/")[0], "--submission", planted, "--hidden",
                     "solution/hidden", "--world", "sim", "--only", name,

@@ -118,10 +118,10 @@ class Names(unittest.TestCase):
         """Also those that a test names which takes minutes."""
         solution = ROOT / "solution"
         there = {path.stem for folder in ("bugs", "right")
-                 for path in (solution / folder).glob("*.patch")}
+                 for path in (solution / folder).rglob("*.patch")}
         lists = {path.name: sum(pack.chosen(path.read_text()), [])
-                 for path in (solution / "hunt").glob("[!.]*")
-                 if path.suffix != ".py"}
+                 for path in (solution / "12-hunt").glob("[!.]*")
+                 if not path.suffix}
         lists["bake-off"] = [*MISTAKES, *RIGHT]
         for of, names in lists.items():
             with self.subTest(of):

@@ -15,7 +15,7 @@ from conclave.hunting.player import Bench  # noqa: E402
 from conclave.hunting.round import ENOUGH, Round, count  # noqa: E402
 from conclave.submissions.build import build_word  # noqa: E402
 
-SLOW = ("solution/hunt/", "grader/conclave/hunting/", "labs/12-hunt/")
+SLOW = ("solution/12-hunt/", "grader/conclave/hunting/", "labs/12-hunt/")
 
 
 class ReferenceHunts(unittest.TestCase):
@@ -24,7 +24,7 @@ class ReferenceHunts(unittest.TestCase):
         for part in hunt.tests:
             with self.subTest(part.name):
                 played = Round(part.find_nodes(), Bench(
-                    ROOT / "solution" / "hunt" / f"{part.name}.py",
+                    ROOT / "solution" / "12-hunt" / f"{part.name}.py",
                     ROOT / build_word() / "release" / "sim"),
                     1, OFFICIAL_SEEDS, has_hidden=True, jobs=2)
                 played.play()

@@ -7,7 +7,7 @@ assignments, the labs' headers and docs/protocol.md. What guards one, a seeded b
 breaks it: its header quotes a few words of the sentence behind `Against`
 (several sentences: with ` / ` between them), and the test that must catch the
 bug is the guard. A sentence that asks nothing of a submission, or nothing that
-can be seen, is quoted in solution/bugs/unguarded.md with the reason.
+can be seen, is quoted in solution/bugs/N-name/unguarded.md with the reason.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ _DEMANDS = re.compile(
     r"\b(must|at most|no more than|no sooner|may not|has to|have to|"
     r"never (more|longer|another)|(is|are|and|but) never)\b", re.I)
 _NO_DEMANDS = re.compile(r"\n## (The idea|Read|Questions|How it is graded|"
+                         r"Background|Reading|Grading|"
                          r"Before you begin)\n.*?(?=\n## |\Z)", re.S)
 
 
@@ -69,9 +70,10 @@ def find(root: pathlib.Path) -> List[Demand]:
             for one in _sentences(_prose(path)) if not one.endswith("?")]
 
 
-def _reasons(path: pathlib.Path) -> Dict[str, str]:
-    """The lines of UNGUARDED: - `words`: reason."""
-    return dict(re.findall(r"^- `([^`]+)`: (.+)$", path.read_text(), re.M))
+def _reasons(bugs: pathlib.Path) -> Dict[str, str]:
+    """The lines of every UNGUARDED file: - `words`: reason."""
+    text = "\n".join(path.read_text() for path in sorted(bugs.rglob(UNGUARDED)))
+    return dict(re.findall(r"^- `([^`]+)`: (.+)$", text, re.M))
 
 
 def guarded(root: pathlib.Path, bugs: Sequence[Bug]
@@ -89,7 +91,7 @@ def guarded(root: pathlib.Path, bugs: Sequence[Bug]
             strays += [] if meant else [f"{bug.name}: {words}"]
     demands = [one for one in demands
                if one.bugs or _DEMANDS.search(one.text)]
-    reasons = _reasons(root / "solution" / "bugs" / UNGUARDED)
+    reasons = _reasons(root / "solution" / "bugs")
     for words, why in reasons.items():
         meant = [one for one in demands if words in one.text]
         for one in meant:

@@ -4,7 +4,7 @@
     pack.node("07")                   # a shared object for the simulated world
     pack.known["07"].is_wrong
 
-solution/hunt/NAME lists seeded bugs and right designs. Each is planted as
+solution/12-hunt/NAME lists seeded bugs and right designs. Each is planted as
 grader/grade --bug does it, compiled, stripped, and filled up to one size; the
 numbers are drawn. Students get the nodes in one file, with what the round has
 to know of them. Those under "hidden:" are for official grading alone.
@@ -91,7 +91,7 @@ def find(root: pathlib.Path, name: str, stage: str) -> Pack:
                         if one.isreg() and "/" not in one.name:
                             tar.extract(one, folder)
             else:
-                make(root, (root / "solution" / "hunt" / name).read_text(),
+                make(root, (root / "solution" / "12-hunt" / name).read_text(),
                      stage, folder)
             mark.write_text(digest)
     return read(folder)
@@ -106,7 +106,7 @@ def read(folder: pathlib.Path) -> Pack:
 def is_there(root: pathlib.Path, name: str) -> bool:
     """Whether a part was handed out, or can be made."""
     return (root / file_of(name)).is_file() or \
-        (root / "solution" / "hunt" / name).is_file()
+        (root / "solution" / "12-hunt" / name).is_file()
 
 
 def file_of(name: str) -> str:
@@ -144,14 +144,14 @@ def chosen(text: str) -> Tuple[List[str], List[str]]:
 
 def _sources(root: pathlib.Path, name: str) -> str:
     """A digest of all that the nodes of a part are made of."""
-    text = (root / "solution" / "hunt" / name).read_text(encoding="utf-8")
+    text = (root / "solution" / "12-hunt" / name).read_text(encoding="utf-8")
     solution = root / "solution"
     files = [path for top in (root / "handout", root / "labs",
                               *solution.glob("[0-9]*-*"))
              for path in top.rglob("*.*")]
     for planted_name in sum(chosen(text), []):
-        files += [*solution.glob(f"*/{planted_name}.patch"),
-                  *solution.glob(f"right/{planted_name}/*/*.?")]
+        patch = planted.path_of(solution, planted_name)
+        files += [patch, *patch.with_suffix("").glob("*/*.?")]
     digest = hashlib.sha256(f"{kit.number(root)} {text}".encode())
     for path in sorted(files):
         if path.suffix in (".c", ".h", ".S", ".mk", ".patch"):
@@ -175,7 +175,7 @@ def make(root: pathlib.Path, text: str, stage: str, folder: pathlib.Path
         drawn.shuffle(part)
         for planted_name in part:
             if planted_name not in known:
-                raise GraderError("solution/hunt: there is neither a bug nor "
+                raise GraderError("solution/12-hunt: there is neither a bug nor "
                                   f"a design {planted_name}")
             one = known[planted_name]
             number = f"{len(nodes):02}"
