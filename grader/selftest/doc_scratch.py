@@ -84,7 +84,7 @@ class Scratch:
                         "-q", str(ROOT), str(self.kit)],
                        check=True)
         kept = {*named, *self._few_bugs()}
-        for path in self.kit.glob("labs/*/tests.py"):
+        for path in self.kit.glob("labs/*/tests/__init__.py"):
             path.write_text(path.read_text() + _FEW.format(named=kept))
         self._git("-c", "user.name=x", "-c", "user.email=x@x", "commit",
                   "-qam", "Few tests")

@@ -17,7 +17,7 @@ from classroom import content, entries, pieces, unpack  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STAGES = tuple(sorted(path.parent.name for path in
-                      ROOT.glob("labs/*/tests.py")))
+                      ROOT.glob("labs/*/lab.mk")))
 ROUNDS = 100
 KITS = {path.relative_to(ROOT / "labs").as_posix(): path.read_bytes()
         for stage in ("1-rpc", "2-election")

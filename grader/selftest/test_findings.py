@@ -3,6 +3,7 @@ and that honest work has none."""
 
 import pathlib
 import sys
+import tarfile
 import tempfile
 import unittest
 
@@ -55,11 +56,22 @@ class Submissions(unittest.TestCase):
                          ["rpc.c"])
 
     def test_the_kits_own_tests_are_ignored_in_silence(self):
-        tests = (ROOT / "labs" / "1-rpc" / "tests.py").read_text()
-        (self.mine / "1-rpc" / "tests.py").write_text(tests)
+        tests = (ROOT / "labs" / "1-rpc" / "tests" / "words.py").read_text()
+        mine = self.mine / "1-rpc" / "tests" / "words.py"
+        mine.parent.mkdir()
+        mine.write_text(tests)
         self.assertEqual(self.found(), "")
-        (self.mine / "1-rpc" / "tests.py").write_text(tests + "# mine\n")
-        self.assertIn("1-rpc/tests.py was ignored", self.found())
+        mine.write_text(tests + "# mine\n")
+        self.assertIn("1-rpc/tests/words.py was ignored", self.found())
+
+    def test_scripts_of_a_released_kit_are_ignored_in_silence(self):
+        with tarfile.open(ROOT / "solution" / "released" / "1.2" /
+                          "lab-1-scripts.tar.gz") as archive:
+            for member in filter(tarfile.TarInfo.isreg, archive):
+                (self.mine / member.name).write_bytes(
+                    archive.extractfile(member).read())
+        self.assertTrue((self.mine / "1-rpc" / "tests_words.py").is_file())
+        self.assertEqual(self.found(), "")
 
     def test_a_linked_file_is_not_followed(self):
         (self.mine / "1-rpc" / "more.c").symlink_to("/etc/passwd")

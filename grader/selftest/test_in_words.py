@@ -14,9 +14,9 @@ from sim_world import ROOT, holds  # noqa: E402
 
 discover.load_all(ROOT / "labs")
 
-from conclave_lab_11_transactions.tests_words import (  # noqa: E402
+from conclave_lab_11_transactions.words import (  # noqa: E402
     ALONE, FIVE, spread, transact)
-from conclave_lab_8_failover.tests_words import says, until_group  # noqa: E402
+from conclave_lab_8_failover.words import says, until_group  # noqa: E402
 
 
 async def tells(c, *wanted):

@@ -9,8 +9,8 @@ from conclave import test
 from conclave.course import discover
 from conclave.observed.frames import Method
 
-discover.load(ROOT / "labs" / "5-kv" / "tests.py")
-from conclave_lab_5_kv.tests_words import leader, same_place  # noqa: E402
+discover.load_all(ROOT / "labs", ["kv"])
+from conclave_lab_5_kv.words import leader, same_place  # noqa: E402
 
 CONFIG = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
           "rpc_timeout_ms": 40, "pre_vote": 1}

@@ -15,8 +15,8 @@ from conclave.course.spec import SIM  # noqa: E402
 from conclave.engine import trial  # noqa: E402
 from sim_world import BUILD, ROOT, make, reference  # noqa: E402
 
-discover.load(ROOT / "labs" / "2-election" / "tests.py")
-from conclave_lab_2_election.tests_words import (  # noqa: E402
+discover.load_all(ROOT / "labs", ["election"])
+from conclave_lab_2_election.words import (  # noqa: E402
     agree, campaigns, others, top_term)
 
 STAYS = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,

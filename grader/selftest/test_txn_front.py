@@ -15,9 +15,9 @@ from sim_world import ROOT, holds  # noqa: E402
 
 discover.load_all(ROOT / "labs")
 
-from conclave_lab_10_sharding.tests_cluster import CALM  # noqa: E402
-from conclave_lab_10_sharding.tests_words import HOUR_MS, key_in  # noqa: E402
-from conclave_lab_11_transactions.tests_words import prepare, end  # noqa: E402
+from conclave_lab_10_sharding.cluster import CALM  # noqa: E402
+from conclave_lab_10_sharding.words import HOUR_MS, key_in  # noqa: E402
+from conclave_lab_11_transactions.words import prepare, end  # noqa: E402
 
 ONE_WAY_MS = 30
 

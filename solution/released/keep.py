@@ -32,13 +32,17 @@ def write(path: pathlib.Path, lines: Iterable[str]) -> None:
 
 
 def assignments() -> Iterable[Tuple[str, Iterable[str]]]:
-    """What students' labs are known by later: tests, headers."""
+    """What students' labs are known by later: tests, headers, scripts."""
     yield "tests", sorted(f"{one.lab.name}/{test.name} {test.points}"
                           for one in discover.load_all(ROOT / "labs")
                           for test in one.tests)
     yield "headers", (f"{path.relative_to(ROOT / 'labs').as_posix()} "
                       f"{digest(path.read_bytes())}"
                       for path in sorted(ROOT.glob("labs/*/*.h")))
+    yield "scripts", (f"{path.relative_to(ROOT / 'labs').as_posix()} "
+                      f"{digest(path.read_bytes())}"
+                      for path in sorted(ROOT.glob("labs/**/*"))
+                      if path.suffix in (".py", ".mk"))
 
 
 def main() -> None:

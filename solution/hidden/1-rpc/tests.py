@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from conclave_lab_1_rpc.tests_words import (CALLS, FRAMES, LONG_MS, around,
-                                            begin, check_answer, cluster_test,
-                                            linked, peer_test)
+from conclave_lab_1_rpc.words import (CALLS, FRAMES, LONG_MS, around,
+                                      begin, check_answer, cluster_test,
+                                      linked, peer_test)
 
 
 @cluster_test("Bodies of drawn lengths survive drawn cuts", points=5, nodes=2,

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from conclave import test
-from conclave_lab_10_sharding.tests_words import (ALONE, ONES, STEPS, ask, key_in,
-                                                  refuses, says)
+from conclave_lab_10_sharding.words import (ALONE, ONES, STEPS, ask, key_in,
+                                            refuses, says)
 
 
 @test("Whatever steps come again, one group has the shard, and all that was "

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from conclave import test
-from conclave_lab_10_sharding.tests_words import ONES
-from conclave_lab_11_transactions.tests_orders import take_steps
-from conclave_lab_11_transactions.tests_words import HELD, SHARD
+from conclave_lab_10_sharding.words import ONES
+from conclave_lab_11_transactions.orders import take_steps
+from conclave_lab_11_transactions.words import HELD, SHARD
 
 
 @test("Whatever steps of transactions come again, a shard holds what has committed",

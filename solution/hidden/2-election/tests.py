@@ -4,11 +4,11 @@ some nodes are the reference's."""
 from __future__ import annotations
 
 from conclave import exploration, test
-from conclave_lab_2_election.tests_words import (BRISK, CALM, LOG_CHECK,
-                                                 PROGRESS, SAFETY, VOTE_2,
-                                                 agree, check_none_rose,
-                                                 check_vote, others, sit,
-                                                 rounds_of_campaigns, top_term)
+from conclave_lab_2_election.words import (BRISK, CALM, LOG_CHECK,
+                                           PROGRESS, SAFETY, VOTE_2,
+                                           agree, check_none_rose,
+                                           check_vote, others, sit,
+                                           rounds_of_campaigns, top_term)
 
 VOTERS_LOG = [1, 1, 3, 3, 4]  # its last entry is 5, of term 4
 

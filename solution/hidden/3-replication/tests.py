@@ -4,10 +4,10 @@ exploration once more, also with nodes of the reference."""
 from __future__ import annotations
 
 from conclave import exploration, sit, test
-from conclave_lab_3_replication.tests_words import (BRISK, CALM, COMPLETE,
-                                                    MATCHING,
-                                                    check_applied_are,
-                                                    until_applied)
+from conclave_lab_3_replication.words import (BRISK, CALM, COMPLETE,
+                                              MATCHING,
+                                              check_applied_are,
+                                              until_applied)
 
 
 @test("A follower does with every request that is drawn what Figure 2 says",

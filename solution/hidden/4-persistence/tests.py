@@ -4,11 +4,11 @@ nodes of the submission and of the reference."""
 from __future__ import annotations
 
 from conclave import RESTORE, exploration, test
-from conclave_lab_4_persistence.tests_words import (BRISK, INSTALL, KEPT,
-                                                    commands, commit_all,
-                                                    commit_past_tail,
-                                                    everyone_back,
-                                                    take_snapshot)
+from conclave_lab_4_persistence.words import (BRISK, INSTALL, KEPT,
+                                              commands, commit_all,
+                                              commit_past_tail,
+                                              everyone_back,
+                                              take_snapshot)
 
 
 @test("Power that goes out where it is drawn takes nothing committed",

@@ -4,9 +4,9 @@ which some nodes are the reference's."""
 from __future__ import annotations
 
 from conclave import exploration, test
-from conclave_lab_5_kv.tests_words import (ALONE, BRISK, COMMANDS, ONCE,
-                                           lead_of, leader, number,
-                                           restart_all, same_place, says)
+from conclave_lab_5_kv.words import (ALONE, BRISK, COMMANDS, ONCE,
+                                     lead_of, leader, number,
+                                     restart_all, same_place, says)
 
 LETTERS = "abc"
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from conclave import test
 from conclave.language.seat import sit
-from conclave_lab_6_lease.tests_words import (NEAR_MS, PROMISE, PROMISE_MS,
-                                              WATCH, granted, refused)
+from conclave_lab_6_lease.words import (NEAR_MS, PROMISE, PROMISE_MS,
+                                        WATCH, granted, refused)
 
 
 @test("A voter whose life is drawn keeps each promise and no more", points=5,

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from conclave import power_cut, test
-from conclave_lab_7_register.tests_words import (NEVER, REPLICA, Cell,
-                                                 check_copy, replicas)
+from conclave_lab_7_register.words import (NEVER, REPLICA, Cell,
+                                           check_copy, replicas)
 
 
 @test("A replica whose life is drawn keeps the newest of all it has confirmed",

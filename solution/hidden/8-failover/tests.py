@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from conclave import test
-from conclave_lab_8_failover.tests_words import (CALM, NO_VIEW, VIEWS, Member,
-                                                 around, changed, restart)
+from conclave_lab_8_failover.words import (CALM, NO_VIEW, VIEWS, Member,
+                                           around, changed, restart)
 
 
 @test("Whoever asks for what, the monitor does as view.h says", points=10,

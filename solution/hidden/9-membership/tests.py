@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from conclave import test
-from conclave_lab_9_membership.tests_words import (EAGER, IN_FORCE, TERM, entry,
-                                                   is_elected, members,
-                                                   stands_in_vain, voters)
+from conclave_lab_9_membership.words import (EAGER, IN_FORCE, TERM, entry,
+                                             is_elected, members,
+                                             stands_in_vain, voters)
 
 
 @test("A node goes by the last voters of a log that is drawn", points=5,

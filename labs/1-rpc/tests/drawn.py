@@ -1,0 +1,258 @@
+"""Lab 1, part B: what counts once, whatever is drawn.
+
+Each add has a digit of its own in the counter (to base 4), so the counter
+tells by itself which of them were executed, and how often.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Dict, List, Optional, Sequence, Tuple
+
+from .messages import Service
+from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin_all,
+                    cluster_test, failed, fields, linked, peer_test,
+                    served, short)
+
+MOST_ADDS = 30                # with two bits each, in a reply of 63
+Operation = Tuple[int, int]   # a client and its sequence
+
+# Of each add, by its digit: its name, and what it found; None: nobody knows.
+Told = Dict[int, Tuple[str, Optional[int]]]
+
+
+def check_adds(c: Any, told: Told, total: int) -> None:
+    """Each add that was answered counts once, any other at most once; and what
+    it found was there before it."""
+    for add, (name, found) in told.items():
+        times = total >> 2 * add & 3
+        c.check(times == 1 or times == 0 and found is None,
+                expected=f"{name} counts " + (
+                    "once: it was answered" if found is not None else
+                    "at most once: its caller has given up"),
+                observed=f"it counts {times} times",
+                hint="It was given another one's answer: two operations had "
+                     "the same client and sequence." if times == 0 else None)
+    before = 0
+    for found, add, name in sorted((found, add, name) for add, (name, found)
+                                   in told.items() if found is not None):
+        c.check(before & ~found == 0, expected="each add finds in the counter "
+                "what those before it have left there",
+                observed=f"{name} found {found}, when there had been "
+                         f"{before}")
+        before = found | 1 << 2 * add
+
+
+async def add_all(c: Any, sessions: int, times_ms: Sequence[int],
+                  trouble: Any = None) -> None:
+    """Nodes 1 and 2 add to node 3's counter, in so many sessions each, while
+    there is trouble. Who has less than LONG_MS may give up."""
+    given = {add: (1 + add % 2, f"s{add // 2 % sessions}",
+                   c.rng.choice(times_ms)) for add in range(MOST_ADDS)}
+    orders = {node: await begin_all(c, node, [
+        ("RPC.CALL", 3, "add", 1 << 2 * add, "ATTEMPT", 50, "TIMEOUT", time_ms,
+         "SESSION", session) for add, (caller, session, time_ms)
+        in given.items() if caller == node]) for node in (1, 2)}
+    if trouble:
+        await trouble
+    told: Told = {}
+    for add, (node, session, time_ms) in given.items():
+        found = await orders[node].answer(40)
+        gave_up = time_ms < LONG_MS and failed(found, "RPC_TIMEOUT")
+        c.check(type(found) is int or gave_up, observed=short(found),
+                expected=f"session {session} of node {node} is told the value "
+                         f"before its add of {1 << 2 * add}")
+        told[add] = (f"the add of {1 << 2 * add}, session {session} of node "
+                     f"{node},", None if gave_up else found)
+    await c.heal()
+    check_adds(c, told, await c.cmd(3, "SERVICE.COUNTER"))
+
+
+@cluster_test("An update counts once, whatever the network does", part="B",
+              points=2, nodes=3, rule=ONCE, needs="echo",
+              hint="A retry looks like a new request unless the server knows "
+                   "its client and sequence, and the answer that it gave.")
+async def exactly_once(c):
+    """Nodes 1 and 2, four sessions each, add numbers to node 3's counter while
+    frames are lost, doubled, late and out of order. Each must count once. So
+    must node 3's call to itself, which takes longer than an attempt."""
+    await linked(c, 1, 3)
+    await linked(c, 2, 3)
+    await c.link("*", "*", loss=0.12, dup=0.25, jitter_ms=3,
+                 reorder=(0.25, 12))
+    await add_all(c, 4, [LONG_MS])
+    await c.cmd(3, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100, "TIMEOUT", 5000,
+                "SESSION", "own")
+    begun = (await served(c, 3, "hold"))[0]
+    c.check(begun == 1, observed=f"it was executed {begun} times",
+            expected="a session's call to its own node is executed once",
+            hint="Client and sequence reach the server on every link, also "
+                 "on that to the node itself.")
+
+
+@cluster_test("Updates count once, whatever is drawn", part="B", points=3,
+              nodes=3, seeds=14, rule=ONCE, needs="echo",
+              hint="`--replay` shows which frames were lost, doubled or late "
+                   "in this seed: follow one session's sequence through them.")
+async def drawn_faults(c):
+    """Each seed draws kinds of faults, and when they strike: loss, copies,
+    delays, overtaking, pieces, cuts of one direction, resets, pauses, a server
+    that is slow. Two nodes add to the third's counter meanwhile, one of which
+    has done so in an earlier life; some calls have little time, and their
+    session goes on. All heals; then every add that was answered must count
+    once, any other at most once."""
+    await linked(c, 1, 3)
+    await c.cmd(1, "RPC.CALL", 3, "add", 0, "SESSION", "earlier")
+    await c.restart(1)
+    for node in (1, 2):
+        await linked(c, node, 3)
+    await bad_links(c)
+    await add_all(c, 3, [LONG_MS, LONG_MS, c.rng.randint(5, 150)], trouble(c))
+
+
+async def trouble(c: Any) -> None:
+    """Some faults, one after the other; then all is well."""
+    for fault in c.rng.sample(FAULTS, c.rng.randint(1, len(FAULTS))):
+        await c.sleep(c.rng.randint(0, 100))
+        await fault(c)
+    await c.sleep(c.rng.randint(0, 300))
+    for node in c.ids:
+        await c.resume(node)
+    await c.heal()
+
+
+async def bad_links(c: Any) -> None:
+    """Some or all links lose, double, delay or cut frames up."""
+    drawn = {"loss": round(c.rng.uniform(0.05, 0.3), 2),
+             "dup": round(c.rng.uniform(0.05, 0.5), 2),
+             "jitter_ms": c.rng.randint(1, 80),
+             "reorder": (0.3, c.rng.randint(5, 150)),
+             "tail": (0.1, c.rng.randint(50, 900)),
+             "chunk": c.rng.randint(1, 40)}
+    kinds = c.rng.sample(sorted(drawn), c.rng.randint(1, 4))
+    ends = c.rng.choice([("*", "*"), ("*", 3), (3, "*"), (1, 3), (3, 2)])
+    await c.link(*ends, **{kind: drawn[kind] for kind in kinds})
+
+
+async def one_way(c: Any) -> None:
+    """A direction is cut, for the requests or for the replies."""
+    node = c.rng.choice([1, 2])
+    await c.cut_one_way(*c.rng.sample([node, 3], 2))
+
+
+async def broken_streams(c: Any) -> None:
+    """A node's streams are reset, or everybody's."""
+    await c.reset(c.rng.choice(["*", 1, 2]), 3)
+
+
+async def sleeper(c: Any) -> None:
+    """A node is paused, for longer than an attempt takes."""
+    node = c.rng.choice(c.ids)
+    await c.pause(node)
+    await c.sleep(c.rng.randint(20, 250))
+    await c.resume(node)
+
+
+async def slow_server(c: Any) -> None:
+    """Adds wait at node 3's gate, for longer than an attempt takes."""
+    await c.cmd(3, "SERVICE.GATE", "CLOSED")
+    await c.sleep(c.rng.randint(20, 250))
+    await c.cmd(3, "SERVICE.GATE", "OPEN")
+
+
+FAULTS = [bad_links, bad_links, one_way, broken_streams, sleeper, slow_server]
+
+
+class Clients:
+    """Two clients, played by a seat: what they ask, and when, is drawn."""
+
+    def __init__(self, c: Any, seat: Seat) -> None:
+        self.c, self.seat = c, seat
+        self.latest = {7: 1, 8: 1}   # client -> sequence
+        # What each operation is; who asked for it; who must be answered.
+        self.operations: Dict[Operation, Tuple[Any, Dict[str, int]]] = {}
+        self.asked: Dict[int, Operation] = {}   # by call id
+        self.waits: List[Tuple[int, Any]] = []  # call ids and their streams
+
+    async def ask(self, operation: Operation, stream: Any, **more: int) -> int:
+        """One request; what an operation does is drawn when it is new."""
+        digit = 2 * len(self.operations)
+        method, values = self.operations.setdefault(
+            operation, self.c.rng.choice([
+                (Service.ADD, {"amount": 1 << digit}),
+                (Service.HOLD, {"delay_ms": self.c.rng.randint(20, 300)})]))
+        client, sequence = operation
+        call = await self.seat.ask(method, stream, client=client,
+                                   sequence=sequence, **values, **more)
+        self.asked[call] = operation
+        self.waits.append((call, stream))
+        return call
+
+    async def ask_about(self) -> None:
+        """Many requests, on two streams; at last each client's latest."""
+        rng = self.c.rng
+        streams = [self.seat.ask_on, await self.seat.peer.dial(1)]
+        for _ in range(60):
+            client, place = rng.choice([7, 8]), rng.randrange(2)
+            is_full = len(self.operations) > MOST_ADDS - 3
+            sequence = max(1, self.latest[client]
+                           + rng.choice([-1, 0, 0 if is_full else 1]))
+            self.latest[client] = max(self.latest[client], sequence)
+            fate = rng.choice(["hurries", "cancels", "breaks", "", "", ""])
+            call = await self.ask((client, sequence), streams[place],
+                                  budget_ms=20 if fate == "hurries" else
+                                  LONG_MS)
+            await self.c.sleep(rng.choice([0, 0, 5, 50]))
+            if fate == "cancels":
+                await streams[place].send("CANCEL", 0, call)
+            if fate == "breaks":
+                streams[place].reset()
+                self.waits = [one for one in self.waits
+                              if one[1] is not streams[place]]
+                streams[place] = await self.seat.peer.dial(1)
+            elif fate:
+                self.waits.pop()
+        for operation in self.latest.items():
+            await self.ask(operation, streams[0])
+
+
+@peer_test("Whoever asks for what, and when: nothing is done twice", part="B",
+           points=3, ids=[1, 2], peers=[2], seeds=4, rule=ONCE,
+           needs="remembered",
+           hint="Draw a client's record: which sequence is running, which is "
+                "the latest, and what does each request change in it? (A "
+                "reply that is too long holds the answers of two.)")
+async def two_clients(c):
+    """Two clients ask for their latest operation again, for the one before it
+    and for the next, while some take long; they cancel, have little time, and
+    lose a stream. None is executed twice, and each has one answer."""
+    [seat] = await around(c, 1, 2)
+    clients = Clients(c, seat)
+    await clients.ask_about()
+    for call, stream in clients.waits:
+        client, sequence = clients.asked[call]
+        reply = await seat.answered(call, stream)
+        c.check(reply["outcome"] == 0 or reply["outcome"] == REFUSED
+                and sequence < clients.latest[client], observed=short(reply),
+                expected=f"sequence {sequence} of client {client} is answered")
+    await c.settle()
+    told: Dict[Operation, Dict[str, Any]] = {}
+    for frame in c.frames:
+        reply = fields(c, frame) if frame.type == "REPLY" else {}
+        if reply.get("outcome") == 0:
+            operation = clients.asked[frame.call_id]
+            first = told.setdefault(operation, reply)
+            c.check(reply == first, observed=f"{short(reply)} in frame "
+                    f"{frame.n}", expected=f"sequence {operation[1]} of client"
+                    f" {operation[0]} has one answer: {short(first)}")
+
+    adds: Told = {}
+    for digit, (one, (method, _)) in enumerate(clients.operations.items()):
+        if method is Service.ADD:
+            adds[digit] = (f"sequence {one[1]} of client {one[0]}, an add,",
+                           told.get(one, {}).get("previous"))
+    check_adds(c, adds, await c.cmd(1, "SERVICE.COUNTER"))
+    begun = (await served(c, 1, "hold"))[0]
+    holds = len(clients.operations) - len(adds)
+    c.check(begun <= holds, observed=f"{begun} were executed",
+            expected=f"of {holds} operations that take a while each is "
+                     "executed once, at most")

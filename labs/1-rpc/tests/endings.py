@@ -1,0 +1,375 @@
+"""Lab 1, part C: every kind of call, and every way in which it can end.
+
+In the simulated world only: a call with little time must still be under way
+when the test ends it, and the pace of PINGs is measured.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from typing import Any, List, Optional
+
+from conclave import Failure, Frame, RespError
+
+from .retry import operation
+from .words import (CALLS, FAILED, GROUPS, LONG_MS, MAX_BODY, NO_METHOD,
+                    REFUSED, RETRIES, SERVICE, Order, Seat, all_at_once,
+                    around, begin, check_answer, peer_test, short)
+
+SHORT_MS = 300    # a deadline that the test waits for
+PERIOD_MS = 500   # keepalive_ms
+SLACK_MS = 60     # a node may tick, and frames travel
+LINK = "labs/1-rpc/link.h"
+
+# A kind of call: the words before its body, and those behind it.
+KINDS = {
+    "a call": (("RPC.CALL", 2, "echo"), ()),
+    "a call with retries": (("RPC.CALL", 2, "echo"), ("ATTEMPT", LONG_MS)),
+    "a session's call": (("RPC.CALL", 2, "echo"), ("SESSION",)),
+    "a call to all members": (("GROUP.ALL", "echo"), ()),
+    "a call to a quorum": (("GROUP.QUORUM", 1, "echo"), ()),
+}
+# An ending: the outcome of the call, and the options that prepare it.
+ENDINGS = {
+    "that fails": ("RPC_FAILED", ()),
+    "of an unknown method": ("RPC_NO_METHOD", ()),
+    "that is refused": ("RPC_REFUSED", ()),
+    "that is cancelled": ("RPC_CANCELLED", ()),
+    "whose time is over": ("RPC_TIMEOUT", ("TIMEOUT", SHORT_MS)),
+    "whose caller's time is over": ("RPC_TIMEOUT", ("WITHIN", SHORT_MS)),
+    "whose stream is reset": ("RPC_UNREACHABLE", ()),
+    "whose stream brings garbage": ("RPC_UNREACHABLE", ()),
+    "whose stream brings no PONG": ("RPC_UNREACHABLE", ()),
+}
+ERRORS = {"RPC_FAILED": FAILED, "RPC_NO_METHOD": NO_METHOD,
+          "RPC_REFUSED": REFUSED}
+
+
+@dataclass
+class Call:
+    """A call of node 1 that is under way."""
+
+    name: str       # its body, its session, and what RPC.CANCEL calls it
+    order: Order    # the command that made it
+    request: Frame  # its latest request
+
+
+async def start_call(c: Any, seat: Seat, kind: str, options: Any = (),
+                     session: str = "") -> Call:
+    """Begins a call, and waits for its request."""
+    name = f"call-{len(c.frames)}"
+    before, behind = KINDS[kind]
+    order = await begin(c, 1, *before, name, *behind,
+                        *[session or name] * ("SESSION" in behind),
+                        "NAME", name, *options)
+    return Call(name, order, await request_of(seat, name))
+
+
+async def request_of(seat: Seat, name: str) -> Frame:
+    """The next request of a call."""
+    request = await seat.asked()
+    while request.msg["body"] != name.encode():  # of a call that is over
+        request = await seat.asked()
+    return request
+
+
+async def refuse_twice(c: Any, seat: Seat, call: Call) -> None:
+    """Brings a call with retries to its third attempt."""
+    for _ in range(2):
+        await seat.answer(call.request, outcome=REFUSED, text="busy")
+        again = await request_of(seat, call.name)
+        check_same(c, call, again, "after a refusal")
+        call.request = again
+
+
+def check_same(c: Any, call: Call, request: Frame, when: str) -> None:
+    """Another attempt names the same operation."""
+    first, again = operation(c, call.request), operation(c, request)
+    c.check(again == first, rule=RETRIES, observed=f"it has {again}",
+            expected=f"an attempt {when} has the client and sequence of the "
+                     f"one before: {first}")
+
+
+async def check_session(c: Any, seat: Seat, call: Call, ending: str) -> None:
+    """The session of a call that has ended goes on with another operation."""
+    after = await start_call(c, seat, "a session's call", session=call.name)
+    client, sequence = operation(c, call.request)
+    seen = operation(c, after.request)
+    c.check(seen[0] == client and seen[1] > sequence, rule=RETRIES,
+            expected=f"after a call {ending}, the session's next one has "
+                     f"client {client} and a sequence above {sequence}",
+            observed=f"it has client {seen[0]} and sequence {seen[1]}",
+            hint="However a call has ended, the server may remember its "
+                 "sequence, and would answer the next call from memory.")
+    await seat.answer(after.request, body=b"")
+    await after.order.answer()
+
+
+async def outcome_of(call: Call, kind: str) -> str:
+    """The name of a call's outcome, or the body of its reply. Of a group call
+    that was not cancelled: that of its one member."""
+    answer = asyncio.ensure_future(call.order.answer())
+    await asyncio.wait({answer}, timeout=2)
+    if answer.cancel():
+        return "it still waits after 2 s"
+    reply = answer.result()
+    if isinstance(reply, RespError):
+        return reply.text.split(" ")[0]
+    if isinstance(reply, list) and len(reply) == 5:
+        if reply[3] == b"RPC_CANCELLED" and "quorum" in kind:
+            return "it returns OK, with a member that was cancelled"
+        reply = reply[4] if reply[3] == b"OK" else reply[3]
+    return reply.decode(errors="replace") if isinstance(reply, bytes) \
+        else short(reply)
+
+
+async def break_stream(c: Any, seat: Seat, ending: str) -> None:
+    """Ends the stream that node 1 has dialled, and takes the next one. A PING
+    of the old stream, whose time ends later, must leave that one alone."""
+    ping = await begin(c, 1, "RPC.PING", 2, SHORT_MS)
+    await seat.asked_on.recv_of("PING")
+    if "reset" in ending:
+        seat.asked_on.reset()
+    elif "garbage" in ending:
+        await seat.asked_on.send_raw(bytes(16))
+    else:
+        await seat.asked_on.closed(10)
+    seat.asked_on = await seat.peer.accept(1, 10)
+    await ping.answer()
+    await c.sleep(SHORT_MS + SLACK_MS)
+    c.check(not seat.asked_on.is_closed, rule=f"{LINK}, call_on_link_end",
+            expected="the next stream stays open: the PING was sent on the "
+                     "one before it", observed="node 1 has closed it",
+            hint="A PING ends with its stream, like a call. When its time is "
+                 "over, there may be a newer stream to that peer.")
+
+
+async def end_call(c: Any, seat: Seat, kind: str, ending: str,
+                   is_retried: bool) -> None:
+    """Two calls of a kind are under way. One is ended, in its first attempt or
+    a later one; the other is answered, unless the stream has gone."""
+    wanted, options = ENDINGS[ending]
+    c.note(f"now {kind} {ending}, and another beside it")
+    twin = await start_call(c, seat, kind) if c.rng.random() < 0.5 else None
+    call = await start_call(c, seat, kind, options)
+    twin = twin or await start_call(c, seat, kind)
+    if is_retried:
+        await refuse_twice(c, seat, call)
+    budget_ms = call.request.msg["budget_ms"]
+    c.check(not options or budget_ms <= SHORT_MS, observed=f"{budget_ms} ms",
+            expected=f"{kind} of {SHORT_MS} ms sends a budget of no more")
+    outcomes = {call.name: wanted, twin.name: twin.name}
+    if wanted == "RPC_CANCELLED":
+        await cancel(c, call, kind)
+    elif wanted == "RPC_UNREACHABLE":
+        await break_stream(c, seat, ending)
+        outcomes[twin.name] = wanted
+        if KINDS[kind][1]:
+            await answer_retries(c, seat, [call, twin])
+            outcomes = {name: name for name in outcomes}
+    elif wanted in ERRORS:
+        await seat.answer(call.request, text="no", outcome=ERRORS[wanted])
+    for one, what in ((call, f"{kind} {ending}"),
+                      (twin, f"the call beside {kind} {ending}")):
+        if one is twin and wanted != "RPC_UNREACHABLE":
+            await seat.answer(twin.request, body=twin.name.encode())
+        seen = await outcome_of(one, kind)
+        c.check(seen == outcomes[one.name], observed=seen,
+                expected=f"{what} ends with {outcomes[one.name]}",
+                rule=GROUPS if "call to" in kind else
+                RETRIES if KINDS[kind][1] else CALLS)
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
+                 f"calls still pending after {kind} {ending}")
+    if "session" in kind:
+        await check_session(c, seat, call, ending)
+
+
+async def cancel(c: Any, call: Call, kind: str) -> None:
+    """Fires a call's token. The peer is told."""
+    since = len(c.frames)
+    await c.cmd(1, "RPC.CANCEL", call.name)
+    await c.sleep(SLACK_MS)
+    told = [one.call_id for one in c.frames[since:]
+            if one.type == "CANCEL" and one.frm == 1]
+    c.check(call.request.call_id in told, rule=CALLS,
+            expected=f"node 2 is told that {kind} is cancelled: a CANCEL with "
+                     f"call id {call.request.call_id}",
+            observed=f"CANCELs with call ids {told}" if told else "no CANCEL",
+            hint="The peer is told of every call whose token fires. What the "
+                 "server then stops is the server's decision.")
+
+
+async def answer_retries(c: Any, seat: Seat, calls: List[Call]) -> None:
+    """Calls with retries come again on the next stream, and are answered."""
+    left = {call.name.encode(): call for call in calls}
+    while left:
+        try:
+            request = await seat.asked_on.recv_of("REQUEST", 2)
+        except Failure:
+            return  # their outcomes say more
+        call = left.pop((request.msg or {}).get("body"), None)
+        if call:
+            check_same(c, call, request, "on the next stream")
+            await seat.answer(request, body=call.name.encode())
+
+
+async def join_late(c: Any, seat: Seat) -> None:
+    """Node 2 is silent at first. Then it joins, while node 1 leaves."""
+    await c.cmd(1, "GROUP.ADD", 1)
+    reply = await c.cmd(1, "GROUP.ADD", 2, "TIMEOUT", SHORT_MS)
+    check_answer(c, reply, "RPC_TIMEOUT", "a silent node does not join")
+    await seat.asked()
+    order = await begin(c, 1, "GROUP.ADD", 2)
+    request = await seat.asked()
+    await c.cmd(1, "GROUP.REMOVE", 1)
+    await seat.answer(request, status=1)
+    await order.answer()
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [2], "the members, when "
+                 "node 1 has left while node 2 was asked for its health",
+                 hint="Look at the group when the answer is there.")
+
+
+async def fill_stream(c: Any) -> None:
+    """More is written to a stream than it holds (MAX_STREAM_QUEUE_BYTES)."""
+    await c.link(1, 2, clog=1)
+    reply = await c.cmd(1, "RPC.MANY", 2, "echo", bytes(100_000), 170,
+                        "WINDOW", 170, "TIMEOUT", SHORT_MS)
+    c.check(isinstance(reply, list) and b"RPC_UNREACHABLE" in reply,
+            expected="of 170 calls of 100 kB, those that their stream does "
+                     "not take end with RPC_UNREACHABLE: it holds 16 MiB",
+            observed=short(reply), rule=f"{LINK}, link_send",
+            hint="stream_write may refuse. No reply will come to a request "
+                 "that was never sent.")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
+
+
+@peer_test("Every kind of call ends as it must, however it ends", part="C",
+           points=1, ids=[1, 2], peers=[2], worlds=("sim",), rule=CALLS,
+           needs=("group_first", "same_operation", "keepalive"),
+           behind=("cancel_is_told", "resets", "garbage", "group_members"))
+async def every_ending(c):
+    """Plain calls, calls with retries, of a session and to a group: each
+    fails, is cancelled, runs out of time and loses its stream, while another
+    of its kind is under way; a session then goes on. At last a body is too
+    large, and the stream takes no more."""
+    [seat] = await around(c, 1, 2)
+    await join_late(c, seat)
+    retrying = [kind for kind in KINDS if KINDS[kind][1]]
+    retried = {ending: c.rng.choice(retrying) for ending in ENDINGS}
+    cases = [(kind, ending) for kind in KINDS for ending in ENDINGS
+             if kind not in retrying or ending != "that is refused"]
+    for kind, ending in c.rng.sample(cases, len(cases)):
+        await end_call(c, seat, kind, ending, kind == retried[ending])
+    [reply] = await all_at_once(c, 1, [(
+        "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
+        "TIMEOUT", SHORT_MS)])
+    check_answer(c, reply, "TOO_LARGE", "a call with retries whose body is "
+                 "too large", hint="Another attempt follows RPC_TIMEOUT, "
+                 "RPC_UNREACHABLE and RPC_REFUSED, and nothing else.")
+    await fill_stream(c)
+
+
+async def answer_pings(c: Any, seat: Seat, delay_ms: int,
+                       is_stuck: bool = False) -> None:
+    """Answers each PING after a time; if stuck, with the first one's id."""
+    first: Optional[Frame] = None
+    while True:
+        try:
+            ping = await seat.asked_on.recv_of("PING")
+        except Failure:
+            return
+        first = first or ping
+        await c.sleep(delay_ms)
+        await seat.asked_on.send("PONG", 0,
+                                 (first if is_stuck else ping).call_id)
+
+
+def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
+    """A peer that answers in time keeps its stream, and is pinged."""
+    c.check(not seat.asked_on.is_closed, observed="node 1 has closed it",
+            expected=f"the stream to node {seat.id}, whose PONGs take "
+                     f"{delay_ms} ms of {PERIOD_MS}, stays open")
+    times_ms = [one.time_us / 1000 for one in c.frames
+                if one.type == "PING" and one.to == seat.id]
+    gaps_ms = [round(later - one) for one, later
+               in zip(times_ms, times_ms[1:] + [c.now_ms()])]
+    c.check(len(gaps_ms) > 1 and min(gaps_ms[:-1]) >= PERIOD_MS / 2
+            and max(gaps_ms) <= PERIOD_MS + delay_ms + SLACK_MS,
+            expected=f"node {seat.id} is pinged every {PERIOD_MS} ms, "
+                     "whatever other peers do",
+            observed=f"{short(gaps_ms)} ms pass after its PINGs")
+
+
+async def next_ping(c: Any, seat: Seat, before: str) -> None:
+    """Takes the next stream that node 1 dials, and waits for a PING."""
+    seat.asked_on = await seat.peer.accept(1, 10)
+    try:
+        await seat.asked_on.recv_of("PING", 2 * PERIOD_MS / 1000)
+    except Failure:
+        raise Failure(
+            f"node {seat.id} is pinged on its next stream, after {before}",
+            f"no PING within {2 * PERIOD_MS} ms", node=1,
+            hint="A peer's keepalive outlives its streams: go on, whatever "
+                 "became of a PING.") from None
+
+
+async def only_replies(c: Any, seat: Seat) -> None:
+    """While a PING waits, a call is answered: that is no PONG."""
+    await begin(c, 1, "RPC.CALL", seat.id, "echo", "alive?")
+    await seat.answer(await seat.asked(), body=b"alive")
+    closed = asyncio.ensure_future(seat.asked_on.closed(60))
+    await asyncio.wait({closed}, timeout=(PERIOD_MS + SLACK_MS) / 1000)
+    c.check(not closed.cancel(), observed="it is still open",
+            expected=f"the stream to node {seat.id}, which answers a call but "
+                     f"not the PING, is closed after {PERIOD_MS} ms",
+            hint="Only the PONG with its call id answers a PING.")
+
+
+LOSSES = ("a reset while a PING waited", "garbage in place of a PONG",
+          "a reply in place of a PONG")
+
+
+async def lose_streams(c: Any, seat: Seat) -> None:
+    """A seat's streams end in every way. Each next one is pinged."""
+    seat.asked_on.reset()
+    await next_ping(c, seat, "a reset between two PINGs")
+    for loss in c.rng.sample(LOSSES, len(LOSSES)):
+        if "reset" in loss:
+            seat.asked_on.reset()
+        elif "garbage" in loss:
+            await seat.asked_on.send_raw(bytes(16))
+        else:
+            await only_replies(c, seat)
+        await next_ping(c, seat, loss)
+
+
+@peer_test("Each peer is pinged at its own pace", part="C", points=1,
+           ids=[0, 1, 3, 4, 7], peers=[0, 3, 4, 7], worlds=("sim",),
+           needs="keepalive", config={"keepalive_ms": PERIOD_MS},
+           rule=f"{SERVICE}, keepalive",
+           hint="One coroutine a peer: the wait for one PONG must not delay "
+                "the PINGs of others. A PONG has the call id of its PING.")
+async def keepalive_pace(c):
+    """Node 0 is silent, node 3 repeats its first PONG, node 4 answers late but
+    in time, node 7 at once. The first two lose their streams, the others are
+    pinged every keepalive_ms. Then node 7 loses one stream after the other,
+    each in another way, and is pinged on the next."""
+    zero, three, four, seven = await around(c, 1, 0, 3, 4, 7)
+    delays_ms = {three: 0, four: PERIOD_MS * 3 // 4, seven: 0}
+    tasks = [asyncio.ensure_future(answer_pings(c, seat, delay, seat is three))
+             for seat, delay in delays_ms.items()]
+    tasks.append(asyncio.ensure_future(zero.asked_on.closed(60)))
+    try:
+        for seat, periods in (zero, 2), (three, 1):
+            await c.sleep(periods * PERIOD_MS + SLACK_MS)
+            c.check(seat.asked_on.is_closed, observed="it is still open",
+                    expected=f"the stream to node {seat.id} is closed "
+                             f"{PERIOD_MS} ms after a PING without its PONG")
+        await c.sleep(4 * PERIOD_MS)
+    finally:
+        for task in tasks:
+            task.cancel()
+    for seat in four, seven:
+        check_pace(c, seat, delays_ms[seat])
+    await lose_streams(c, seven)

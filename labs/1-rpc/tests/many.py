@@ -1,0 +1,380 @@
+"""Lab 1, part C: groups, of which one question asks all."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from typing import Any, Dict, List, Optional, Sequence, Tuple
+
+from conclave import Frame, Method
+
+from .words import (FAILED, GROUPS, LONG_MS, REFUSED, Order, Seat,
+                    around, begin, check_answer, cluster_test, fields,
+                    linked, peer_test, result_of, short, until_pending,
+                    until_telling)
+
+
+async def join(c: Any, node: int, seats: Sequence[Seat]) -> None:
+    """Makes a group of a node and seats."""
+    check_answer(c, await c.cmd(node, "GROUP.ADD", node), b"OK",
+                 "node 1 joins its own group")
+    for seat in seats:
+        order = await begin(c, node, "GROUP.ADD", seat.id)
+        await seat.answer(await seat.asked(), status=1)
+        check_answer(c, await order.answer(), b"OK", f"node {seat.id} joins")
+
+
+@peer_test("Members are verified when they join", part="C", points=3,
+           ids=[1, 2, 3, 7], peers=[2, 3, 7], needs="health",
+           rule=f"{GROUPS}, await_group_add",
+           hint="Call the health method first; look at the group again when "
+                "its answer is there.")
+async def group_members(c):
+    """Node 2 is well and is added twice at the same time; node 3 refuses to
+    say, and does later; nobody sits in node 7's place; node 4 does not exist.
+    Then two members leave while a call is under way."""
+    two, three = await around(c, 1, 2, 3)
+    await c.cmd(1, "GROUP.ADD", 1)
+    await c.cmd(1, "GROUP.REMOVE", 3)
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1], "the members, when "
+                 "node 3, which is none, has been removed")
+    orders = [await begin(c, 1, "GROUP.ADD", 2) for _ in range(2)]
+
+    async def is_well(_: int, request: Frame) -> None:
+        c.check(request.method == Method.HEALTH, observed=str(request.method),
+                expected="node 2 is asked for its health")
+        await c.sleep(50)  # by now the other order asks, too, or waits for this
+        await two.answer(request, status=1)
+
+    for order in orders:
+        reply = await two.answers(order, is_well)
+        check_answer(c, reply, b"OK", "node 2 joins")
+    order = await begin(c, 1, "GROUP.ADD", 3)
+    request = await three.asked()
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1, 2], "the members, "
+                 "while node 3 has not answered")
+    await three.answer(request, outcome=REFUSED, text="leave me")
+    check_answer(c, await order.answer(), "RPC_REFUSED", "node 3 does not join")
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1, 2], "the members")
+    reply = await c.cmd(1, "GROUP.ADD", 7, "TIMEOUT", LONG_MS)
+    check_answer(c, reply, "RPC_UNREACHABLE", "node 7 is not there")
+    for node in 4, 1000:
+        check_answer(c, await c.cmd(1, "GROUP.ADD", node), "BAD_BYTES",
+                     f"node {node} is not of the configuration")
+    order = await begin(c, 1, "GROUP.ADD", 3)
+    await three.answer(await three.asked(), status=1)
+    await order.answer()
+
+    order = await begin(c, 1, "GROUP.QUORUM", 3, "echo", "hi")
+    asked = [(seat, await seat.asked()) for seat in (two, three)]
+    await c.cmd(1, "GROUP.REMOVE", 1)
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [2, 3],
+                 "the members, in the order in which they joined")
+    await c.cmd(1, "GROUP.REMOVE", 2)
+    for seat, request in asked:
+        await seat.answer(request, body=b"%d" % seat.id)
+    result = result_of(c, await order.answer())
+    wanted = {1: (b"OK", b"hi"), 2: (b"OK", b"2"), 3: (b"OK", b"3")}
+    c.check(result == (b"YES", 3, wanted), rule=GROUPS, observed=f"{result}",
+            expected="YES by 1, 2 and 3: a call keeps the members that it "
+                     "began with, and each answer its member",
+            hint="Copy the list of members before you ask the first.")
+
+
+@cluster_test("A dead member keeps nobody from answering", part="C", points=2,
+              nodes=4, needs="health", rule=GROUPS,
+              hint="Ask every member in a coroutine of its own. An error is "
+                   "an answer: it counts as a no.")
+async def dead_members(c):
+    """Node 4 is the first of a group of four, and is killed; the other three
+    answer all the same. Then node 3 dies as well: three of four can no longer
+    agree, two still can."""
+    for node in 2, 3, 4:
+        await linked(c, 1, node)
+    for node in 4, 1, 2, 3:
+        await c.cmd(1, "GROUP.ADD", node)
+    await c.kill(4)
+    result = await c.cmd(1, "GROUP.ALL", "echo", "hi", "TIMEOUT",
+                         LONG_MS)
+    verdict, agreed, answers = result_of(c, result)
+    living = {node: answers.get(node) for node in (1, 2, 3)}
+    c.check(all(one == (b"OK", b"hi") for one in living.values()),
+            expected="nodes 1, 2 and 3 answer hi", observed=f"{living}")
+    c.check((verdict, agreed) == (b"NO", 3), observed=f"{verdict}, {agreed}",
+            expected="NO: three of four agreed")
+    c.check(answers.get(4, (b"OK",))[0] != b"OK", observed=f"{answers.get(4)}",
+            expected="an error for node 4")
+    await c.kill(3)
+    for need, wanted in (3, b"NO"), (2, b"YES"):
+        result = await c.cmd(1, "GROUP.QUORUM", need, "echo", "hi", "TIMEOUT",
+                             LONG_MS)
+        verdict, _, answers = result_of(c, result)
+        c.check(verdict == wanted, observed=f"{verdict}: {answers}",
+                expected=f"{wanted.decode()} for {need} of 4, two of them dead")
+
+
+@peer_test("The first answer ends the call", part="C", points=2,
+           ids=[1, 2, 3, 4], peers=[2, 3, 4], needs="health",
+           rule=f"{GROUPS}, await_group_quorum")
+async def group_first(c):
+    """Three members are asked at once, by a caller who has less time than the
+    call; only node 3 ever answers. The others' calls are cancelled, and they
+    are told."""
+    seats = await around(c, 1, 2, 3, 4)
+    await join(c, 1, seats)
+    await c.cmd(1, "GROUP.REMOVE", 1)
+    order = await begin(c, 1, "GROUP.QUORUM", 1, "echo", "anyone?", "TIMEOUT",
+                        LONG_MS, "WITHIN", LONG_MS // 2)
+    asked = [await seat.asked() for seat in seats]
+    budgets = [fields(c, one)["budget_ms"] for one in asked]
+    c.check(max(budgets) <= LONG_MS // 2, observed=f"budgets of {budgets} ms",
+            expected=f"budgets of at most {LONG_MS // 2} ms: the caller's "
+                     "deadline holds for its group's calls",
+            hint="Start the members' calls under a scope of the caller's.")
+    await seats[1].answer(asked[1], body=b"me")
+    verdict, agreed, answers = result_of(c, await order.answer())
+    c.check((verdict, agreed, answers.get(3)) == (b"YES", 1, (b"OK", b"me")),
+            expected="YES by one: node 3's answer, me",
+            observed=f"{verdict}, {agreed}, {answers}")
+    c.check({answers.get(one, [b"none"])[0] for one in (2, 4)}
+            == {b"RPC_CANCELLED"}, observed=f"{answers}",
+            expected="RPC_CANCELLED for nodes 2 and 4")
+    for seat, request in (seats[0], asked[0]), (seats[2], asked[2]):
+        frame = await seat.asked_on.recv_of("CANCEL", 10)
+        c.check(frame.call_id == request.call_id, observed=f"{frame.call_id}",
+                expected=f"a CANCEL of node {seat.id}'s call")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
+
+
+@peer_test("Enough agree, though some are silent", part="C", points=2,
+           ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
+           rule=f"{GROUPS}, await_group_quorum",
+           hint="Wait for the quorum's event, not for every member.")
+async def quorum_yes(c):
+    """Three of five must say yes: node 1 itself and node 3 do, node 2 says no,
+    and with node 5's yes it is decided; node 4 never answers."""
+    seats = await around(c, 1, 2, 3, 4, 5)
+    await join(c, 1, seats)
+    order = await begin(c, 1, "GROUP.QUORUM", 3, "echo", "yes", "AGREE", "yes",
+                        "TIMEOUT", LONG_MS)
+    asked = [await seat.asked() for seat in seats]
+    await seats[0].answer(asked[0], body=b"no")
+    await until_pending(c, 1, 3)
+    for place in 1, 3:
+        await seats[place].answer(asked[place], body=b"yes")
+    verdict, agreed, answers = result_of(c, await order.answer())
+    c.check((verdict, agreed) == (b"YES", 3), observed=f"{verdict}, {agreed}",
+            expected="YES by three")
+    c.check(answers.get(2) == (b"OK", b"no"), observed=f"{answers.get(2)}",
+            expected="node 2's reply is there as well: no")
+
+
+@peer_test("Enough refuse, though some are silent", part="C", points=3,
+           ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
+           rule=f"{GROUPS}, await_group_quorum",
+           hint="NO as soon as need can no longer agree. A failed call is a "
+                "no, whatever the error and its text.")
+async def quorum_no(c):
+    """Three of five must say yes: node 2 says no, node 3 fails with the text
+    "yes", node 4's stream breaks. That is a NO, though node 5 never answers."""
+    seats = await around(c, 1, 2, 3, 4, 5)
+    await join(c, 1, seats)
+    order = await begin(c, 1, "GROUP.QUORUM", 3, "echo", "yes", "AGREE", "yes",
+                        "TIMEOUT", LONG_MS)
+    asked = [await seat.asked() for seat in seats]
+    await until_pending(c, 1, 4)  # its own yes is there
+    await seats[0].answer(asked[0], body=b"no")
+    await seats[1].answer(asked[1], outcome=FAILED, text="yes")
+    seats[2].asked_on.reset()
+
+    async def has_ended() -> bool:
+        return await c.cmd(1, "RPC.PENDING") == 0
+    await c.until(has_ended, "node 5 is not waited for: one no and two errors "
+                  "leave no three who could agree", limit_s=10)
+    verdict, agreed, answers = result_of(c, await order.answer())
+    c.check((verdict, agreed) == (b"NO", 1), observed=f"{verdict}, {agreed}",
+            expected="NO, by node 1's yes alone")
+    c.check(answers.get(2) == (b"OK", b"no"), expected="node 2's reply: no",
+            observed=f"{answers.get(2)}")
+    c.check(answers.get(3) == (b"RPC_FAILED", b"yes"),
+            expected="node 3's error: RPC_FAILED yes",
+            observed=f"{answers.get(3)}")
+    c.check(answers.get(4, [b"none"])[0] == b"RPC_UNREACHABLE",
+            expected="RPC_UNREACHABLE for node 4",
+            observed=f"{answers.get(4)}")
+
+
+Answers = Dict[int, Tuple[bytes, bytes]]  # member -> outcome and reply
+
+# What a member may answer: the fields, and what the result then says of it.
+YES = b"OK", b"yes"
+ANSWERS = 3 * [({"body": b"yes"}, YES)] + [
+    ({"body": b"no"}, (b"OK", b"no")),
+    ({"outcome": FAILED, "text": "yes"}, (b"RPC_FAILED", b"yes")),
+    ({"outcome": REFUSED, "text": "busy"}, (b"RPC_REFUSED", b"busy"))]
+
+
+def told(answers: Answers) -> str:
+    """Answers, for people."""
+    return ", ".join(f"{member}: {outcome.decode()} {short(reply)}"
+                     for member, (outcome, reply) in answers.items())
+
+
+@dataclass
+class Vote:
+    """A group call of node 1 that is under way."""
+
+    members: List[int]          # when it began
+    need: Optional[int]         # None: a call to all
+    order: Order                # the command that made it
+    waiting: Dict[Seat, Frame]  # requests that are not answered yet
+    answers: Answers            # so far
+
+    def agreed(self) -> int:
+        """How many answers count as a yes."""
+        return sum(one == YES if self.need else one[0] == b"OK"
+                   for one in self.answers.values())
+
+    def is_open(self) -> bool:
+        """Whether it has to wait for another answer."""
+        if self.need is None:
+            return bool(self.waiting)
+        return 0 < self.need - self.agreed() <= len(self.waiting)
+
+    def __str__(self) -> str:
+        whom = f"{self.need} of" if self.need else "all of"
+        return f"the call to {whom} {self.members} ({told(self.answers)})"
+
+
+async def start_vote(c: Any, seats: Sequence[Seat], members: List[int],
+                     need: Optional[int]) -> Vote:
+    """Begins a group call that node 1's own yes does not decide."""
+    own = {1: YES} if 1 in members else {}
+    words = ("GROUP.QUORUM", need) if need else ("GROUP.ALL",)
+    order = await begin(c, 1, *words, "echo", "yes", "AGREE", "yes",
+                        "TIMEOUT", LONG_MS)
+    return Vote(list(members), need, order, {
+        seat: await seat.asked() for seat in seats if seat.id in members}, own)
+
+
+async def check_ended(c: Any, vote: Vote) -> None:
+    """A call that is decided has the result that its answers make."""
+    ended = asyncio.ensure_future(vote.order.answer())
+    await until_telling(c, ended.done, f"{vote} returns: its verdict is known",
+                        lambda: "it still waits")
+    verdict, agreed, answers = result_of(c, ended.result())
+    wanted = "YES" if vote.agreed() >= (vote.need or len(vote.members)) \
+        else "NO"
+    c.check((verdict.decode(), agreed) == (wanted, vote.agreed()),
+            expected=f"{vote} says {wanted} by {vote.agreed()}",
+            observed=f"{verdict.decode()} by {agreed} ({told(answers)})")
+    heard = {member: one for member, one in answers.items()
+             if one[0] != b"RPC_CANCELLED"}
+    c.check(list(answers) == vote.members and heard == vote.answers,
+            expected=f"{vote} has these answers in the group's order, and "
+                     "RPC_CANCELLED for any other member",
+            observed=told(answers))
+
+
+async def change_members(c: Any, seats: Sequence[Seat], members: List[int]
+                         ) -> None:
+    """A node leaves, or is added: member or not, well or not."""
+    node = c.rng.choice(c.rng.choice([members, [1, 2, 3, 4]]))
+    is_well = node == 1 or c.rng.random() < 0.7
+
+    async def tell(_: int, request: Frame) -> None:
+        await seats[node - 2].answer(request, **{"status": 1} if is_well else
+                                     {"outcome": FAILED, "text": "ill"})
+
+    if node in members and len(members) > 2 and c.rng.random() < 0.5:
+        what = f"node {node} is removed from {members}"
+        await c.cmd(1, "GROUP.REMOVE", node)
+        members.remove(node)
+    else:
+        what = (f"node {node}{'' if is_well else ', whose check fails,'} is "
+                f"added to {members}")
+        order = await begin(c, 1, "GROUP.ADD", node)
+        await (order.answer() if node == 1 else
+               seats[node - 2].answers(order, tell))
+        members += [node] * (is_well and node not in members)
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), members,
+                 f"the members, after {what}",
+                 hint="Members stand in the order in which they joined; to "
+                      "add one of them again changes nothing.")
+
+
+async def drawn_votes(c: Any, seats: Sequence[Seat], members: List[int]
+                      ) -> None:
+    """Two calls at once are answered in a drawn order, while members come and
+    go. Each ends as soon as its answer is known."""
+    needs = [None, *range(1 + (1 in members), len(members) + 1)]
+    votes = [await start_vote(c, seats, members, need)
+             for need in c.rng.choices(needs, k=2)]
+
+    async def has_counted() -> bool:
+        return await c.cmd(1, "RPC.PENDING") <= sum(
+            len(one.waiting) for one in votes)
+
+    await c.until(has_counted, "node 1 has answered itself", limit_s=10)
+    while votes:
+        if c.rng.random() < 0.4:
+            await change_members(c, seats, members)
+        vote = c.rng.choice(votes)
+        seat = c.rng.choice(list(vote.waiting))
+        values, vote.answers[seat.id] = c.rng.choice(ANSWERS)
+        await seat.answer(vote.waiting.pop(seat), **values)
+        votes = [one for one in votes if one.is_open()]
+        if not vote.is_open():
+            await check_ended(c, vote)
+        await c.until(has_counted, f"after {vote} has heard node {seat.id}, "
+                      "only calls that can still matter are pending",
+                      limit_s=10)
+
+
+@peer_test("Each member counts once, the caller too", part="C",
+           points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], needs="health",
+           rule=f"{GROUPS}, await_group_quorum; event.h, struct quorum",
+           hint="The caller is a member like any other: it is asked, and "
+                "has one vote. Each call has votes of its own, and keeps the "
+                "members that it began with.")
+async def even_sizes(c):
+    """Groups of two and of four, the caller among them, which always says yes:
+    2 of 2 and 3 of 4 are a majority, 1 of 2 and 2 of 4 are not. Then calls
+    and answers are drawn, two calls at once, while members come and go."""
+    seats = await around(c, 1, 2, 3, 4)
+
+    async def vote(need: int, words: Sequence[bytes]) -> Any:
+        order = await begin(c, 1, "GROUP.QUORUM", need, "echo", "yes", "AGREE",
+                            "yes", "TIMEOUT", LONG_MS)
+        asked = [await seat.asked() for seat, _ in zip(seats, words)]
+        for place, word in enumerate(words):
+            await until_pending(c, 1, len(words) - place)
+            await seats[place].answer(asked[place], body=word)
+        return result_of(c, await order.answer())[:2]
+
+    def check_vote(got: Any, verdict: bytes, agreed: int, what: str) -> None:
+        c.check(got == (verdict, agreed), observed=f"{got[0]} by {got[1]}",
+                expected=f"{verdict.decode()} by {agreed} for {what}")
+
+    result_of(c, await c.cmd(1, "GROUP.ALL", "echo", "nobody"))
+    await join(c, 1, [])
+    reply = await c.cmd(1, "GROUP.QUORUM", 2, "echo", "yes")
+    check_answer(c, result_of(c, reply)[0], b"NO", "two of a group of one")
+    await join(c, 1, seats[:1])
+    check_vote(await vote(2, [b"no"]), b"NO", 1, "one no among two")
+    check_vote(await vote(2, [b"yes"]), b"YES", 2, "two of two")
+    for seat in seats[1:]:
+        order = await begin(c, 1, "GROUP.ADD", seat.id)
+        await seat.answer(await seat.asked(), status=1)
+        await order.answer()
+    check_vote(await vote(3, [b"no", b"yes", b"no"]), b"NO", 2, "two of four")
+    check_vote(await vote(3, [b"no", b"yes", b"yes"]), b"YES", 3,
+               "three of four")
+    members = [1, 2, 3, 4]
+    veto = await start_vote(c, seats, members, 4)
+    await until_pending(c, 1, 3)
+    await seats[0].answer(veto.waiting[seats[0]], body=b"no")
+    veto.answers[2] = b"OK", b"no"
+    await check_ended(c, veto)
+    for _ in range(7):
+        await drawn_votes(c, seats, members)

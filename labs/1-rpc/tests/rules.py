@@ -1,0 +1,167 @@
+"""What must hold of every frame that a node sends, judged after every test of
+this lab: docs/protocol.md, "Frames".
+
+What a test sends in a node's place is not judged: it may be wrong on purpose.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Dict, Iterator, Optional, Tuple
+
+from conclave import Breach, Frame, rule
+from conclave.observed.frames import OUTCOMES, encode_frame, method_name
+
+from .words import FRAMES
+
+HEAD_BYTES = 20          # of a request's payload: budget, client, sequence
+OUTCOME_BYTES = 4        # of a reply's
+MAX_ERROR_BYTES = 512
+LONGEST_MS = 3_600_000   # that any test waits
+
+
+def sent(c: Any, *types: str) -> Iterator[Frame]:
+    """The nodes' own frames of some types, on streams that could be read to
+    their end: what is wrong with others is told by their bytes (strange.py)."""
+    unread = {one.stream for one in c.proxy.record.garbage}
+    nodes = set(c.nodes)
+    return (one for one in c.frames if one.type in types
+            and one.frm in nodes and one.stream not in unread)
+
+
+@rule(source=FRAMES, hint="Requests leave on the stream that you dialled, "
+                          "replies on the one that their request came on.")
+def streams_have_directions(c: Any) -> Optional[Breach]:
+    """A request travels on the stream that its sender dialled, and its reply
+    returns on the same stream."""
+    for one in sent(c, "REQUEST", "REPLY"):
+        owner = one.frm if one.type == "REQUEST" else one.to
+        if one.dialler != owner:
+            return Breach(
+                f"the {one.type} of frame {one.n} travels on a stream that "
+                f"node {owner} dialled", f"node {one.dialler} dialled it",
+                frames=[one.n], node=one.frm)
+    return None
+
+
+@rule(source=FRAMES, hint="What does a reply take over from its request's "
+                          "header?")
+def answers_name_their_call(c: Any) -> Optional[Breach]:
+    """A REPLY has the call id and the method of its request, a PONG the call
+    id of its PING."""
+    asked: Dict[Tuple[int, int, int, str], Frame] = {}
+    unread = {one.stream for one in c.proxy.record.garbage}
+    for one in c.frames:
+        if one.stream in unread:
+            continue
+        if one.type in ("REQUEST", "PING"):
+            answer = "REPLY" if one.type == "REQUEST" else "PONG"
+            asked[one.stream, one.frm, one.call_id, answer] = one
+        elif one.type in ("REPLY", "PONG") and one.frm in c.nodes:
+            call = asked.get((one.stream, one.to, one.call_id, one.type))
+            if call is None:
+                return Breach(
+                    f"a {one.type} has the call id of what it answers",
+                    f"node {one.frm} sent one with call id {one.call_id} in "
+                    f"frame {one.n}; node {one.to} has asked nothing by that "
+                    "id on this stream", frames=[one.n], node=one.frm)
+            if one.type == "REPLY" and one.method != call.method:
+                return Breach(
+                    f"the reply to frame {call.n} has its method, "
+                    f"{call.method} ({method_name(call.method)})",
+                    f"in frame {one.n} it has method {one.method}",
+                    frames=[call.n, one.n], node=one.frm)
+    return None
+
+
+@rule(source=FRAMES, hint="A reply that comes late must not find the next "
+                          "call: count up, and never give an id twice.")
+def call_ids_are_unique(c: Any) -> Optional[Breach]:
+    """Call ids are unique among the calls of a stream."""
+    known: Dict[Tuple[int, int, int], Frame] = {}
+    for one in sent(c, "REQUEST", "PING"):
+        first = known.setdefault((one.stream, one.frm, one.call_id), one)
+        if first is not one:
+            return Breach(
+                "each call of a stream has a call id of its own",
+                f"node {one.frm} gave {one.call_id} to the calls of frame "
+                f"{first.n} and frame {one.n}", frames=[first.n, one.n],
+                node=one.frm)
+    return None
+
+
+@rule(source=FRAMES, hint="Count the bytes from the front of the payload: "
+                          "budget u32, client u64, sequence u64, then the "
+                          "body.")
+def requests_have_a_head(c: Any) -> Optional[Breach]:
+    """A request's payload begins with budget_ms (at least 1), client and
+    sequence."""
+    for one in sent(c, "REQUEST"):
+        budget_ms = int.from_bytes(one.payload[:4], "little")
+        if one.size < HEAD_BYTES or budget_ms < 1:
+            return Breach(
+                f"the payload of frame {one.n} has a head of {HEAD_BYTES} "
+                "bytes, and a budget_ms of at least 1",
+                f"it has {one.size} bytes, and a budget_ms of {budget_ms}"
+                + _misplaced(one), frames=[one.n], node=one.frm)
+    return None
+
+
+def _misplaced(request: Frame) -> str:
+    """Where its budget stands instead, if a field before it is too short: it
+    has small numbers behind it, or zeros."""
+    raw = encode_frame(request.type, request.method, request.call_id,
+                       request.payload)
+    for at in range(8, 16):
+        if 0 < int.from_bytes(raw[at:at + 4], "little") < LONGEST_MS \
+                and raw[at + 4:at + 20] == bytes(16):
+            return (f"; {_too_short(16 - at)} (before what looks like the "
+                    f"budget there are {at} bytes, and should be 16)")
+    if request.size < HEAD_BYTES and raw[16:20] != bytes(4):
+        return ("; its length counts the payload alone, and should count magic, "
+                "type, method and call id, too")
+    return ""
+
+
+def _too_short(missing: int) -> str:
+    """The field of a header that most likely lacks so many bytes."""
+    name, wanted = ("method", 2) if missing <= 2 else ("call id", 8)
+    left = wanted - missing
+    return (f"the {name} has {left} byte{'s' * (left != 1)}, and should have "
+            f"{wanted}")
+
+
+@rule(source=FRAMES, hint="A reply's payload begins with the outcome, an i32, "
+                          "whatever it is; then comes the body, or the text.")
+def replies_have_an_outcome(c: Any) -> Optional[Breach]:
+    """A reply's payload begins with an outcome; that of an error goes on with
+    a text, UTF-8 of at most 512 bytes."""
+    for one in sent(c, "REPLY"):
+        wrong = _wrong_reply(one)
+        if wrong:
+            return Breach(f"frame {one.n} begins with an outcome, 0 to -6, and "
+                          "then has the body or an error's text", wrong,
+                          frames=[one.n], node=one.frm)
+    return None
+
+
+def _wrong_reply(reply: Frame) -> str:
+    outcome = int.from_bytes(reply.payload[:OUTCOME_BYTES], "little",
+                             signed=True)
+    if reply.size < OUTCOME_BYTES:
+        return f"its payload has {reply.size} bytes"
+    if outcome not in OUTCOMES:
+        return (f"it begins with {reply.payload[:OUTCOME_BYTES].hex(' ')}, "
+                f"which is {outcome}")
+    if outcome == 0:
+        return ""
+    if reply.size > OUTCOME_BYTES + MAX_ERROR_BYTES:
+        return f"the error's text has {reply.size - OUTCOME_BYTES} bytes"
+    try:
+        reply.payload[OUTCOME_BYTES:].decode()
+    except UnicodeDecodeError as error:
+        return f"the error's text is no UTF-8: {error.reason}"
+    return ""
+
+
+RULES = (requests_have_a_head, replies_have_an_outcome, answers_name_their_call,
+         call_ids_are_unique, streams_have_directions)

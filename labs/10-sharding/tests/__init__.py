@@ -1,0 +1,26 @@
+"""Shards, an elective: tests and points.
+
+Parts A and B have groups of one node, and the test's own hand takes the steps of a
+move (SHARD FREEZE ...): what is tested is how a group answers. In part C
+controllers run, and die. Part D has three groups of three nodes. What clients saw
+is judged after every test over all groups (docs/checking.md), and so is rules.py.
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import (rules, cluster, controller, moves, orders,
+               served)
+from .messages import MESSAGES
+
+LAB = Lab(
+    title="Elective: Shards", hours="10-13",
+    parts={"A": "a group and its shards: whose is this key?",
+           "B": "a shard leaves, and arrives: three steps, three comparisons",
+           "C": "controllers: any node, several at once, and each may die",
+           "D": "three groups, while everything happens"},
+    elective=True, messages=MESSAGES, rules=(rules.one_plan,))
+
+# In the order of the parts.
+FILES = (served, moves, orders, controller, cluster)

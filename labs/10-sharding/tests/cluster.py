@@ -1,0 +1,143 @@
+"""Shards, part D: three groups of three nodes. What clients saw is judged over all
+groups after every test."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Dict, List
+
+from conclave import Clients, exploration, test
+from conclave_lab_5_kv.words import equal_states
+
+from .words import (ALONE, HOUR_MS, MOVES, ONES, SERVED, SHARDS,
+                    all_have_left, ask, key_in, move, slot_of, word_of)
+
+THREE = {1: [1, 2, 3], 2: [4, 5, 6], 3: [7, 8, 9]}
+# Nodes that a busy machine does not unsettle, and that finish what others leave.
+CALM = {"heartbeat_ms": 80, "election_min_ms": 400, "election_max_ms": 800,
+        "rpc_timeout_ms": 75, "snapshot_log_bytes": 20_000, "finish_ms": 500}
+_KEYS = [key_in(shard) for shard in (0, 5, 10, 15)]
+_DOES = ("get", "get", "getm", "set", "append", "cas")
+
+
+class Load:
+    """Clients of four shards; and one with a session in each of two of them."""
+
+    def __init__(self, c: Any, pace_ms: int = 40):
+        self.c = c
+        self.all = [Clients(c, 3, keys=_KEYS, does=_DOES, pace_ms=pace_ms)]
+        self.all += [Clients(c, 1, keys=[key], does=_DOES, pace_ms=pace_ms,
+                             session_key=key) for key in _KEYS[:2]]
+
+    @property
+    def done(self) -> int:
+        return sum(one.done for one in self.all)
+
+    async def stop(self) -> None:
+        """All is well by now: they get on, and end. Replicas are equal then."""
+        least = self.done + 20
+        await self.c.until(lambda: self.done >= least, rule=MOVES,
+                           what="twenty more operations are answered")
+        for one in self.all:
+            await one.stop()
+        for nodes in THREE.values():
+            await equal_states(self.c, nodes)
+        all_have_left(self.c)
+        self.c.note(f"{self.done} operations in all")
+
+
+def drawn(c: Any) -> List[int]:
+    """Shards of the clients', and a group for them."""
+    return [c.rng.choice((1, 2, 3)),
+            *c.rng.sample((0, 5, 10, 15), c.rng.randint(1, 3))]
+
+
+@test("Shards move while their clients read and write", part="D", points=3,
+      groups=THREE, config=CALM, rule=MOVES, about="snapshot-equal")
+async def many_clients(c):
+    """Five clients, eight moves, and messages that take some time. In each shard a
+    key has an hour to live, by the state's time: it has one end on all nodes."""
+    await c.link("*", "*", jitter_ms=8)
+    load = Load(c)
+    for key in _KEYS:
+        await c.kv.client().run("SET", f"{{{key}}}", "x", "PX", HOUR_MS)
+    for _ in range(8):
+        await move(c, c.rng.choice(c.ids), *drawn(c))
+    await load.stop()
+
+
+@test("Leaders of groups die during moves", part="D", points=3, groups=THREE,
+      config=CALM, needs="many_clients", rule=MOVES)
+async def leaders_fall(c):
+    """Four times a leader dies just after a move has begun, and comes back. Then a
+    follower is away while shards come and go, and is sent a snapshot."""
+    load = Load(c)
+    for _ in range(4):
+        group = c.rng.choice((1, 2, 3))
+        leader, _ = await c.wait_for_leader(group=group)
+        asker = c.rng.choice([node for node in c.ids if node != leader])
+        moving = asyncio.ensure_future(move(c, asker, *drawn(c)))
+        await c.sleep(c.rng.randint(0, 40))
+        await c.kill(leader)
+        await moving
+        await c.start(leader)
+    leader, _ = await c.wait_for_leader(group=2)
+    away = next(node for node in THREE[2] if node != leader)
+    await move(c, 1, 2, 0, 5)
+    await c.isolate(away)
+    await move(c, 1, 2, 10, 15)
+    await move(c, 1, 1, 0, 5)
+    for node in THREE[2]:
+        if node != away:
+            await c.cmd(node, "SNAPSHOT")
+    await c.heal()
+    await c.sleep(1000)
+    await load.stop()
+
+
+@exploration("Whatever breaks, no shard is lost, and none is served twice",
+             part="D", points=3, nodes=9, seeds=52, plan="shards",
+             needs="many_clients", rule=MOVES)
+def swarm():
+    """Three groups of three nodes. Clients read and write, any node is told to move
+    some shards, and crashes, pauses, partitions, bad links and bad disks strike.
+    Once all is well, clients are served, and what they saw is judged."""
+
+
+@test("Libraries that know clusters find every key", part="D", points=1,
+      groups=ONES, config={**ALONE, "finish_ms": 50}, rule=SERVED)
+async def libraries(c):
+    """A client as they are: it reads CLUSTER SLOTS once, goes where that says, and
+    follows MOVED. Then shards move, and it does not ask again."""
+    await move(c, 1, 2, 3, 4, 5)
+    node_at = {c.address(node): node for node in c.ids}
+    found: Dict[int, int] = {}
+
+    async def learn() -> bool:
+        for first, last, (host, port, *_), *_ in await ask(c, 3, "CLUSTER",
+                                                           "SLOTS"):
+            for slot in range(first, last + 1):
+                found[slot] = node_at[f"{host.decode()}:{port}"]
+        return set(found.values()) == {1, 2}
+
+    await c.until(learn, what="CLUSTER SLOTS names groups 1 and 2", rule=SERVED)
+    c.check(len(found) == 16384, expected="16384 slots have an owner",
+            observed=f"{len(found)} have", rule=SERVED)
+    moved = 0
+    for turn in range(2):
+        for shard in range(SHARDS):
+            key = key_in(shard)
+            for _ in range(100):
+                reply = await ask(c, found[slot_of(key)], "SET", key, turn)
+                if word_of(reply) == "MOVED":
+                    _, slot, address = str(reply).split(" ")
+                    found[int(slot)] = node_at[address]
+                    moved += 1
+                elif word_of(reply) != "TRYAGAIN":
+                    break
+                await c.sleep(20)
+            c.check(reply == b"OK", expected=f"SET of a key of shard {shard} gets "
+                    "to its group", observed=repr(reply), rule=SERVED)
+        await move(c, 2, 3, 4, 5, 6)
+    c.check(moved >= 3, expected="MOVED for the shards that have moved",
+            observed=f"{moved} of them", rule=SERVED)

@@ -1,0 +1,258 @@
+"""Shards, part B: the three steps of a move, each of which may come again.
+
+The test's own hand takes them: node N is group N, and a shard's numbers are the
+test's.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from conclave import test
+from conclave.language.client import describe
+
+from .words import (ALONE, CONTENTS, HOUR_MS, MAX_BYTES, ONES, STEPS, ask,
+                    ask_together, carry, delete, freeze, install, key_in,
+                    refuses, says, state_bytes, word_of)
+
+_HEAD_BYTES = 24         # of each key that count, too
+
+
+async def did_nothing(c, shard):
+    """Each has a session and a key of its own: what that holds before, and after."""
+    cases = [(None, "DEL"), (None, "PEXPIRE", HOUR_MS), ("word", "INCR"),
+             ("word", "SETNX", "new"), ("word", "CAS", 0, "new"), (None, "GETDEL"),
+             ("x" * 100_000, "APPEND", "x" * 430_000)]
+    told, sessions = {}, [await ask(c, 1, "SESSION", key_in(shard)) for _ in cases]
+    c.check(len(set(sessions)) == len(cases), node=1, observed=str(sessions),
+            expected="each session of a shard has a number of its own",
+            hint="It is a version: nothing has had it, nothing gets it again.")
+    for session, (before, word, *rest) in zip(sessions, cases):
+        key = key_in(shard, f"{session}-")
+        if before:
+            await says(c, 1, b"OK", "SET", key, before)
+        request = ("REQ", session, 1, word, key, *rest)
+        told[request] = await ask(c, 1, *request)
+        await ask(c, 1, *(("DEL", key) if before else ("SET", key, "after")))
+    await carry(c, shard, 1, 3, 2)
+    for request, first in told.items():
+        again = await ask(c, 3, *request)
+        c.check(str(again) == str(first), node=3, observed=repr(again),
+                expected=f"{describe(request)} has its first answer: {first!r}",
+                hint="A write that was refused, or found nothing to do, is remembered like "
+                     "any other.")
+
+
+@test("Values, versions and sessions arrive with their shard", part="B", points=3,
+      groups=ONES, config=ALONE, rule=CONTENTS)
+async def moves(c):
+    """Shard 0 goes from group to group and back, twice in a row. Its client repeats
+    its last INCRBY everywhere; a client of shard 4 does so with a session of the
+    same number. Another key of shard 0 is long, and so is its value, and one is
+    empty. At last writes that did nothing come again where they would do something."""
+    once = "Sessions of two groups may have equal numbers: a session is its " \
+        "shard's, and in its contents."
+    key, other, long = key_in(0), key_in(4), key_in(0, "long" * 64)
+    await says(c, 1, b"OK", "SET", other, "0")
+    await carry(c, 4, 1, 2, 2)
+    sessions = [await ask(c, 1, "SESSION", key), await ask(c, 2, "SESSION", other)]
+    await says(c, 1, 5, "REQ", sessions[0], 1, "INCRBY", key, 5, rule=CONTENTS)
+    await says(c, 2, 7, "REQ", sessions[1], 1, "INCRBY", other, 7, rule=CONTENTS)
+    seen = await ask(c, 1, "GETM", key)
+    await says(c, 1, 70_000, "APPEND", long, "x" * 70_000)
+    await says(c, 1, b"OK", "SET", "", "")
+    for number, (frm, to) in enumerate([(1, 2), (2, 3), (3, 1), (1, 2)], 2):
+        await carry(c, 0, frm, to, number)
+        await refuses(c, frm, "GET", key)
+        await refuses(c, frm, "REQ", sessions[0], 1, "INCRBY", key, 5,
+                      hint="Whose the key is comes first. Whoever has left has taken "
+                           "the sessions along.")
+        await says(c, frm, int(frm == 2), "DBSIZE", rule=STEPS,
+                   hint="What is left at the old group goes with the Delete.")
+        await says(c, to, seen, "GETM", key, rule=CONTENTS)
+        await says(c, to, 5, "REQ", sessions[0], 1, "INCRBY", key, 5,
+                   rule=CONTENTS, hint=once)
+        await says(c, to, seen, "GETM", key, rule=CONTENTS)
+        await says(c, to, 70_000, "APPEND", long, "", rule=CONTENTS, hint="How long "
+                   "may a key be, and a value (kv.h)? All of them travel.")
+        await says(c, to, b"", "GET", "", rule=CONTENTS,
+                   hint="A key may be empty, as its value may.")
+        await says(c, 2, 7, "REQ", sessions[1], 1, "INCRBY", other, 7,
+                   rule=CONTENTS, hint=once)
+    await says(c, 2, 6, "REQ", sessions[0], 2, "INCRBY", key, 1, rule=CONTENTS)
+    await did_nothing(c, 9)
+
+
+async def side_by_side(c, shards):
+    """Shards leave group 1 by one map; their steps are taken in any order, and each
+    Freeze twice. Their keys live for other times, or stay."""
+    lives_ms = {key_in(shard, name): c.rng.choice((0, HOUR_MS, 3000 * HOUR_MS))
+                for shard in shards for name in "abcdef"}
+    reads = {shard: [(word, key_in(shard, name)) for name in "abcdef"
+                     for word in ("GETM", "PTTL")] for shard in shards}
+    with c.story.quiet():
+        await ask_together(c, 1, [("SET", key, key, *(("PX", life_ms) if life_ms else ()))
+                                  for key, life_ms in lives_ms.items()])
+        had = {shard: await ask_together(c, 1, reads[shard]) for shard in shards}
+    steps, contents = {shard: [freeze, freeze, install, delete] for shard in shards}, {}
+    late, *others = c.rng.sample(shards, len(shards))
+    for shard in [*shards, *c.rng.sample(3 * others, 3 * len(others)), *[late] * 3]:
+        step = steps[shard].pop(0)
+        if step is freeze:
+            contents[shard] = await freeze(c, 1, shard, 2, hint="A step is about one "
+                                           "shard, though others have the same number.")
+        else:
+            await (install(c, 2, shard, 2, contents[shard]) if step is install
+                   else delete(c, 1, shard, 2))
+    for shard in shards:
+        with c.story.quiet():
+            has = await ask_together(c, 2, reads[shard])
+        for (word, key), before, now in zip(reads[shard], had[shard], has):
+            is_near = word == "PTTL" and before > 0 and abs(now - before) < HOUR_MS / 2
+            c.check(now == before or is_near, node=2, rule=CONTENTS, observed=repr(now),
+                    expected=f"{word} {key} is answered as it was at group 1: {before!r}",
+                    hint="Each key has its own value, version and time to live.")
+
+
+@test("A Delete removes what was frozen for its own move", part="B", points=3,
+      groups=ONES, config=ALONE, rule=STEPS)
+async def not_frozen_not_deleted(c):
+    """One comes without a Freeze, and one with another number than the Freeze's.
+    The right one has not come yet when the shard is brought back, without a key
+    that was deleted elsewhere. One map moves five shards, each at its own pace."""
+    await side_by_side(c, (7, 8, 9, 10, 11))
+    key = key_in(3)
+    await says(c, 1, b"OK", "SET", key, "value")
+    for number in (1, 2):
+        await delete(c, 1, 3, number)
+        await says(c, 1, b"value", "GET", key, rule=STEPS)
+    for number in (4, 5):
+        await freeze(c, 1, 3, number)
+    for number in (4, 6):
+        await delete(c, 1, 3, number)
+    await install(c, 2, 3, 5, await freeze(c, 1, 3, 5))
+    await says(c, 2, b"value", "GET", key, rule=STEPS)
+    await says(c, 2, 1, "DEL", key)
+    await install(c, 1, 3, 6, await freeze(c, 2, 3, 6))
+    await says(c, 1, None, "GET", key, rule=STEPS, hint="After an Install the group "
+               "holds what came, and nothing that was left there.")
+
+
+@test("Versions go on rising where a shard arrives", part="B", points=3,
+      groups=ONES, config=ALONE, rule=CONTENTS)
+async def versions_rise(c):
+    """Group 2 has never written. A shard without keys comes, and its session. The key
+    that was deleted is made anew there; who knows its first version must not
+    overwrite it. Nor do versions fall when a
+    shard comes from a group that has written less."""
+    key = key_in(3)
+    session = await ask(c, 1, "SESSION", key)
+    await says(c, 1, b"OK", "SET", key, "first")
+    version = (await ask(c, 1, "GETM", key))[1]
+    await says(c, 1, 1, "REQ", session, 1, "DEL", key)
+    await carry(c, 3, 1, 2, 2)
+    await says(c, 2, 1, "REQ", session, 1, "DEL", key, rule=CONTENTS,
+               hint="A shard without keys has sessions all the same.")
+    for turn in range(version + 1):
+        await says(c, 2, b"OK", "SET", key, f"later {turn}")
+        reply = await ask(c, 2, "CAS", key, version, "wrong")
+        c.check(word_of(reply) == "VERSION", node=2,
+                expected=f"no value of the key has version {version} again",
+                observed=f"CAS with that version was answered {reply!r}",
+                hint="The newest key may have been deleted: not only the pairs' "
+                     "versions travel.")
+    version = (await ask(c, 2, "GETM", key))[1]
+    await carry(c, 4, 1, 2, 2)
+    await says(c, 2, b"OK", "SET", key, "last")
+    last = (await ask(c, 2, "GETM", key))[1]
+    c.check(last > version, expected=f"a version above {version}", node=2,
+            observed=f"version {last}", hint="What came may be older than what this "
+            "group has given: the last version never falls.")
+
+
+@test("A key has as long to live where its shard arrives", part="B", points=2,
+      groups=ONES, config=ALONE, worlds=("sim",), start=False,
+      rule=CONTENTS,
+      hint="A moment on one group's clock says nothing on another's. What does?")
+async def time_left(c):
+    """The clocks of the groups are an hour apart. A key with ten seconds goes
+    ahead, then back; then one goes that has less than half a second, and is there."""
+    for node, offset in ((1, 0), (2, HOUR_MS), (3, -HOUR_MS)):
+        await c.start(node, wall_offset_ms=offset)
+    key = key_in(3)
+    await says(c, 1, b"OK", "SET", key, "x", "PX", 10_000)
+    for number, (frm, to) in enumerate([(1, 2), (2, 3), (3, 1)], 2):
+        await carry(c, 3, frm, to, number)
+        await c.sleep(2_000)
+        await says(c, to, b"x", "GET", key, rule=CONTENTS)
+        left_ms = await ask(c, to, "PTTL", key)
+        c.check(0 < left_ms <= 10_000, expected="at most ten seconds are left",
+                observed=f"node {to} says {left_ms} ms", node=to)
+    await carry(c, 3, 1, 3, 5)
+    await c.sleep(5_000)
+    await says(c, 3, None, "GET", key, rule=CONTENTS)
+    await says(c, 3, b"OK", "SET", key, "x", "PX", 400)
+    await c.disk.set(3, sync_us=450_000)   # the key's time ends before the Freeze's
+    await install(c, 1, 3, 6, await freeze(c, 3, 3, 6))
+    await says(c, 1, b"x", "GET", key, rule=CONTENTS)
+    await c.sleep(1_000)
+    await says(c, 1, None, "GET", key, rule=CONTENTS)
+
+
+@test("Nothing of a shard stays behind where it has left", part="B", points=1,
+      groups=ONES, config=ALONE, rule=CONTENTS,
+      hint="A shard is more than its keys: what else is in your snapshots?")
+async def nothing_stays(c):
+    """Snapshots of two groups are as long, but for a few bytes, before a shard with
+    fifty sessions came, and after it has left."""
+    key = key_in(3)
+    await carry(c, 5, 1, 2, 2)
+    others = {1: key_in(4), 2: key_in(5)}
+    before = {node: await state_bytes(c, node, others[node]) for node in others}
+    for _ in range(50):
+        session = await ask(c, 1, "SESSION", key)
+        await says(c, 1, b"OK", "REQ", session, 1, "SET", key, "x" * 100)
+    await carry(c, 3, 1, 2, 3)
+    await says(c, 2, b"x" * 100, "GET", key, rule=CONTENTS)
+    await carry(c, 3, 2, 3, 4)
+    for node, had in before.items():
+        has = await state_bytes(c, node, others[node])
+        c.check(has < had + 500, node=node,
+                expected=f"a snapshot of about {had} bytes, as before the shard was "
+                         "there", observed=f"it has {has}")
+
+
+@test("A full shard refuses what has no room, and moves", part="B", points=1,
+      groups=ONES, config=ALONE, worlds=("sim",), needs="moves", rule=CONTENTS)
+async def full(c):
+    """Small keys fill a shard. A session's write is refused, and still is when
+    it comes again, though there is room by then. Then the shard moves."""
+    key = key_in(3, "")
+    many = [f"{{{key}}}{number}" for number in range(10_000, 100_000)]
+    del many[(MAX_BYTES - 5_000) // (_HEAD_BYTES + len(many[0])):]
+    session = await ask(c, 1, "SESSION", key)
+    with c.story.quiet():
+        replies = await ask_together(c, 1, [
+            ("MSET", *(word for one in many[at:at + 500] for word in (one, "")))
+            for at in range(0, len(many), 500)])
+    c.check(set(replies) == {b"OK"}, observed=repr(replies[-1]),
+            expected=f"a shard has room for {len(many)} small keys")
+    for has_room in (False, True):
+        reply = await ask(c, 1, "REQ", session, 1, "SET", key, "x" * 9_000)
+        c.check(word_of(reply) == "OOM", observed=repr(reply),
+                expected="OOM: the shard is full" + (
+                    ", and that is what the session was told before"
+                    if has_room else ""),
+                hint="A refusal is an answer, and is remembered like any "
+                "other. \"Not here\" alone is none.")
+        await says(c, 1, 0 if has_room else 500, "DEL", *many[:500])
+    await says(c, 1, b"OK", "REQ", session, 2, "SET", key, "x" * 9_000)
+    frozen = asyncio.ensure_future(
+        c.cmd(1, "SHARD", "FREEZE", 3, 2, timeout_s=600))
+    await c.until(frozen.done, what="a Freeze of the full shard is answered",
+                  rule=CONTENTS, limit_s=1,
+                  hint="How much do your contents hold of each key, beside its "
+                  "own bytes and its value's? All of it has to fit into one "
+                  "frame (shard_entry.h).")
+    await carry(c, 3, 1, 2, 2)
+    await says(c, 2, len(many) - 499, "DBSIZE", rule=CONTENTS)

@@ -1,0 +1,180 @@
+"""Shards, part A: a group answers for its own shards, and for no other."""
+
+from __future__ import annotations
+
+from conclave import test
+from conclave.common.resp import encode_command
+
+from .words import (ALONE, ONES, SERVED, ask, carry, freeze, install,
+                    key_in, refuses, says, shard_of, slot_of, word_of)
+
+
+@test("A key of another group's shard is refused, and nothing is done", part="A",
+      points=2, groups=ONES, config=ALONE, rule=SERVED,
+      hint="By the state at this entry: shards[shard].phase.")
+async def only_here(c):
+    """Group 1 has all shards. Group 2 is asked to read and to write, and says with
+    the key's slot where its clients should go."""
+    key = key_in(3)
+    await says(c, 1, b"OK", "SET", key, "there")
+    for words in (["GET", key], ["SET", key, "x"], ["APPEND", key, "x"],
+                  ["DEL", key], ["SESSION", key], ["MGET", key], ["EXISTS", key],
+                  ["PTTL", key], ["INCR", key], ["CAS", key, 0, "x"], ["SETNX", key, "x"],
+                  ["PEXPIRE", key, 1000], ["PERSIST", key], ["GETDEL", key]):
+        refusal = await refuses(c, 2, *words)
+        c.check(refusal == f"MOVED {slot_of(key)} {c.address(1)}",
+                expected=f"MOVED {slot_of(key)} {c.address(1)}",
+                observed=refusal, node=2)
+    text = await c.text(2)
+    told = await text.cmd(f"get {key}")
+    c.check(told.decode() == f"ERR_REDIRECT {c.text_address(1)}",
+            expected=f"ERR_REDIRECT {c.text_address(1)}", observed=repr(told), node=2)
+    await says(c, 1, b"there", "GET", key)
+    await says(c, 2, 0, "DBSIZE")
+
+
+@test("Of one entry the commands are done whose shards are here", part="A",
+      points=2, groups=ONES, config=ALONE, needs="only_here", rule=SERVED,
+      hint="Each command is looked at for itself: what stands beside a refused "
+           "one is done.")
+async def each_for_itself(c):
+    """A client sends five commands at once; the second and the fourth are for a
+    shard that has been frozen. Then the other one is frozen by the entry behind a
+    write, while the disk is slow: both take effect before anybody is answered."""
+    here, gone = key_in(3), key_in(4)
+    await says(c, 1, b"OK", "SET", gone, "frozen")
+    await freeze(c, 1, 4, 2)
+    client = await c.client(1)
+    sent = [["SET", here, "1"], ["SET", gone, "2"], ["APPEND", here, "3"],
+            ["GET", gone], ["APPEND", here, "5"]]
+    await client.send("".join(f"{' '.join(words)}\r\n" for words in sent).encode())
+    replies = [await client.reply() for _ in sent]
+    c.check([replies[0], *replies[2::2]] == [b"OK", 2, 3]
+            and {word_of(replies[1]), word_of(replies[3])} == {"TRYAGAIN"},
+            expected="OK, TRYAGAIN, 2, TRYAGAIN, 3", observed=repr(replies),
+            node=1)
+    await says(c, 1, b"135", "GET", here)
+    await c.disk.set(1, sync_us=50_000)
+    clients = [await c.client(1) for _ in range(3)]
+    for one, words in zip(clients, (f"SET {key_in(5)} 1", f"GET x\r\nAPPEND {here} 7",
+                                    "SHARD FREEZE 3 2")):
+        await one.send(f"{words}\r\n".encode())
+        await c.sleep(10)
+    await clients[1].reply()
+    _, reply, contents = [await one.reply() for one in clients]
+    await c.disk.set(1, sync_us=0)
+    await install(c, 2, 3, 2, contents)
+    await says(c, 2, b"1357" if reply == 4 else b"135", "GET", here, hint="APPEND was "
+               f"answered by {reply!r}. Whose the key is says the state at its entry, "
+               "not the one that is there when the answer is made.")
+
+
+@test("A request that was sent away is done when it comes back", part="A",
+      points=2, groups=ONES, config=ALONE, needs="each_for_itself", rule=SERVED,
+      behind="moves")
+async def sent_away_is_no_answer(c):
+    """A session's second INCRBY comes while its shard is frozen. The node starts
+    from a snapshot, and a controller takes the contents once more; the request comes
+    again at the next group."""
+    key = key_in(3)
+    session = await ask(c, 1, "SESSION", key)
+    await says(c, 1, 1, "REQ", session, 1, "INCRBY", key, 1)
+    await freeze(c, 1, 3, 2)
+    await refuses(c, 1, "REQ", session, 2, "INCRBY", key, 1)
+    await ask(c, 1, "SNAPSHOT")
+    await c.restart(1)
+    await install(c, 2, 3, 2, await freeze(c, 1, 3, 2))
+    await says(c, 2, 1, "REQ", session, 1, "INCRBY", key, 1, hint="A second Freeze "
+               "gives all that the first one gave, sessions among it. Does the "
+               "snapshot of a frozen shard hold them?")
+    await says(c, 2, 2, "REQ", session, 2, "INCRBY", key, 1,
+               hint="\"Not here\" is no answer that a session remembers.")
+    await says(c, 2, b"2", "GET", key)
+
+
+@test("Several keys are read together where all of them are served", part="A",
+      points=1, groups=ONES, config=ALONE, needs="only_here", behind="moves",
+      rule=SERVED, hint="What is refused is not done: all shards of a command's keys "
+                        "are here, or none of its keys is touched.")
+async def many_keys(c):
+    """MGET over two shards: both here, then one of them gone. Nor are they deleted
+    then."""
+    one, other = key_in(3), key_in(4)
+    await says(c, 1, b"OK", "SET", one, "1")
+    await says(c, 1, b"OK", "SET", other, "2")
+    await says(c, 1, [b"1", b"2"], "MGET", one, other)
+    await carry(c, 4, 1, 2, 2)
+    await refuses(c, 1, "MGET", one, other)
+    await refuses(c, 1, "EXISTS", one, other)
+    await refuses(c, 1, "DEL", one, other)
+    await says(c, 1, [b"1"], "MGET", one)
+    await says(c, 2, [b"2"], "MGET", other)
+
+
+_SLOW = {"heartbeat_ms": 1000, "election_min_ms": 2000, "election_max_ms": 4000,
+         "rpc_timeout_ms": 990, "snapshot_log_bytes": 0, "finish_ms": 0}
+
+
+@test("A read whose shard leaves meanwhile is not answered from what is left",
+      part="A", points=3, groups={1: [1, 2, 3], 2: [4]}, config=_SLOW,
+      worlds=("sim",), needs=("only_here", "each_for_itself"), rule=SERVED,
+      hint="The state is read after the last wait. That is when to look whose the "
+           "key is: before the wait it may have been yours.")
+async def read_on_its_way(c):
+    """Answers of the leader's followers take 200 ms. Reads come, alone and
+    together. They need a round of answers, and another one, since a key's time
+    has come meanwhile. In these 400 ms the read key's shard moves to group 2.
+    A read may be sent away, or get the value; but the key was never absent.
+    Then a read waits at a new leader, whose state is old."""
+    key, mortal = key_in(3), key_in(4)
+    await ask(c, 4, "DBSIZE")   # it leads: the Install will not have to wait
+    leader, _ = await c.wait_for_leader(group=1)
+    await says(c, leader, b"OK", "SET", key, "value")
+    for node in {1, 2, 3} - {leader}:
+        await c.link(node, leader, delay_ms=200)
+    # It goes after the Delete was sent, and before the read's round has ended.
+    await says(c, leader, b"OK", "SET", mortal, "x", "PX", 320)
+    get, value = ["GET", key], b"value"
+    stays = ["GET", key_in(5)], None
+    packets = [[(get, value)], [(get, value)] * 2, [stays, (get, value)],
+               [(get, value), stays], [(["EXISTS", key], 1)],
+               [(["MGET", key_in(5), key], [None, value])],
+               [(["MGET", key, key_in(5)], [value, None])],
+               [(["PTTL", key], -1)]]
+    readers = [await c.client(leader) for _ in packets]
+    client = await c.client(leader)
+    # Frozen 200 ms from now; the read begins 50 ms before that.
+    await client.send(b"SHARD FREEZE 3 2\r\n")
+    await c.sleep(150)
+    for reader, packet in zip(readers, packets):
+        await reader.send(b"".join(encode_command(*one) for one, _ in packet))
+    contents = await client.reply()
+    c.check(isinstance(contents, bytes), expected="the shard's contents",
+            observed=repr(contents))
+    await install(c, 4, 3, 2, contents)
+    await client.send(b"SHARD DELETE 3 2\r\n")
+    for reader, packet in zip(readers, packets):
+        for words, wanted in packet:
+            reply = await reader.reply()
+            c.check(reply == wanted or word_of(reply) in ("TRYAGAIN", "MOVED"),
+                    expected=f"{' '.join(words)}, of {len(packet)} in its "
+                    f"packet, is answered by {wanted!r}, or is sent elsewhere",
+                    observed=repr(reply), node=leader)
+    await client.reply()
+    await says(c, 4, b"value", "GET", key)
+    await read_at_the_heir(c, leader, key_in(5))
+
+
+async def read_at_the_heir(c, leader, key):
+    """The leader dies when it has frozen a shard, which moves on and is
+    written. The next one is asked before it knows that Freeze is committed."""
+    await says(c, leader, b"OK", "SET", key, "old")
+    contents = await freeze(c, leader, shard_of(key), 2)
+    await c.kill(leader)
+    await install(c, 4, shard_of(key), 2, contents)
+    await says(c, 4, b"OK", "SET", key, "new")
+    left = sorted({1, 2, 3} - {leader})
+    for frm, to in (left, left[::-1]):
+        await c.link(frm, to, delay_ms=30)  # with more, votes are often split
+    heir, _ = await c.wait_for_leader(group=1, unlike=leader)
+    await refuses(c, heir, "GET", key)

@@ -1,0 +1,186 @@
+"""What the keys of a shard must be, whatever the shard goes through."""
+
+from __future__ import annotations
+
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
+
+from conclave import RespError
+from conclave.language.client import describe
+from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
+
+from .words import HOUR_MS, SERVED, ask, ask_together, key_in
+
+Command = Tuple[Any, ...]
+_OF_MANY = ("DEL", "MGET", "EXISTS")
+_LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
+_LEEWAY_MS = 500                       # a command takes less
+BESIDE = "its keys are served here, whatever stands beside it"
+EACH = ("Each command is looked at for itself, with all of its keys, and has "
+        "an answer of its own.")
+
+
+def keys_of(command: Command) -> Tuple[Any, ...]:
+    """Some may name several."""
+    return command[1:] if command[0] in _OF_MANY else command[1:2]
+
+
+def check_same(c: Any, rule: str, what: str, wanted: Any, reply: Any,
+               why: str, hint: Optional[str] = None) -> None:
+    """A reply; or, where a word is wanted, how an error begins."""
+    is_same = f"{reply} ".startswith(f"{wanted} ") \
+        if isinstance(wanted, str) \
+        else reply == wanted and not isinstance(reply, RespError)
+    c.check(is_same, expected=f"{what} is answered by {wanted!r}: {why}",
+            observed=f"the answer is {reply!r}", rule=rule, hint=hint)
+
+
+class Keys:
+    """Three keys of a shard: a model of them, and commands that are drawn."""
+
+    words: Sequence[str] = ("SET", "SET", "APPEND", "INCRBY", "DEL", "GET")
+
+    def __init__(self, c: Any, shard: int, rule: str) -> None:
+        self.c, self.rng, self.rule = c, c.rng, rule
+        # Each begins as the one before.
+        self.names = [f"{{{key_in(shard)}}}{end}" for end in ("", "1", "10")]
+        self.store = Model(0)
+        # As they were looked at last: the model's version, and the shard's.
+        self.versions: Dict[str, Tuple[int, int]] = {}
+
+    def command(self, names: Sequence[str] = ()) -> Command:
+        """Any command, on some of these keys, or of all."""
+        names = names or self.names
+        word = self.rng.choice(self.words)
+        key = self.rng.choice(names)
+        if word in _OF_MANY:
+            count = self.rng.randint(1, min(2, len(names)))
+            return (word, *self.rng.sample(names, count))
+        if word == "GET":
+            return word, key
+        if word == "PEXPIRE":
+            return word, key, self.rng.choice(_LIVES_MS)
+        if word == "INCRBY":
+            return word, key, self.rng.choice((1, 8))
+        value = self.rng.choice((b"5", b"", b"\0x"))
+        if word == "SET" and self.rng.random() < 0.5:
+            return word, key, value, "PX", self.rng.choice(_LIVES_MS)
+        return word, key, value
+
+    def hint_at(self, node: int) -> Optional[str]:
+        """Where to look if that node is wrong."""
+        return None
+
+    async def write(self, node: int, without: Iterable[str] = ()) -> None:
+        """A client's command, unless it is about one of some keys."""
+        words, self.store.now_ms = self.command(), self.c.now_ms()
+        if not set(keys_of(words)) & set(without):
+            check_same(self.c, self.rule, describe(words),
+                       self.store.answer(words),
+                       await ask(self.c, node, *words),
+                       "the key is served here")
+
+    async def look(self, node: int, without: Iterable[str] = ()) -> None:
+        """Values, versions and times to live, of all but some keys: read at
+        once."""
+        names = sorted(set(self.names) - set(without))
+        with self.c.story.quiet():
+            replies = await ask_together(self.c, node, [
+                (word, key) for key in names for word in ("GETM", "PTTL")])
+        for key, reply, left_ms in zip(names, replies[::2], replies[1::2]):
+            pair = self.store.keys.get(key)
+            counted, version = self.versions.get(key, (0, 0))
+            if pair and pair.version != counted and \
+                    isinstance(reply, list) and reply[1] > version:
+                version = reply[1]
+                self.versions[key] = pair.version, version
+            why, hint = self.why(key)
+            check_same(self.c, self.rule, f"GETM {key}",
+                       pair and [pair.value, version],
+                       reply, why or "a value keeps its version, and a new "
+                       "one has a higher", hint or self.hint_at(node))
+            self.check_life(key, left_ms, why, hint)
+
+    def check_life(self, key: str, left_ms: Any, why: str,
+                   hint: Optional[str]) -> None:
+        """PTTL was answered so. While a shard moves, or its node is down, its
+        keys may grow no older: that is stood_ms."""
+        pair = self.store.keys.get(key)
+        wanted, is_so = "less than 0", isinstance(left_ms, int) and left_ms < 0
+        if pair and pair.goes_ms is not None:
+            least_ms = pair.goes_ms - self.c.now_ms()
+            wanted = f"about {least_ms:.0f}"
+            is_so = isinstance(left_ms, int) and -_LEEWAY_MS \
+                < left_ms - least_ms < self.store.stood_ms + _LEEWAY_MS
+        self.c.check(
+            is_so, rule=self.rule, observed=f"the answer is {left_ms}",
+            expected=f"PTTL {key} is answered by {wanted}: "
+            f"{why or 'a key keeps its time to live'}", hint=hint or
+            "Each key has its own, or none. What is left of it in "
+            "milliseconds may need 64 bits.")
+
+    def why(self, key: str) -> Tuple[str, Optional[str]]:
+        """Why a key is what it is; and a hint, if any."""
+        return "", None
+
+
+class Sessions(Keys):
+    """The same with sessions, of which a shard remembers SESSIONS_MAX."""
+
+    def __init__(self, c: Any, shard: int, rule: str) -> None:
+        super().__init__(c, shard, rule)
+        self.given: List[int] = []     # all numbers that sessions have had
+        self.asked: Dict[Tuple[int, int], Command] = {}   # with which number
+
+    def request(self, is_served: bool) -> Command:
+        """A command, perhaps a session's; where none is served, a new one."""
+        words = self.command()
+        if self.given and self.rng.random() < 0.6:
+            session = self.rng.choice(self.given[-SESSIONS_MAX - 1:])
+            number = max(1, self.store.sessions.get(session, (0,))[0] + (
+                self.rng.choice((-1, 0, 0, 1, 1, 2)) if is_served else 1))
+            if words[0] not in READS:  # else it is read, whatever the number
+                words = self.asked.setdefault((session, number), words)
+            return ("REQ", session, number, *words)
+        one, other = self.rng.sample(self.names, 2)
+        return self.rng.choice((
+            words, words, ("SESSION", one), ("SESSION", one),
+            ("MSETNX", one, b"7", other, b"7")))
+
+    def judge(self, words: Command, reply: Any) -> None:
+        """It has taken effect, and was answered so."""
+        if words[0] == "SESSION":
+            self.begins(reply)
+            return
+        wanted, told = self.store.answer(words), describe(words)
+        if words[0] != "REQ":
+            check_same(self.c, SERVED, told, wanted, reply, BESIDE, EACH)
+            return
+        check_same(
+            self.c, SERVED, told, wanted, reply,
+            "a session's write is done once", "A session is its shard's. What "
+            "does the table remember, refusals among it, and is that in each "
+            "snapshot, and in what a Freeze gives?")
+
+    async def look(self, node: int, without: Iterable[str] = ()) -> None:
+        """The keys; and each session's last request once more, and a read with
+        the number of one of them."""
+        await super().look(node, without)
+        again = [("REQ", session, done, *self.asked[session, done])
+                 for session, (done, _) in self.store.sessions.items()
+                 if done > 0]
+        again += [(*words[:3], "GET", self.names[0]) for words in again[:1]]
+        if again:
+            for words, reply in zip(again, await ask_together(
+                    self.c, node, again)):
+                self.judge(words, reply)
+
+    def begins(self, session: Any) -> None:
+        """SESSION was answered so."""
+        self.c.check(
+            isinstance(session, int) and session not in self.given,
+            expected="SESSION gives a number that no session of this shard "
+            f"has had: {self.given}", observed=f"it gives {session!r}",
+            rule=SERVED,
+            hint="It is a version: nothing has had it, nothing gets it again.")
+        self.given.append(session)
+        self.store.begin(session)

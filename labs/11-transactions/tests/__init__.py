@@ -1,0 +1,29 @@
+"""Transactions, an elective: tests and points.
+
+In part A the test's own hand takes the steps of a transaction (TXN PREPARE ...):
+what is tested is how a shard answers. In parts B and C coordinators run, and die,
+over groups of one node. Part D has three groups of three. What clients saw is judged
+after every test, a transaction as one operation (docs/checking.md), and so is
+rules.py.
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import (rules, at_once, cluster, coordinator,
+               deaths, orders, shard)
+from .messages import MESSAGES
+
+LAB = Lab(
+    title="Elective: Transactions", hours="10-14",
+    parts={"A": "a shard: locks, a promise, and the first End counts",
+           "B": "a coordinator: all or nothing, whichever groups it takes",
+           "C": "a coordinator dies, and others end what it began",
+           "D": "three groups, while everything happens"},
+    elective=True, messages=MESSAGES,
+    rules=(rules.one_stamp, rules.one_by_one))
+
+# In the order of the parts.
+FILES = (shard, orders, coordinator, deaths, at_once,
+         cluster)

@@ -1,0 +1,168 @@
+"""Transactions, part C: many at once, each at another of its steps."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, List, Sequence, Tuple
+
+from conclave import test
+from conclave_lab_10_sharding.words import ALONE, key_in, move
+
+from .messages import END, PREPARE
+from .rules import UNTOLD, Stamp, sent
+from .words import (CUT_MS, ENDS, FIVE, HIGH, SPREAD, WHOLE, abort,
+                    asked, commit, gets, spread, transact, transacting,
+                    until_sent, votes_yes)
+from .words import sent as sent_for
+
+# Of each shard, the node that serves it.
+AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
+      SPREAD[2]: 3}
+TASK_7 = "labs/11-transactions/README.md, Task 7"
+FATES = (commit, abort, commit, None)   # one after the other
+Key = Tuple[int, str]   # its shard, and its name
+
+
+def drawn_keys(c: Any, name: str, least: int = 2) -> List[Key]:
+    """Of a transaction: one in each of some shards, the lowest first."""
+    shards = sorted(c.rng.sample(sorted(AT), c.rng.randint(least, 3)))
+    return [(shard, key_in(shard, name)) for shard in shards]
+
+
+async def left_behind(c: Any, counter: int, writer: int
+                      ) -> List[Tuple[Key, Any]]:
+    """A dead coordinator has prepared some shards, or all: its keys, each with
+    the End that home is to get from it, if any."""
+    keys = drawn_keys(c, f"dead{counter}.{writer}-")
+    fate = FATES[(counter + writer) % len(FATES)]
+    for shard, key in keys if fate else keys[:c.rng.randint(2, 3)]:
+        await votes_yes(c, shard, counter, ["SET", key, "new"],
+                        home=keys[0][0], writer=writer)
+    return [(key, fate) for key in keys]
+
+
+async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
+                        ) -> None:
+    """Clients meet the locks of dead coordinators, with a pause between them:
+    where the keys are served, or by way of node 5."""
+    left = [await left_behind(c, *stamp) for stamp in stamps]
+    for (counter, writer), keys in zip(stamps, left):
+        (home, _), fate = keys[0]
+        if fate:
+            await fate(c, home, counter, writer=writer)
+    reads = []
+    for (shard, key), fate in sum(left, []):
+        wanted = b"new" if fate is commit else None
+        reads.append((key, wanted, asked(c, AT[shard], "GET", key))
+                     if c.rng.random() < 0.7 else
+                     (key, [wanted], transacting(c, 5, ["GET", key])))
+        await c.sleep(pause_ms)
+    for key, wanted, task in reads:
+        await gets(c, task, f"a read of {key}", wanted, ENDS, hint=(
+            "Its shard is told what its home has answered of that very stamp. "
+            "One node resolves several locks: what do the callers share?"))
+
+
+async def one_home_is_lost(c: Any, first: int) -> None:
+    """Two nodes meet two locks, and for long do not reach the home of the
+    first, which has committed."""
+    keys = [key_in(SPREAD[2], name) for name in ("waits", "goes")]
+    await votes_yes(c, SPREAD[1], first, ["GET", key_in(SPREAD[1])])
+    for turn, home in enumerate((SPREAD[1], SPREAD[0])):
+        await votes_yes(c, SPREAD[2], first + turn, ["SET", keys[turn], "new"],
+                        home=home)
+    await commit(c, SPREAD[1], first)
+    await c.isolate(2)
+    waits = [(b"new", asked(c, 3, "GET", keys[0])),
+             ([b"new"], transacting(c, 5, ["GET", keys[0]]))]
+    await c.sleep(300)
+    await gets(c, asked(c, 3, "GET", keys[1]), f"a read of {keys[1]}", None,
+               ENDS)
+    await c.sleep(CUT_MS)
+    await c.heal()
+    for wanted, task in waits:
+        await gets(c, task, f"a read of {keys[0]}", wanted, ENDS, hint=(
+            "Its home has committed, and could not be reached for a while. No "
+            "answer is not the answer \"aborted\"."))
+
+
+async def commits_just_before(c: Any, counter: int) -> None:
+    """Node 5 has waited for a lock at home, and asks home to abort. The
+    coordinator's commit is there first."""
+    keys = [key_in(shard, "slow") for shard in SPREAD[:2]]
+    for shard, key in zip(SPREAD, keys):
+        await votes_yes(c, shard, counter, ["SET", key, "new"], home=SPREAD[0])
+    await c.link(5, 1, delay_ms=60)
+    count = len(sent_for(c, 5, END, SPREAD[0]))
+    read = transacting(c, 5, ["GET", keys[0]])
+    await until_sent(c, 5, END, SPREAD[0], count)
+    await commit(c, SPREAD[0], counter)
+    await gets(c, read, f"a read of {keys[0]}", [b"new"], ENDS)
+    await gets(c, asked(c, 2, "GET", keys[1]), f"a read of {keys[1]}", b"new",
+               ENDS, hint="Only the coordinator sends Forget: it alone knows "
+               "that all other shards have been told.")
+
+
+async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
+                ) -> None:
+    """A transaction at node 4, of which the last shard may refuse its part."""
+    await c.sleep(after_ms)
+    commands = [["INCR", key] for _, key in c.rng.sample(keys, len(keys))]
+    if refuses:
+        commands.append(["CAS", keys[-1][1], 0, "no"])
+    reply = await transact(c, 4, *commands)
+    wanted = None if refuses else [1] * len(keys)
+    c.check(reply == wanted, rule=WHOLE,
+            expected=f"EXEC is answered by {wanted}", observed=repr(reply))
+    home, name = keys[0][0], keys[0][1].encode()
+    attempts = [told for _, step, told in sent(c) if name in step.rest
+                and (step.act, step.shard) == (PREPARE, home)]
+    c.check(not attempts or attempts[-1].get((END, home), UNTOLD) != UNTOLD
+            or refuses and len(keys) == 1, rule=TASK_7,
+            expected="the client is answered when home has decided",
+            observed=f"EXEC is answered by {reply!r}, and shard {home} has "
+                     "answered no End",
+            hint="That holds for a transaction that is refused, too, unless "
+                 "home itself has refused it.")
+
+
+async def outlast_a_cut(c: Any, node: int) -> None:
+    """Eight transactions are under way when their coordinator loses a group
+    for long, one way. Each is done once, or is refused and leaves nothing."""
+    plans = [(drawn_keys(c, f"cut{node}.{turn}-", 1), turn % 3 == 0)
+             for turn in range(8)]
+    tasks = asyncio.gather(*(lives(c, keys, refuses, 15 * turn)
+                             for turn, (keys, refuses) in enumerate(plans)))
+    await c.sleep(110)
+    await c.cut_one_way(*c.rng.choice(((4, node), (4, node), (node, 4))))
+    await c.sleep(CUT_MS)
+    await c.heal()
+    await c.until(tasks.done, what="all transactions are answered", rule=WHOLE)
+    await tasks
+    for keys, refuses in plans:
+        for shard, key in keys:
+            await gets(c, asked(c, AT[shard], "GET", key), f"a read of {key}",
+                       None if refuses else b"1", ENDS, hint=(
+                           "Home remembers until all other shards have been "
+                           "told, however long that takes."))
+
+
+@test("Many transactions at once are each done whole, or not at all",
+      part="C", points=2, groups=FIVE, config={**ALONE, "lock_ms": 100},
+      worlds=("sim",), seeds=2, needs="all_or_nothing", about="one_by_one",
+      behind=("dies_anywhere", "asked_again"), rule=ENDS)
+async def many_at_once(c):
+    """Clients meet the locks of several dead coordinators, of which some have
+    committed. Then a living one loses each group in turn for eleven seconds,
+    while it has transactions at all of their steps."""
+    await spread(c)
+    await move(c, 4, 2, SPREAD[1] + 1)
+    await c.link("*", "*", delay_ms=5, jitter_ms=10)
+    await meet_the_dead(c, [(HIGH + turn, 7) for turn in range(5)], 0)
+    later = HIGH + 10**12       # above what coordinators take meanwhile
+    await meet_the_dead(c, [(later, 7 + turn) for turn in range(6)], 60)
+    await one_home_is_lost(c, HIGH + 2 * 10**12)
+    await commits_just_before(c, HIGH + 3 * 10**12)
+    for node in (1, 2, 3):
+        await c.link("*", "*", delay_ms=5, jitter_ms=10)
+        await outlast_a_cut(c, node)

@@ -1,0 +1,144 @@
+"""Transactions, part D: three groups of three nodes, and the words of Redis.
+
+A transaction is one operation of the history that is judged after the test: it
+happens at one moment between its call and its answer, with all others.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Callable, List
+
+from conclave import RespError, exploration, test
+from conclave_lab_10_sharding.cluster import CALM, THREE
+from conclave_lab_10_sharding.words import (ALONE, ask, key_in, move, says,
+                                            word_of)
+
+from .words import FIVE, GONE, WHOLE, spread, transact
+
+_SHARDS = (0, 5, 10, 15)
+_TOTAL = 400
+
+
+class Traders:
+    """Clients, each of which does one thing after the other, at any node."""
+
+    def __init__(self, c: Any, count: int, does: Callable[[Any, int, int], Any]):
+        self.c = c
+        self.done = 0
+        self.goes_on = True
+        self.tasks = [asyncio.ensure_future(self._trade(number, does))
+                      for number in range(1, count + 1)]
+
+    async def _trade(self, number: int, does: Callable[[Any, int, int], Any]
+                     ) -> None:
+        step = 0
+        while self.goes_on:
+            up = [node for node in self.c.nodes if self.c.serves(node)]
+            if up:
+                step += 1
+                await does(self.c.rng.choice(up), number, step)
+                self.done += 1
+            await self.c.sleep(self.c.rng.randint(10, 60))
+
+    async def stop(self) -> None:
+        """All is well by now: they get on, and end."""
+        least = self.done + 12
+        await self.c.until(lambda: self.done >= least, rule=WHOLE,
+                           what="twelve more transactions are answered")
+        self.goes_on = False
+        await asyncio.gather(*self.tasks)
+        self.c.note(f"{self.done} operations in all")
+
+
+async def noted(c: Any, node: int, number: int, *commands: List[Any]) -> Any:
+    """MULTI ... EXEC as one operation of the history."""
+    one = c.kv.history.call(100 + number, "MULTI", *commands)
+    reply = await transact(c, node, *commands)
+    if reply is not GONE:
+        c.kv.history.done(one, reply)
+    return reply
+
+
+@test("The sum of all accounts is the same at every moment", part="D", points=3,
+      groups=THREE, config=CALM, needs="all_or_nothing", rule=WHOLE)
+async def bank(c):
+    """Money goes from account to account, at any group. Shards move, and leaders
+    fall."""
+    accounts = [key_in(shard, "account") for shard in _SHARDS]
+    await c.wait_for_leader(group=1)
+    await move(c, 1, 2, 5, 10)
+    await move(c, 1, 3, 15)
+    await noted(c, 4, 0, *(["SET", one, 100] for one in accounts))
+
+    async def trade(node: int, number: int, step: int) -> None:
+        if step % 3 > 0:
+            payer, payee = c.rng.sample(accounts, 2)
+            await noted(c, node, number, ["INCRBY", payer, -step],
+                        ["INCRBY", payee, step])
+            return
+        values = await noted(c, node, number, *(["GET", one] for one in accounts))
+        if values is not GONE and not isinstance(values, RespError):
+            c.check(sum(map(int, values)) == _TOTAL, rule=WHOLE,
+                    expected=f"{_TOTAL} in all accounts together",
+                    observed=repr(values))
+
+    traders = Traders(c, 4, trade)
+    for group in (1, 2, 3):
+        leader, _ = await c.wait_for_leader(group=group)
+        await c.kill(leader)
+        asker = c.rng.choice([node for node in c.ids if node != leader])
+        await move(c, asker, c.rng.choice((1, 2, 3)), c.rng.choice(_SHARDS))
+        await c.start(leader)
+    await traders.stop()
+
+
+@exploration("Whatever breaks, a transaction happens at one moment, or never",
+             part="D", points=3, nodes=9, seeds=42, plan="transactions",
+             needs="all_or_nothing", rule=WHOLE)
+def swarm():
+    """Lab 10's storm. Clients read and write single keys, and, with MGET and MSET,
+    keys of several groups at once."""
+
+
+@test("Transactions are answered as Redis answers them", part="D", points=4,
+      groups=FIVE, config={**ALONE, "lock_ms": 500}, needs="all_or_nothing",
+      rule="Redis, Transactions; labs/11-transactions/README.md, Part D")
+async def redis_words(c):
+    """MULTI, EXEC, DISCARD, WATCH, MSET, MGET, DEL and EXISTS, over keys of three
+    groups, at a node that serves none of them."""
+    keys = await spread(c)
+    client = await c.client(4)
+
+    async def tells(wanted: Any, *words: Any) -> None:
+        reply = await client.cmd(*words)
+        seen = word_of(reply) or reply
+        c.check(seen == wanted, expected=f"{' '.join(map(str, words))} is answered "
+                f"by {wanted!r}", observed=f"node 4 answered {reply!r}")
+
+    pairs = [word for key in keys for word in (key, "1")]
+    await tells(b"OK", "MSET", *pairs)
+    await tells([b"1", b"1", None, b"1"], "MGET", keys[0], keys[1], "none",
+               keys[2])
+    await tells([b"1"] * 300, "MGET", *keys * 100)
+    await tells(0, "MSETNX", *pairs, "none", "2")
+    await tells(3, "EXISTS", *keys, "none")
+    await tells("ERR", "EXEC")
+    await tells("ERR", "WATCH", "k" * 1025)
+    await tells(b"OK", "MULTI")
+    await tells(b"QUEUED", "SET", keys[0], "2")
+    await tells(b"OK", "DISCARD")
+    for is_changed in (True, False):
+        await tells(b"OK", "WATCH", *keys)
+        if is_changed:
+            await says(c, 3, b"OK", "SET", keys[2], "3")
+        await tells(b"OK", "MULTI")
+        await tells(b"QUEUED", "INCR", keys[0])
+        await tells(b"QUEUED", "MGET", *keys)
+        await tells(None if is_changed else [2, [b"2", b"1", b"3"]], "EXEC")
+    await tells(b"OK", "MULTI")
+    await tells("ERR", "SET", keys[0])
+    await tells("EXECABORT", "EXEC")
+    await tells(3, "DEL", *keys, "none")
+    reply = await ask(c, 5, "MGET", *keys)
+    c.check(reply == [None] * 3, expected="no key is left", observed=repr(reply))

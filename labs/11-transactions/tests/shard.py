@@ -1,0 +1,233 @@
+"""Transactions, part A: a shard promises, and keeps its promise.
+
+The test's own hand takes the steps of a transaction: node N is group N.
+"""
+
+from __future__ import annotations
+
+from conclave import test
+from conclave_lab_10_sharding.cluster import CALM
+from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, MAX_BYTES, ONES, ask,
+                                            ask_together, key_in, move, says,
+                                            state_bytes)
+from conclave_lab_5_kv.words import equal_states
+
+from .words import (HELD, SHARD, abort, asked, commit, end, gets, prepare, votes,
+                    votes_yes)
+
+
+@test("What is prepared is neither read nor written by others", part="A",
+      points=3, groups=ONES, config=HELD, rule=SHARD,
+      hint="Reads wait, too: the value may be undone, or may be the old one of a "
+           "transaction that has committed. A Prepare that meets a lock locks "
+           "nothing.")
+async def unseen(c):
+    """A transaction writes one key and reads many others of its shard. Clients ask for
+    that key, for the last of the others, and for one that a second transaction has
+    wanted as well, and that differs from the first behind a zero byte."""
+    key, free = (f"{{{key_in(3)}}}\0{letter}" for letter in "ab")
+    seen = key_in(3, "seen")
+    for name in (key, seen, free):
+        await says(c, 1, b"OK", "SET", name, "old")
+    await votes_yes(c, 3, 1, ["SET", key, "new"],
+                    ["MGET", *(key_in(3, f"{n}-") for n in range(100)), seen])
+    await gets(c, asked(c, 1, "GET", free), "a read of a key that is not locked",
+               b"old", hint="A key is any bytes, zeros among them: bytes_equal.")
+    await votes(c, "LOCKED 1 7", 3, 2, ["SET", free, "new"], ["EXISTS", free, key])
+    waiting = [asked(c, 1, "GET", key), asked(c, 1, "APPEND", seen, "er")]
+    await c.sleep(200)
+    c.check(not waiting[0].done(), rule=SHARD,
+            expected="a read of a locked key waits",
+            observed="it was answered before the transaction ended")
+    c.check(not waiting[1].done(), rule=SHARD,
+            expected="a write of a locked key waits",
+            observed="it was answered before the transaction ended")
+    await gets(c, asked(c, 1, "GET", free), "a read of the third key", b"old")
+    await gets(c, asked(c, 1, "SET", free, "new"), "a write of it", b"OK")
+    await commit(c, 3, 1)
+    await gets(c, waiting[0], "the read", b"new")
+    await gets(c, waiting[1], "the write", 5)
+
+
+@test("Commit keeps what was prepared", part="A", points=2, groups=ONES,
+      config=HELD, rule=SHARD)
+async def done(c):
+    """A transaction writes two keys. Their versions have risen."""
+    one, other = key_in(3, "one"), key_in(3, "other")
+    await says(c, 1, b"OK", "SET", one, "old")
+    version = (await ask(c, 1, "GETM", one))[1]
+    await votes_yes(c, 3, 1, ["SET", one, "new"], ["INCR", other])
+    await commit(c, 3, 1)
+    await says(c, 1, b"1", "GET", other, rule=SHARD)
+    value = await ask(c, 1, "GETM", one)
+    c.check(value[0] == b"new" and value[1] > version, rule=SHARD,
+            expected=f"the new value, with a version above {version}",
+            observed=repr(value))
+
+
+@test("What is over leaves nothing behind", part="A", points=1, groups=ONES,
+      config=HELD, needs="done", rule=SHARD,
+      hint="Home remembers what has committed until Forget, the other shards until the "
+           "End. Of all that has ended there is one stamp.")
+async def forgotten(c):
+    """Snapshots before and after a hundred transactions, a third of which are
+    aborted, and half of which have their home in this shard. Before them there were
+    fifty that home had to remember all at once."""
+    key = key_in(3)
+    for counter in range(1, 151):
+        if counter == 51:
+            for one in range(1, 51, 2):
+                await end(c, 3, one, "ABORT", "COMMITTED" if one % 3 else "ABORTED")
+                await says(c, 1, b"OK", "TXN", "FORGET", 3, one, 7, rule=SHARD)
+            before = await state_bytes(c, 1, key)
+        with c.story.quiet():
+            await votes_yes(c, 3, counter, ["SET", key, "x"], home=2 + counter % 2)
+            await (commit if counter % 3 else abort)(c, 3, counter)
+            if counter % 2 and counter > 50:
+                await says(c, 1, b"OK", "TXN", "FORGET", 3, counter, 7, rule=SHARD)
+    after = await state_bytes(c, 1, key)
+    c.check(after < before + 500, node=1, rule=SHARD,
+            expected=f"a snapshot of about {before} bytes, as before a hundred "
+                     "transactions", observed=f"it has {after}")
+
+
+@test("A locked key grows old like any other", part="A", points=3, groups=ONES,
+      config=HELD, worlds=("sim",), start=False, needs="done", rule=SHARD,
+      hint="What is put back has the time to live that is left by then. A moment on "
+           "one group's clock says nothing on another's.")
+async def grows_old(c):
+    """Two keys with a time to live are overwritten, and put back a second later: here,
+    then in groups whose clocks are an hour ahead, and an hour behind."""
+    for node, offset in ((1, 0), (2, HOUR_MS), (3, -HOUR_MS)):
+        await c.start(node, wall_offset_ms=offset)
+    brief, long = key_in(3, "brief"), key_in(3, "long")
+    life_ms = 10**10     # no 32 bits hold it
+    for counter, (holder, target) in enumerate(((1, 1), (1, 2), (2, 3)), 1):
+        await says(c, holder, b"OK", "SET", brief, "old", "PX", 500)
+        await says(c, holder, b"OK", "SET", long, "old", "PX", life_ms)
+        await votes_yes(c, 3, counter, ["SET", brief, "new"], ["SET", long, "new"])
+        await c.sleep(1000)
+        if target != holder:
+            await move(c, 1, target, 3)
+        await abort(c, 3, counter)
+        await says(c, target, None, "GET", brief, rule=SHARD)
+        await says(c, target, b"old", "GET", long, rule=SHARD)
+        left_ms = await ask(c, target, "PTTL", long)
+        c.check(1_000 <= life_ms - left_ms < 10_000, rule=SHARD, node=target,
+                expected=f"of {life_ms} ms to live, one second has passed",
+                observed=f"node {target} says {left_ms} ms")
+
+
+@test("Yes is a promise: no condition is looked at later", part="A", points=2,
+      groups={1: [1]}, clocks={1: 10.0}, config={**ALONE, "lock_ms": 20}, worlds=("sim",),
+      needs="done", behind="any_place", rule=SHARD,
+      hint="By the time of the End, time may have changed what the condition "
+      "rests on. Another shard has committed by then. And no record grows old.")
+async def a_promise(c):
+    """A transaction compares a key and sets another. The first expires between its
+    Yes and its End, which are five minutes apart: time passes ten times as fast. So long
+    home remembers three hundred others, and so does its snapshot."""
+    mortal, other = key_in(3, "mortal"), key_in(3, "other")
+    await says(c, 1, b"OK", "SET", mortal, "x", "PX", 60_000)
+    with c.story.quiet():
+        await ask_together(c, 1, [step for writer in range(1, 301) for step in (
+            ("TXN", "PREPARE", 3, 1, writer, 3, "SET", other, "old"),
+            ("TXN", "END", 3, 1, writer, "COMMIT"))])
+    c.note("the transactions 1.1 to 1.300 commit at home, and are not forgotten")
+    version = (await ask(c, 1, "GETM", mortal))[1]
+    await votes_yes(c, 3, 2, ["CAS", mortal, version, "kept"],
+                    ["SET", other, "new"], home=2)
+    await c.sleep(30_000)
+    await votes(c, "LOCKED 2 7", 3, 3, ["GET", other])   # though time has passed
+    await commit(c, 3, 2)
+    await says(c, 1, b"new", "GET", other, rule=SHARD)
+    await says(c, 1, b"kept", "GET", mortal, rule=SHARD)
+    await votes_yes(c, 3, 4, ["GET", other])
+    await commit(c, 3, 4)
+    await end(c, 3, 1, "ABORT", "COMMITTED", writer=1)
+    await says(c, 1, b"OK", "SNAPSHOT")
+    await c.restart(1)
+    await end(c, 3, 1, "ABORT", "COMMITTED", writer=2)
+
+
+@test("Whatever is refused leaves nothing, on all nodes alike", part="A", points=1,
+      groups={1: [1, 2, 3]}, config={**CALM, "lock_ms": HOUR_MS, "snapshot_log_bytes": 0},
+      worlds=("sim",), needs="done", rule=SHARD, about="snapshot-equal",
+      hint="is_refusal knows all answers that say that a command was not done.")
+async def no_room(c):
+    """The second command of a Prepare is refused, for each reason that there is; the first
+    has changed a long value. At last the shard is nearly full. Small transactions fill the
+    rest, while a follower starts anew from a snapshot."""
+    leader, _ = await c.wait_for_leader()
+    key, long = key_in(3), key_in(3, "long")
+    for name in (key, long):
+        await says(c, leader, b"OK", "SET", name, "x" * 70_000)
+    for writer, refused in enumerate((["INCR", long], ["CAS", long, 0, "new"],
+                                      ["SETNX", long, "new"], ["APPEND", long, "x" * 460_000]), 1):
+        await votes(c, "REFUSED", 3, 1, ["APPEND", key, "new"], refused, node=leader,
+                    writer=writer)
+        await gets(c, asked(c, leader, "STRLEN", key), "a read of its first key", 70_000)
+    await says(c, leader, 1, "DEL", key)
+    await says(c, leader, b"OK", "SET", long, "x" * (MAX_BYTES // 2))
+    await says(c, leader, b"OK", "SET", key_in(3, "fuller"), "x" * (MAX_BYTES // 2 - 4000))
+    await votes(c, "REFUSED", 3, 1, ["SET", key, "new"], ["SET", key_in(3, "more"), "x" * 5000],
+                node=leader)
+    await gets(c, asked(c, leader, "GET", key), "a read of its first key", None)
+    for counter in range(2, 100):
+        if counter == 12:
+            await equal_states(c)
+            await c.restart(1 + leader % 3)
+        reply = await prepare(c, 3, counter, ["GET", key_in(3, f"{counter}-")], node=leader)
+        if counter > 12 and not isinstance(reply, list):
+            break
+    await equal_states(c)
+
+
+@test("What a shard knows of transactions outlives its leader, and all its nodes",
+      part="A", points=1, groups={1: [1, 2, 3], 2: [4]},
+      config={**CALM, "lock_ms": HOUR_MS}, needs="done", rule=SHARD,
+      hint="It is replicated state: what is noted where a request is served is not "
+           "in the log, nor in a snapshot.")
+async def power_cut(c):
+    """What would undo one transaction has come with its shard. One has committed at
+    home, one is over, one is prepared. The leader dies. Then the power fails
+    everywhere, before and after a snapshot, which is the same on all nodes."""
+    key, other = key_in(3), key_in(3, "other")
+    await move(c, 4, 2, 3)
+    await says(c, 4, b"OK", "SET", key, "old", "PX", HOUR_MS)
+    await votes_yes(c, 3, 10, ["SET", key, "new"], node=4)
+    await c.link("*", "*", jitter_ms=40)     # each hears of it at another time
+    await move(c, 4, 1, 3)
+    await abort(c, 3, 10, node=4)
+
+    async def snapshots():
+        await c.sleep(500)     # all have applied the same
+        for node in (1, 2, 3):
+            await says(c, node, b"OK", "SNAPSHOT")
+
+    await snapshots()
+    await votes_yes(c, 3, 11, ["SET", other, "1"], node=4)
+    await commit(c, 3, 11, node=4)
+    await votes_yes(c, 3, 12, ["SET", other, "2"], home=2, node=4)
+    await commit(c, 3, 12, node=4)
+    for counter, what in ((20, "leader"), (30, "log"), (40, "snapshot")):
+        await votes_yes(c, 3, counter, ["SET", key, "new"], node=4)
+        leader, _ = await c.wait_for_leader(group=1)
+        if what == "snapshot":
+            await snapshots()
+        dead = [leader] if what == "leader" else [1, 2, 3]
+        await c.power_cut(*dead)
+        if what == "leader":
+            await c.wait_for_leader(group=1, unlike=leader)
+        for node in dead:
+            await c.start(node)
+        await votes(c, "LOCKED", 3, 99, ["GET", key], ["INCR", key], node=4)
+        await votes(c, "OLD", 3, 12, ["SET", other, "late"], node=4)
+        await end(c, 3, 11, "ABORT", "COMMITTED", node=4)
+        await abort(c, 3, counter, node=4)
+        seen = await votes_yes(c, 3, counter + 1, ["GET", key], ["GET", other],
+                               node=4)
+        await abort(c, 3, counter + 1, node=4)
+        c.check(seen == [b"old", b"2"], rule=SHARD,
+                expected="what was there before, and what was committed",
+                observed=repr(seen))

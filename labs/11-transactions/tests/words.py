@@ -1,0 +1,163 @@
+"""Words for the tests of transactions: their steps by hand, and who waits."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, List, Optional, Sequence, Set, Tuple
+
+from conclave import Failure, RespError
+from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
+                                            move)
+
+from .messages import NAMES, PROPOSE, Step, step_of
+
+SHARD = "labs/11-transactions/README.md, Part A: what a shard promises"
+WHOLE = "labs/11-transactions/transactions.h, await_transaction"
+ENDS = "labs/11-transactions/README.md, Part C: a coordinator that has died"
+
+# Locks stay until the test ends their transaction.
+HELD = {**ALONE, "lock_ms": HOUR_MS}
+CUT_MS = 11_000  # longer than anybody would choose to wait
+WRITER = 7      # of the test's own stamps
+HIGH = 1 << 62  # above any counter, though it be the nanoseconds since 1970
+LAST = (1 << 64) - 1    # no writer is above it: of two equal counters it wins
+GIVEN: Set[Tuple[int, int]] = set()   # those stamps, for rules.py
+
+
+async def prepare(c: Any, shard: int, counter: int, *commands: Sequence[Any],
+                  home: Optional[int] = None, node: int = 1, writer: int = WRITER
+                  ) -> Any:
+    """A Prepare of some commands: their replies, or an error."""
+    GIVEN.add((counter, writer))
+    words: List[Any] = []
+    for command in commands:
+        words += [";", *command] if words else command
+    return await ask(c, node, "TXN", "PREPARE", shard, counter, writer,
+                     shard if home is None else home, *words)
+
+
+async def votes_yes(c: Any, shard: int, counter: int, *commands: Sequence[Any],
+                    **more: int) -> List[Any]:
+    """A Prepare that must be answered by yes: the replies. more: as in prepare."""
+    reply = await prepare(c, shard, counter, *commands, **more)
+    c.check(isinstance(reply, list), rule=SHARD,
+            expected=f"shard {shard} prepares transaction {counter}",
+            observed=f"it answered {reply!r}")
+    return reply
+
+
+async def votes(c: Any, wanted: str, shard: int, counter: int,
+                *commands: Sequence[Any], **more: int) -> None:
+    """A Prepare that must get another vote: the first words of the answer."""
+    reply = await prepare(c, shard, counter, *commands, **more)
+    c.check(isinstance(reply, RespError) and f"{reply} ".startswith(f"{wanted} "),
+            rule=SHARD,
+            expected=f"shard {shard} answers {wanted} to transaction {counter}",
+            observed=f"it answered {reply!r}")
+
+
+async def end(c: Any, shard: int, counter: int, wish: str, became: str,
+              node: int = 1, writer: int = WRITER) -> None:
+    """An End, which must be told what has become of the transaction."""
+    reply = await ask(c, node, "TXN", "END", shard, counter, writer, wish)
+    c.check(reply == became.encode(), rule=SHARD,
+            expected=f"an End that wants {wish} is told {became}",
+            observed=f"shard {shard} answered {reply!r}")
+
+
+async def commit(c: Any, shard: int, counter: int, node: int = 1,
+                 writer: int = WRITER) -> None:
+    await end(c, shard, counter, "COMMIT", "COMMITTED", node, writer)
+
+
+async def abort(c: Any, shard: int, counter: int, node: int = 1,
+                writer: int = WRITER) -> None:
+    await end(c, shard, counter, "ABORT", "ABORTED", node, writer)
+
+
+def asked(c: Any, node: int, *words: Any) -> "asyncio.Task[Any]":
+    """A command whose answer may take as long as a lock stays."""
+    return asyncio.ensure_future(c.cmd(node, *words, timeout_s=600))
+
+
+async def gets(c: Any, task: "asyncio.Task[Any]", what: str, wanted: Any,
+               rule: str = SHARD, hint: Optional[str] = None) -> None:
+    """What was asked must be answered so by now, or soon."""
+    with c.story.quiet():
+        await c.until(task.done, what=f"{what} is answered", rule=rule)
+    reply = task.result()
+    c.note(f"{what} is answered by {reply!r}")
+    c.check(not isinstance(reply, RespError) and reply == wanted, rule=rule,
+            expected=f"{what} is answered by {wanted!r}",
+            observed=f"it was answered by {reply!r}", hint=hint)
+
+
+# ---- Coordinators ------------------------------------------------------------
+
+# Groups of one node. Coordinators run at nodes 4 and 5, which have no shard, so that
+# a dead one takes nobody's keys with it.
+FIVE = {group: [group] for group in range(1, 6)}
+SPREAD = (0, 8, 15)      # shards of groups 1, 2 and 3, once spread has moved them
+GONE = "GONE"      # instead of a reply: the node died before it answered
+
+
+async def spread(c: Any, name: str = "key") -> List[str]:
+    """A key at each of the groups 1, 2 and 3."""
+    await move(c, 4, 2, SPREAD[1])
+    await move(c, 5, 3, SPREAD[2])
+    return [key_in(shard, name) for shard in SPREAD]
+
+
+async def transact(c: Any, node: int, *commands: Sequence[Any],
+                   watches: Sequence[str] = ()) -> Any:
+    """MULTI, some commands, EXEC: the replies, or None if a condition did not
+    hold, or a key that it watches has been written."""
+    life = c.node(node).process
+    try:
+        client = await c.client(node)
+        for words in (*(["WATCH", key] for key in watches), ["MULTI"], *commands,
+                      ["EXEC"]):
+            reply = await client.cmd(*words, timeout_s=600)
+        client.close()
+    except Failure:
+        if life is None or not life.ending:
+            raise
+        return GONE
+    c.note(f"node {node}: MULTI {' ; '.join(' '.join(map(str, one)) for one in commands)}"
+           f" -> {reply!r}")
+    return reply
+
+
+async def at_rest(c: Any, *keys: str) -> None:
+    """Waits until no transaction holds these keys, of groups 1, 2 and 3. A client
+    has its answer before the other shards are told."""
+    with c.story.quiet():
+        for group, key in enumerate(keys, 1):
+            await ask(c, group, "GET", key)
+
+
+def transacting(c: Any, node: int, *commands: Sequence[Any],
+                watches: Sequence[str] = ()) -> "asyncio.Task[Any]":
+    """The same, while the test goes on."""
+    return asyncio.ensure_future(transact(c, node, *commands, watches=watches))
+
+
+async def becomes(c: Any, task: "asyncio.Task[Any]", wanted: Any,
+                  rule: str = WHOLE) -> None:
+    """A transaction must be answered so by now, or soon."""
+    await gets(c, task, "the transaction", wanted, rule)
+
+
+def sent(c: Any, frm: int, act: int, shard: int) -> List[Step]:
+    """Steps of that kind that a node has sent for a shard of SPREAD, to its group."""
+    steps = [step_of(frame.msg["entry"]) for frame in c.frames
+             if frame.frm == frm and frame.type == "REQUEST" and frame.msg
+             and frame.method == PROPOSE and frame.to == 1 + SPREAD.index(shard)]
+    return [step for step in steps
+            if step and (step.act, step.shard) == (act, shard)]
+
+
+async def until_sent(c: Any, frm: int, act: int, shard: int, before: int = 0) -> None:
+    """A coordinator has got so far; it has sent so many such steps before."""
+    await c.until(lambda: len(sent(c, frm, act, shard)) > before, rule=WHOLE,
+                  what=f"node {frm} sends {NAMES[act]} for shard {shard}")

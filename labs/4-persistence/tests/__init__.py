@@ -1,0 +1,27 @@
+"""Lab 4: tests and points.
+
+Part A is about the log: what must be durable before anything is said, a disk
+that tears, flips, fills up and fails, and clusters that lose their power. Part
+B is about snapshots: taken, sent frame by frame, started from. Nothing here
+knows the format of a submission's files.
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import (log, damage, power, crash,
+               faults, install, send, snapshot,
+               growth, lagging, steps, overlap,
+               explore)
+
+LAB = Lab(
+    title="Lab 4: Persistence",
+    hours="12-16",
+    parts={"A": "the log: durable before anything is said, torn, damaged, full",
+           "B": "snapshots: taken, passed on, started from"})
+
+# In the order of the parts.
+FILES = (log, damage, power, crash, install,
+         send, lagging, snapshot, growth, faults,
+         steps, overlap, explore)

@@ -1,0 +1,350 @@
+"""Lab 4, part A: a disk that tears, flips, fills up and fails.
+
+The grader does not know how a submission writes its log. It looks at what is
+durable before and after one command: where that has changed is the command's
+record, in any format.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from typing import Any, Dict, Iterator, List, Tuple
+
+from conclave import Region, changed, start_crashing, test
+
+from .seat import sit, sit_again, sit_or_refused
+from .words import (ALONE, CALM, DAMAGE, DISK, DURABLE, FULL, SOON_S,
+                    TAIL, back, check_known, commands, has_all, leads,
+                    write)
+
+TIGHT = {**ALONE, "segment_bytes": 4096}
+SYNCED = ("What is written is durable when await_disk_sync has returned OK, "
+          "not before: only then may await_store_sync return.")
+
+
+def largest(regions: List[Region]) -> Region:
+    """Where most has changed."""
+    return max(regions, key=lambda one: one.end - one.start)
+
+
+async def record_of(c: Any, command: bytes) -> Region:
+    """Where one command's record stands."""
+    before = await c.disk.image(1)
+    await write(c, [command])
+    regions = changed(before, await c.disk.image(1))
+    c.check(regions, expected=f"{command!r}, which is committed, has changed "
+            "what is durable", observed="what the disk has synced is as it was",
+            rule=DURABLE, hint=SYNCED)
+    return largest(regions)
+
+
+def places(c: Any, region: Region, every: int) -> List[int]:
+    """Offsets in a region: every second one, say, the first of them drawn; in
+    the real world, where each takes a real start, three that are drawn."""
+    if c.proxy.name == "sim":
+        return list(range(region.start + c.rng.randrange(every), region.end,
+                          every))
+    return sorted(c.rng.sample(range(region.start, region.end),
+                               min(3, region.end - region.start)))
+
+
+# In the simulated world only: a real disk does not tear where it is told.
+@test("A write that was torn at any byte is as if it had never been", part="A",
+      points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
+      needs="serves", about="durable",
+      hint="Read the last record as anybody might have left it: a length that "
+           "leads nowhere, a checksum that does not fit. Cut it off, and go "
+           "on from there.")
+async def torn_writes(c):
+    """The node dies in the middle of a sync that leaves the first k bytes of
+    what was written, for every k. Before, and after, it commits as ever."""
+    await leads(c)
+    record = await record_of(c, b"measured")
+    count = record.end - record.start + 2
+    for k in range(count):
+        await c.disk.set(1, torn_at=k)
+        await c.crash_at(1, "sync", 1)
+        await c.log.propose(1, b"torn%04d" % k, SOON_S)
+        c.check(await c.ended(1), expected="a commit takes a sync",
+                observed=f"command {k} was committed without one",
+                rule=DURABLE, hint=SYNCED)
+        await back(c)
+        check_known(c)
+    return f"{count} torn writes"
+
+
+@test("A torn record at the end is cut off, and the log goes on", part="A",
+      points=2, nodes=2, peers=[2], config=CALM, rule=TAIL,
+      hint="What is behind the last whole record must not be taken for one "
+           "later, when the log has grown over it.")
+async def torn_tail(c):
+    """A follower's last entry, not committed, is on its disk up to some byte
+    only; what follows is as it was. The node starts, stores another entry
+    there, and starts again. One that knows that this entry was synced may call
+    it damage, and refuse."""
+    two, before, regions = await with_entries(c, ENTRIES)
+    region = regions[-1]
+    after = await c.disk.image(1)
+    old = before.get(region.name, b"").ljust(len(after[region.name]), b"\0")
+    for cut in places(c, region, 2):
+        await c.disk.restore(1, {**after, region.name:
+                                 after[region.name][:cut] + old[cut:]})
+        c.note(f"of the last record, {region}, those from {cut} on are not "
+               "there")
+        seats = await sit_or_refused(c, 2)
+        if not seats:
+            check_refusal(c, regions, len(regions) - 1)
+            continue
+        two = seats[0]
+        await check_kept(c, two, ENTRIES)
+        await two.give(3, 2, 1, [(3, b"instead")], commit=2)
+        two, = await sit_again(c, 2)
+        msg = await two.append(3, 3, 3, commit=3)
+        c.check(msg["success"], expected="the entry that was stored over the "
+                "torn one is there", observed="it is not")
+        await check_applied(c, [b"one", b"two", b"instead"])
+        await c.power_cut(1)
+
+
+ENTRIES = [b"one", b"two", b"three"]
+
+
+async def with_entries(c: Any, book: List[bytes]
+                       ) -> Tuple[Any, dict, List[Region]]:
+    """Gives a follower entries one by one, of which all but the last are
+    committed, and cuts its power: the disk before the last one, and where each
+    stands; first, if it is still there, what the node's start has written."""
+    two, = await sit(c, 2)
+    images, regions = [await c.disk.image(1)], []
+    for last, data in enumerate(book):
+        await two.give(1, last, min(last, 1), [(1, data)], commit=last)
+        images.append(await c.disk.image(1))
+        found = changed(*images[-2:])
+        c.check(found, expected="an entry that is acknowledged has changed "
+                "what is durable", observed="the disk is as it was")
+        regions.append(largest(found))
+    await c.power_cut(1)
+    image = await c.disk.image(1)
+    first = [one for one in changed({}, images[0])
+             if image.get(one.name, b"")[one.start:one.end]
+             == images[0][one.name][one.start:one.end]]
+    return two, images[-2], first[:1] + regions
+
+
+async def check_kept(c: Any, two: Any, book: List[bytes]) -> None:
+    """All entries but the last are there; that one whole, or not at all."""
+    last = len(book) - 1
+    msg = await two.append(2, last, 1, commit=last)
+    c.check(msg["success"], expected=f"entries 1 to {last} are there: they were "
+            "acknowledged, and are not the last write", observed="they are not",
+            rule=TAIL, hint="Cut off the last record only, and only if nothing "
+            "whole is behind it.")
+    await check_applied(c, book[:-1])
+
+
+async def check_applied(c: Any, book: List[bytes]) -> None:
+    """The node comes to have applied these commands, and no others."""
+    book = [one[:64] for one in book]
+
+    def held() -> List[bytes]:
+        return [act.head for act in c.log.applied(1) if act.size]
+
+    await c.until(lambda: len(held()) >= len(book), limit_s=SOON_S,
+                  what=f"{len(book)} commands are applied")
+    c.check(held() == book, expected=f"applied: {book}",
+            observed=f"applied: {held()}")
+
+
+def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
+    """The sentence of a node that found damage in one of its records: it names an
+    offset behind the record before and within this one."""
+    sentence, region = c.last_words(1), regions[damaged]
+    least = max((one.end for one in regions[:damaged]
+                 if one.name == region.name), default=0)
+    numbers = [int(one, 16 if "x" in one else 10) for one in re.findall(
+        r"0x[0-9a-fA-F]+|\d+", sentence.replace(region.name, ""))]
+    c.check(region.name in sentence
+            and any(least <= one < region.end for one in numbers),
+            expected=f"a sentence that names the file {region.name} and the "
+                     f"offset of the record, {region.start}",
+            observed=f"'{sentence}'", rule=DAMAGE,
+            hint="An instructor, or you in a year, has to find the place: "
+                 "node_fatal(\"log file %s is damaged at offset %llu\", ...).")
+
+
+@test("A bit that flips in the first or a middle record is found", part="A",
+      points=3, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
+      rule=DAMAGE, needs="serves",
+      hint="A record that is not whole, but is followed by one that is, was "
+           "not torn: it is damaged. Do not take it for the tail: what follows "
+           "it was promised. Refuse, and say which file and where. A log that "
+           "begins in its middle, without a snapshot, has lost a file.")
+async def flip_in_the_middle(c):
+    """A follower has nine entries, in two files or so. A bit flips in the first
+    that its disk was given, or at the front or the end of a record: that of the
+    sixth entry, which may begin a file, or the seventh's. Or more is lost. It must
+    not start without what it had promised. Only the last write may be missing: a
+    store that writes all anew each time cannot know."""
+    book = commands("entry", 9, size=700)
+    _, _, regions = await with_entries(c, book)
+    image = await c.disk.image(1)
+    for damaged in (0, len(regions) - 4, len(regions) - 3):
+        region = regions[damaged]
+        if region.end > len(image.get(region.name, b"")):
+            continue    # the store has moved that record, or lost it
+        c.check(damaged == 0 or region.end - region.start > 8,
+                expected="a command's record has some bytes",
+                observed=f"only {region} have changed")
+        front = min(region.end - 1, region.start + 60)
+        for at in places(c, region._replace(end=front), 4) + [region.end - 1]:
+            await c.disk.restore(1, image)
+            await c.disk.flip(1, region.name, at, c.rng.randrange(8))
+            seats = await sit_or_refused(c, 2)
+            if not seats:
+                check_refusal(c, regions, damaged)
+                continue
+            await check_kept(c, seats[0], book)
+            await c.power_cut(1)
+    for lost, what in more_lost(image, regions):
+        await c.disk.restore(1, lost)
+        c.note(what)
+        for seat in await sit_or_refused(c, 2):
+            await check_kept(c, seat, book)
+            await c.power_cut(1)
+
+
+def more_lost(image: Dict[str, bytes], regions: List[Region]
+              ) -> Iterator[Tuple[Dict[str, bytes], str]]:
+    """Disks on which a file with entries is gone, but not the last one; or two
+    records are damaged that stand one behind the other."""
+    for name in sorted({one.name for one in regions[1:-1]}
+                       - {regions[-1].name}):
+        yield ({other: data for other, data in image.items() if other != name},
+               f"node 1's file {name} is lost")
+    one, other = regions[-3:-1]
+    if one.name == other.name and \
+            max(one.end, other.end) <= len(image.get(one.name, b"")):
+        data = bytearray(image[one.name])
+        for end in (one.end, other.end):
+            data[end - 1] ^= 1
+        yield ({**image, one.name: bytes(data)},
+               f"a bit flips in {one}, and one in {other}")
+
+
+@test("A bit that flips in the last record never becomes an entry", part="A",
+      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE,
+      hint="The checksum covers every byte of a record, its head included.")
+async def flip_at_the_end(c):
+    """A follower's last entry, stored and not committed, is damaged. That may
+    look like a torn tail: it may be cut off, or refused. It must not be
+    believed."""
+    _, _, regions = await with_entries(c, ENTRIES)
+    region = regions[-1]
+    image = await c.disk.image(1)
+    for at in places(c, region, 2):
+        await c.disk.restore(1, image)
+        await c.disk.flip(1, region.name, at, c.rng.randrange(8))
+        seats = await sit_or_refused(c, 2)
+        if not seats:
+            continue
+        await check_kept(c, seats[0], ENTRIES)
+        # If entry 3 is there all the same, it must be what was sent.
+        msg = await seats[0].append(2, 3, 1, commit=3)
+        if msg["success"]:
+            await check_applied(c, [b"one", b"two", b"three"])
+        await c.power_cut(1)
+
+
+# In the simulated world only: a machine's disk does not fill up on demand.
+@test("A full disk loses nothing, and says so", part="A", points=2, nodes=1,
+      config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
+      rule=FULL,
+      hint="await_disk_write returns DISK_FULL: nothing of it is there. Either "
+           "end the node with a sentence, or stop acknowledging, and write what "
+           "is pending in its order when there is room.")
+async def full_disk(c):
+    """Commands come one behind the other, some larger than a file, and do not
+    wait for each other, while there is no room for more: none at all, or less
+    than a file, or a little more. Then all of it once more, and there is room
+    again while the node waits. Whatever was acknowledged is there when the
+    node has started anew. (Who has put room aside takes more.)"""
+    await leads(c)
+    for time, room in enumerate((0, 3000, 6000, 12000) * 2):
+        await c.disk.set(1, room=room, sync_us=2000)
+        c.may_give_up(1)
+        waiting = []
+        for one in range(24):
+            waiting.append(asyncio.ensure_future(c.log.propose(
+                1, b"%d %d" % (time, one) + bytes(c.rng.choice([200, 5000])),
+                SOON_S)))
+            await asyncio.sleep(0.004 * c.rng.random())
+        if await c.ended(1, 1.0):  # else it waits for room
+            c.check(c.last_words(1),
+                    expected="a node that ends for a full disk says so",
+                    observed="it ended without a sentence")
+        elif time > 3:
+            await c.disk.set(1, full=1 << 30)
+            await asyncio.gather(*waiting)
+        await c.power_cut(1)
+        await asyncio.gather(*waiting)
+        await c.disk.set(1, full=1 << 30)
+        await back(c)
+        await write(c, [f"after {time}".encode()])
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("A sync that failed is never believed", part="A", points=2, nodes=1,
+      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves",
+      hint="After a failed sync its bytes are gone, and the next one succeeds "
+           "without them. End the node, or write everything again.")
+async def failed_sync(c):
+    """The n-th sync from now fails, for n from 1 to 12. Commands that were
+    acknowledged, before and after, are there when the power has been cut."""
+    await leads(c)
+    for n in range(1, 13):
+        await c.disk.set(1, fail_at=n)
+        c.may_give_up(1)
+        for number in range(14):
+            pair = await asyncio.gather(*(
+                c.log.propose(1, b"%d.%d%c" % (n, number, one), SOON_S)
+                for one in b"xy"))
+            if any(one.outcome == "GONE" for one in pair):
+                break
+        if not c.alive(1):
+            c.check(c.last_words(1), expected="a node that ends says why",
+                    observed="it ended without a sentence")
+        await c.power_cut(1)
+        await c.disk.set(1, fail_at=0)
+        await back(c)
+
+
+# In the simulated world only: it counts writes and syncs.
+@test("A crash while it recovers, at every write and sync", part="A", points=2,
+      nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL,
+      hint="Recovery may repair only what it could do twice: it may be cut "
+           "off anywhere, and then it starts from what it has left.")
+async def crash_in_recovery(c):
+    """The log ends in a torn record, over a few files. The node dies at the
+    n-th write, sync or end of a sync after its start, for every n up to where
+    it leads."""
+    await leads(c)
+    await write(c, commands("kept", 40, size=250))
+    tried = 0
+    for point in ("write", "sync", "synced"):
+        await c.disk.set(1, torn_at=30)
+        await c.crash_at(1, "sync", 1)
+        await c.log.propose(1, f"torn {point}".encode(), SOON_S)
+        c.check(await c.ended(1), expected="a commit takes a sync",
+                observed="it was committed without one", rule=DURABLE,
+                hint=SYNCED)
+        for n in range(1, 1000):    # a start may write the whole log anew
+            await c.disk.set(1, torn_at=c.rng.randrange(60))
+            if not await start_crashing(c, 1, point, n):
+                break
+            tried += 1
+        await has_all(c, [1])
+        await write(c, [f"after {point}".encode()])
+    c.check(tried >= 3, expected="a start that leads has written and synced: "
+            "a term, a vote, a no-op", observed=f"it died {tried} times")
+    return f"{tried} crash points"

@@ -1,0 +1,398 @@
+"""Lab 4, parts A and B: votes and snapshots on a disk that fails or is full,
+and a vote whose file goes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Dict, List, Optional
+
+from conclave import RESTORE, SNAPSHOT, Failure, Method, test, try_start
+
+from .install import matches
+from .seat import Seat, sit, sit_again
+from .words import (ALONE, CALM, COMPACT, DISK, DURABLE, HELD, KEPT,
+                    SLOW_US, SOON_S, back, beginning, commands, has_all,
+                    latest_life, leads, leads_again, nothing_left,
+                    snapshot_soon, state_of, states_kept, take_snapshot, write)
+
+FILES = {**CALM, "segment_bytes": 4096}
+ROOM = 1 << 30
+MANY = 600    # more than fit into what a log has put aside
+ROUNDS = 80   # whether it shows is up to the disk
+
+
+async def sit_after_fault(c: Any, *seats: int) -> List[Seat]:
+    """Node 1, which may have ended itself, starts on a disk without faults;
+    the seats are taken anew."""
+    if not c.alive(1):
+        c.check(c.last_words(1), expected="a node that ends says why",
+                observed="it ended without a sentence", rule=DISK)
+    await c.power_cut(1)
+    await c.disk.set(1, fail_at=0, full=ROOM)
+    await c.start(1)
+    return await sit(c, *seats)
+
+
+async def said(c: Any, seat: Seat, method: int, **fields: Any
+               ) -> Optional[Dict[str, Any]]:
+    """What a node with a bad disk answers; None: an error, its end, or nothing,
+    while it waits for a better disk."""
+    if not c.alive(1):
+        return None
+    try:
+        msg = await seat.outcome_of(await seat.send(method, **fields))
+    except Failure:
+        return None
+    return msg if msg["outcome"] == 0 else None
+
+
+async def grants(c: Any, seat: Seat, term: int) -> bool:
+    """Whether it grants a vote."""
+    msg = await said(c, seat, Method.REQUEST_VOTE, term=term,
+                     candidate=seat.id, last_log_index=1, last_log_term=1)
+    return bool(msg and msg["granted"])
+
+
+async def fill_up(c: Any, seat: Seat, term: int) -> int:
+    """Votes of one term after the other, until the disk does not take one; a
+    store that writes votes in one place takes all. Then there is room again.
+    The last term."""
+    await c.disk.set(1, room=0)
+    last = term + MANY
+    while term < last and await grants(c, seat, term):
+        term += 1
+    if c.alive(1):
+        await c.disk.set(1, full=ROOM)
+    return term
+
+
+async def die_alone(c: Any, seat: Seat, term: int) -> List[Seat]:
+    """Node 1's process dies when it syncs a vote, and starts: it finds in the
+    disk's cache what is no more durable than before."""
+    await c.disk.set(1, stay=1)
+    await c.crash_at(1, "sync", 1)
+    await grants(c, seat, term)
+    await c.power_cut(1)    # if it lives
+    await c.disk.set(1, stay=0)
+    await c.start(1)
+    return await sit(c, 2, 3)
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("A vote that the disk did not take is not given", part="A", points=2,
+      peers=[2, 3], config=FILES, worlds=("sim",), rule=DISK,
+      hint="What a failed sync covered is gone; what found no room has still "
+           "to be written. Neither is durable because the next sync succeeds, "
+           "nor is what a start has read: sync it before you count on it.",
+      about="term-kept")
+async def vote_on_bad_disk(c):
+    """A candidate asks while a sync fails, the disk is full, or node 1's process
+    dies, and is given an error; it asks again. If it gets the vote then, the
+    vote is there when node 1 is back."""
+    two, three = await sit(c, 2, 3)
+    await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
+    term = 10
+    for fault in ("a sync fails", "the next one fails", "full", "node 1 dies"):
+        term += 1
+        c.may_give_up(1)
+        if fault == "full":
+            term = await fill_up(c, two, term)
+        elif fault == "node 1 dies":
+            two, three = await die_alone(c, two, term)
+        else:
+            await c.disk.set(1, fail_at=1 if fault == "a sync fails" else 2)
+        asked = [await grants(c, two, term) for _ in range(3)]
+        c.note(f"{fault}: node 2 asks for the vote of term {term} three "
+               f"times, and gets it {sum(asked)} times")
+        two, three = await sit_after_fault(c, 2, 3)
+        msg = await three.ask_vote(term, 1, 1)
+        c.check(not (any(asked) and msg["granted"]),
+                expected=f"refused: node 2 has the vote of term {term}",
+                observed="granted")
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("A file whose sync failed is not counted on", part="A", points=1, nodes=1,
+      config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=DISK,
+      needs="serves",
+      hint="A new file needs two syncs, its own and its folder's. If one fails "
+           "the file, or its name, may be gone: make it again.",
+      about="power-cut")
+async def file_on_bad_disk(c):
+    """The n-th sync from now fails, for n from 1 to 12, while a few commands
+    come that need a file each, from 1 to 4; then the power is cut."""
+    await leads(c)
+    for n in range(1, 13):
+        for count in range(1, 5):
+            await c.disk.set(1, fail_at=n)
+            c.may_give_up(1)
+            for one in range(count):
+                made = await c.log.propose(1, b"%d %d %d" % (n, count, one)
+                                           + bytes(3000), SOON_S)
+                if made.outcome == "GONE":
+                    break
+            await c.power_cut(1)
+            await c.disk.set(1, fail_at=0)
+            await back(c)
+
+
+@test("A vote outlives the file that it was written to", part="B", points=1,
+      peers=[2, 3], config=FILES, rule=DURABLE,
+      needs="serves",
+      hint="A snapshot covers entries, not term, vote and the base's term: "
+           "write them again before the last file that holds them goes.",
+      about="vote-kept")
+async def vote_outlives_its_file(c):
+    """A vote; then entries over several files, a snapshot that covers them, and
+    more entries, so that old files are removed. The node dies."""
+    two, three = await sit(c, 2, 3)
+    msg = await two.ask_vote(5)
+    c.check(msg["granted"], expected="the vote", observed="refused")
+    data = [(5, one) for one in commands("entry", 60, size=250)]
+    data[40] = (5, bytes(FILES["segment_bytes"]))   # it begins a file
+    await two.give(5, 0, 0, data[:40], commit=40)
+    await c.until(lambda: any(act.index == 40 for act in c.log.acts(1)),
+                  what="entry 40 is applied", limit_s=SOON_S)
+    await take_snapshot(c)
+    for last in range(40, 60):
+        await two.give(5, last, 5, data[last:last + 1], commit=last)
+    two, three = await sit_again(c, 2, 3)
+    msg = await three.ask_vote(5, 60, 5)
+    await matches(c, two, 5, 40, 5, True, "the snapshot ends with it")
+    c.check(not msg["granted"] and msg["term"] == 5,
+            expected="refused, in term 5: node 2 has that vote",
+            observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
+                     f"{msg['term']}")
+
+
+async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
+    """A piece of a snapshot: what the node wants next; -1: it says nothing."""
+    data = state_of(commands("held", last))
+    msg = await said(c, seat, Method.INSTALL_SNAPSHOT, term=3, leader=seat.id,
+                     last_included_index=last, last_included_term=2,
+                     offset=start, done=end == len(data),
+                     data=data[start:end])
+    return msg["next_offset"] if msg else -1
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("A snapshot that the disk did not take is not there", part="B", points=1,
+      nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT,
+      hint="When an installation fails, nothing of the transfer is worth "
+           "anything: the next chunk is answered with next_offset 0.")
+async def install_on_bad_disk(c):
+    """The n-th sync after the last piece fails, for n from 1 to 6. The leader
+    sends that piece three times. If it is told that all is there, it is there
+    after a crash. At last a snapshot is half there when the node dies, on a disk
+    that keeps all that was written: it is removed."""
+    two, = await sit(c, 2)
+    for n in range(1, 7):
+        last = 10 * n
+        end = len(state_of(commands("held", last)))
+        c.may_give_up(1)
+        await sends(c, two, last, 0, 50)
+        await c.disk.set(1, fail_at=n)
+        told = [await sends(c, two, last, 50, end) for _ in range(3)]
+        c.note(f"sync {n} fails: the last piece of a snapshot up to {last}, "
+               f"three times: it wants {told} next")
+        two, = await sit_after_fault(c, 2)
+        if max(told) >= end:
+            await matches(c, two, 3, last, 2, True, "node 1 has said that it "
+                          "holds the snapshot that ends with it", COMPACT)
+    last, end = 70, len(state_of(commands("held", 70)))
+    await sends(c, two, last, 0, 50)
+    told_last = await sends(c, two, last, 50, end)
+    c.check(told_last == end, expected=f"on a disk that works a snapshot of "
+            f"{end} bytes arrives whole", observed=f"it wants {told_last} next")
+    mark = beginning(commands("held", 2))
+    most = await states_kept(c, mark)
+    await c.disk.set(1, through=1)
+    await sends(c, two, 80, 0, 50)
+    await sit_again(c, 2)
+    await nothing_left(c, mark, most)
+
+
+async def no_snapshot(c: Any, **fault: int) -> None:
+    """A command, and SNAPSHOT on a disk with a fault that prevents it."""
+    await write(c, [f"before {fault}".encode()])
+    await c.sleep(100)
+    before = await c.disk.files(1)
+    await c.disk.set(1, **fault)
+    reply = await snapshot_soon(c, 0)
+    left = [name for name, size in (await c.disk.files(1)).items()
+            if size > 0 and name not in before]
+    c.check(not c.alive(1) or reply != b"OK" and not left,
+            expected="an error, and no new file",
+            observed=f"{reply!r}, and {', '.join(left) or 'no new file'}")
+
+
+SHORT = 10    # commands of which the log is not yet too long, and then is
+
+
+# In the simulated world only: a machine's disk is not full on demand.
+@test("A snapshot that finds no room is tried again later, and taken then",
+      part="B", points=1, nodes=1, worlds=("sim",), rule=COMPACT, needs="serves",
+      config={**ALONE, "segment_bytes": 65536, "snapshot_log_bytes": 4096},
+      hint="If any step fails, the last snapshot and the log are as they were, no "
+           "half file is left, and the next attempt waits for a while.")
+async def snapshot_without_room(c):
+    """SNAPSHOT while a sync fails, and on a full disk. Then the log grows too
+    long, and for a while there is room for it, but for no snapshot. When there
+    is, one is taken within seconds. At last the snapshot's file is lost: what the
+    log lacks by then cannot be made up."""
+    await leads(c)
+    first = commands("first", SHORT, 300)
+    await write(c, first)
+    c.may_give_up(1)    # when a sync fails
+    await no_snapshot(c, fail_at=1, through=1)
+    await c.power_cut(1)
+    await c.disk.set(1, fail_at=0, through=0)
+    await back(c)
+    await no_snapshot(c, room=1000)
+    await c.disk.set(1, room=3000)
+    c.may_give_up(1)    # a log that takes more room than that
+    for command in commands("more", SHORT // 2, 300):
+        await propose_soon(c, command, 0)
+    since = (await c.disk.counts(1)).writes
+    has_ended = await c.ended(1, 1.0)
+    count = (await c.disk.counts(1)).writes - since
+    c.check(count <= MANY, expected=f"at most {MANY} writes in a second in which "
+            "nothing is proposed", observed=str(count))
+    if not has_ended:
+        await c.sleep(22_000)
+    await c.disk.set(1, full=ROOM)
+    if has_ended:
+        await back(c)
+    await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
+                              for act in latest_life(c, 1)),
+                  what="a snapshot is taken when there is room",
+                  limit_s=SOON_S / 2, hint="The pause between two attempts has "
+                  "a longest one.")
+    await take_snapshot(c)
+    await write(c, [b"behind it"])
+    await c.power_cut(1)
+    state = beginning(first)
+    await c.disk.restore(1, {name: data for name, data in
+                             (await c.disk.image(1)).items() if state not in data})
+    if not await try_start(c, 1):
+        await has_all(c, [1])
+
+
+@test("A piece that was overtaken disturbs no transfer", part="B", points=1,
+      peers=[2, 3], config=CALM, rule="docs/protocol.md, InstallSnapshot",
+      hint="Is it needed? Is it of the transfer under way, or of an older one?")
+async def overtaken_pieces(c):
+    """A snapshot of entries that the disk is still to take, and a crash; one of
+    entries that are in the log; then one that reaches further than 32 bits, with
+    a piece of an older one between its two."""
+    two, _ = await sit(c, 2, 3)
+    held, far = commands("held", 9), (1 << 32) + 9
+    await c.disk.set(1, sync_us=SLOW_US)
+    await two.send_append(5, 0, 0, [(5, one) for one in held[:4]])
+    msg = await two.install(5, 4, 5, state_of(held[:4])[:50], 0, False)
+    await c.disk.set(1, sync_us=0)
+    two, _ = await sit_again(c, 2, 3)
+    c.check(msg["next_offset"] != HELD or await two.has(5, 4, 5), rule=DURABLE,
+            expected="entries 1 to 4 are there: node 1 has said that it needs no "
+                     "snapshot of them", observed="they are not")
+    await two.give(5, 0, 0, [(5, one) for one in held[:4]])
+    data, old = state_of(held), state_of(held[:8])
+    for last, part, offset, wanted in (
+            (4, old[:50], 0, HELD), (far, data[:50], 0, 50), (8, old[:50], 0, 0),
+            (far, data[50:], 50, len(data))):
+        msg = await two.install(5, last, 5, part, offset, part == data[50:])
+        c.check(msg["next_offset"] == wanted,
+                expected=f"next_offset {wanted}", observed=str(msg["next_offset"]))
+    for _ in range(2):
+        await matches(c, two, 5, far, 5, True, "the snapshot ends with it")
+        two, _ = await sit_again(c, 2, 3)
+
+
+async def propose_soon(c: Any, data: bytes, wait_s: float) -> None:
+    """PROPOSE a little later, to a node that may be dead by then."""
+    await asyncio.sleep(wait_s)
+    if c.alive(1):
+        await c.log.propose(1, data, SOON_S)
+
+
+async def crash_among(c: Any, *tasks: Any) -> None:
+    """Does these things; somewhere in them node 1 dies, or it is killed when
+    they are done; it comes back, and as far as it has promised. What it has
+    applied is on record, for has_all at the test's end."""
+    await asyncio.gather(*tasks)
+    await c.power_cut(1)
+    await leads_again(c)
+    if c.log.reached(1) <= max([0, *(one.index for one in c.log.proposals)]):
+        await has_all(c, [1])
+
+
+# In the simulated world only: it counts writes and syncs.
+@test("A crash while files of the log come and go", part="B", points=1, nodes=1,
+      config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=KEPT,
+      needs="serves",
+      hint="A disk takes in any order what no sync has put in order. A file "
+           "may go only when what makes it unneeded is durable, and nothing "
+           "may count on a file or a batch that is not.")
+async def crash_among_files(c):
+    """Commands of about a kilobyte, and a snapshot among them, so that files
+    are begun, filled and removed at the same time. The node dies at some write,
+    sync or end of a sync, many times, and its disk keeps what it likes of
+    what was not synced."""
+    await leads(c)
+    for number in range(ROUNDS * 7 // 4):
+        await c.disk.set(1, torn=1, sync_us=2000)
+        await c.crash_at(1, c.rng.choice(["write", "sync", "synced"]),
+                         c.rng.randrange(1, 16))
+        await crash_among(
+            c, snapshot_soon(c, 0.001 * c.rng.randrange(30)),
+            *(propose_soon(c, b"%d.%d" % (number, one)
+                           + bytes(c.rng.randrange(500, 2000)),
+                           0.001 * c.rng.randrange(30)) for one in range(6)))
+    await has_all(c, [1])
+
+
+async def syncs(c: Any) -> int:
+    return (await c.disk.counts(1)).syncs
+
+
+async def propose_at_sync(c: Any, data: bytes, number: int,
+                          snapshot: "asyncio.Task[None]") -> None:
+    """PROPOSE as soon as the disk has begun so many syncs, or the snapshot, which
+    may take fewer than the first one, is there."""
+    while c.alive(1) and not snapshot.done() and await syncs(c) < number:
+        await asyncio.sleep(0.0005)
+    if c.alive(1):
+        await c.log.propose(1, data, SOON_S)
+
+
+# In the simulated world only: it counts writes and syncs.
+@test("A crash while the log is cut, and goes on", part="B", points=1,
+      nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
+      rule=KEPT, needs="serves",
+      hint="Until the first batch of a file is durable, the one before it must "
+           "stay, even if a snapshot covers all that there is, and the one "
+           "behind it must not be made.")
+async def crash_at_the_cut(c):
+    """A snapshot covers all that there is, in a few files; when it has begun
+    its last sync, a command comes that needs a new file, or, at the one before,
+    one that does not. The node dies three syncs later, and its disk keeps what
+    it likes of what was not synced. Many times."""
+    await leads(c)
+    await write(c, [b"first"])
+    await c.sleep(40)
+    before = await syncs(c)
+    await take_snapshot(c)
+    taken = await syncs(c) - before
+    for number in range(ROUNDS):
+        await write(c, [b"%d %d" % (number, one) + bytes(3000)
+                        for one in range(2)])
+        await c.sleep(40)  # no sync is under way any more
+        await c.disk.set(1, torn=1, sync_us=2000)
+        late, size = (taken - 1, 10) if number % 2 else (taken, 3000)
+        await c.crash_at(1, "sync", late + 3)
+        begun = await syncs(c)
+        snapshot = asyncio.ensure_future(snapshot_soon(c, 0))
+        await crash_among(
+            c, snapshot, propose_at_sync(c, b"%d" % number + bytes(size),
+                                         begun + late, snapshot))
+    await has_all(c, [1])

@@ -1,0 +1,220 @@
+"""Lab 4, part B: when a leader takes a snapshot and cuts its log, while peers
+lag. The test is in the place of four followers."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from conclave import SNAPSHOT, Frame, Method, test
+
+from .seat import Seat, sit
+from .send import lead_with_snapshot
+from .words import COMPACT, SOON_S, stopped, take_snapshot
+
+COMMAND = 16000         # bytes
+WORTH = 10 * COMMAND    # of log: more than a quarter of any ledger's state
+SEDATE = {"heartbeat_ms": 500, "election_min_ms": 1000,
+          "election_max_ms": 2000, "rpc_timeout_ms": 450,
+          "segment_bytes": 65536, "snapshot_log_bytes": WORTH,
+          "snapshot_chunk_bytes": 16384, "append_max_bytes": COMMAND,
+          "append_window": 1}
+TASK = "labs/4-persistence/README.md, Task 14: "
+SLOW, FAST, SILENT = "takes a byte of each chunk", "takes all", "is silent"
+
+
+def count_taken(c: Any) -> int:
+    """How many snapshots node 1 has taken."""
+    return sum(act.kind == SNAPSHOT for act in c.log.acts(1))
+
+
+class Lagger:
+    """A follower that stores snapshots, at some pace, and no entries."""
+
+    def __init__(self, seat: Seat) -> None:
+        self.seat = seat
+        self.pace = SLOW
+        self.offered = 0    # the last entry of the latest snapshot it was sent
+        self.has = 0        # that of the latest one that it has whole
+
+    def set_pace(self, pace: str) -> None:
+        self.pace = pace
+        self.seat.c.note(f"node {self.seat.id} {pace}")
+
+    async def serve(self) -> None:
+        """Answers for ever."""
+        while True:
+            frame = await self.seat.asked(limit_s=60)
+            if self.pace == SILENT or frame.method == Method.REQUEST_VOTE:
+                continue
+            if frame.method == Method.INSTALL_SNAPSHOT:
+                await self.take(frame)
+            elif frame.msg["prev_log_index"] > self.has:
+                await self.seat.reply(frame, success=False,
+                                      conflict_index=self.has + 1)
+            elif not frame.msg["entries"]:
+                await self.seat.accept(frame)
+
+    async def take(self, frame: Frame) -> None:
+        msg, count = frame.msg, len(frame.msg["data"])
+        self.offered = msg["last_included_index"]
+        if self.pace == SLOW:
+            count = min(count, 1)
+            await self.seat.c.sleep(200)
+        elif msg["done"]:
+            self.has = self.offered
+        await self.seat.reply(frame, next_offset=msg["offset"] + count)
+
+    async def finish(self) -> None:
+        """Takes the rest of the snapshot that it is sent."""
+        self.set_pace(FAST)
+        await self.seat.c.until(
+            lambda: self.has == self.offered, limit_s=SOON_S, rule=COMPACT,
+            what=f"node {self.seat.id} is sent all of a snapshot")
+
+
+class Turn:
+    """From one cut of node 1's log to the next. Node 3 has the snapshot, and
+    is sent another one when the log is cut; node 5 is still being sent it."""
+
+    def __init__(self, c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
+        self.c, self.two, self.three, self.five = c, two, three, five
+        self.base = three.offered
+        self.taken = count_taken(c)
+        self.grown = sum(len(one.data) for one in c.log.proposals
+                         if one.index > self.base)  # bytes behind the base
+
+    def has_waited(self) -> bool:
+        """Whether node 1 has taken no snapshot in this turn."""
+        return count_taken(self.c) == self.taken
+
+    def is_cut(self) -> bool:
+        return max(self.three.offered, self.five.offered) > self.base
+
+    async def grow(self, size: int) -> None:
+        """Commands, until the log has a size; node 1 has time to see that."""
+        c = self.c
+        with c.story.quiet():
+            while self.grown < size:
+                name = b"%d." % len(c.log.proposals)
+                await c.log.commit(name.ljust(COMMAND), among=[1])
+                self.grown += COMMAND
+        c.note(f"{self.grown // 1000} KB are committed behind entry "
+               f"{self.base}; snapshot_log_bytes is {WORTH // 1000} KB")
+        await c.sleep(2 * SEDATE["heartbeat_ms"])
+
+    async def one_more(self) -> None:
+        await self.grow(self.grown + COMMAND)
+
+    def check_waits(self, when: str) -> None:
+        self.c.check(
+            self.has_waited() or not self.is_cut(), node=1,
+            expected="node 5's transfer, which gets on, is not begun anew",
+            observed=f"{when}, node 1 took the next snapshot, and sent that")
+
+    async def check_cut(self) -> None:
+        """The log grows to three times its size, and a little more."""
+        if not self.is_cut():
+            await self.grow(3 * WORTH + 3 * COMMAND)
+        for _ in range(10):
+            if self.three.offered > self.base:
+                return
+            await self.c.sleep(SEDATE["heartbeat_ms"])
+        self.c.check(
+            False, node=1, expected=f"a log of {self.grown // 1000} KB is "
+            f"cut: node 3, which has all up to entry {self.base}, is sent a "
+            "newer snapshot", observed="it is not, after "
+            f"{count_taken(self.c) - self.taken} more were taken",
+            rule=TASK + "a log that is three times as long as it should be is "
+            "cut", hint="Neither the snapshot nor the cut waits for a peer "
+            "then. What was left for a peer before is part of the log.")
+
+
+# What may come when the next snapshot is due
+
+async def gets_on(turn: Turn) -> None:
+    """Node 5 takes its bytes as before."""
+
+
+async def ends_late(turn: Turn) -> None:
+    await turn.grow(5 * WORTH // 2)
+    if not turn.has_waited():
+        return
+    await turn.five.finish()
+    turn.five.set_pace(SLOW)
+    await turn.one_more()
+    turn.c.check(
+        not turn.is_cut(), node=1,
+        expected=f"node 5 is sent the entries behind {turn.base}, the last "
+        "one of its snapshot", observed="they are cut off: it is sent the "
+        "next snapshot", rule=TASK + "leave the log as it is for the peer "
+        "that was sent the last one", hint="When a transfer has ended, the "
+        "follower needs what came behind that snapshot.")
+
+
+async def breaks_off(turn: Turn) -> None:
+    turn.five.set_pace(SILENT)
+
+
+async def deposed(turn: Turn) -> None:
+    """Node 1 leads again when it has heard nothing more of node 2."""
+    await turn.two.append(turn.c.log.proposals[-1].term + 1)
+    await turn.c.sleep(2 * SEDATE["election_max_ms"])
+
+
+async def asked_for(turn: Turn) -> None:
+    await take_snapshot(turn.c)
+
+
+async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
+    """Three turns, in an order that is drawn."""
+    events = [gets_on, ends_late,
+              c.rng.choice([breaks_off, deposed, asked_for])]
+    c.rng.shuffle(events)
+    waits = False       # a former snapshot has waited
+    for event in events:
+        await c.until(lambda: five.offered == three.offered > three.has,
+                      what="nodes 3 and 5 are sent the latest snapshot",
+                      limit_s=SOON_S, rule=COMPACT)
+        await c.sleep(SEDATE["heartbeat_ms"])
+        turn = Turn(c, two, three, five)
+        await turn.grow(WORTH + COMMAND)
+        if waits and turn.grown == WORTH + COMMAND:
+            turn.check_waits("unlike in a former transfer")
+        has_waited = turn.has_waited()
+        waits = waits or has_waited
+        await three.finish()
+        three.set_pace(SLOW)
+        if three.has > turn.base:   # an earlier cut is not forbidden
+            turn, has_waited = Turn(c, two, three, five), False
+        await turn.one_more()
+        if has_waited:
+            turn.check_waits("when node 3's had ended")
+        await event(turn)
+        await turn.check_cut()
+        five.pace = SLOW
+
+
+# In the simulated world only: each chunk has to be answered in time.
+@test("The next snapshot waits for the slower of two transfers, not for ever",
+      part="B", points=1, nodes=5, peers=[2, 3, 4, 5], worlds=("sim",),
+      config=SEDATE, needs="send_in_chunks",
+      rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
+           "snapshot while a transfer gets on",
+      hint="Several peers may be sent the snapshot at once, and one transfer "
+           "follows another. Each counts as long as its peer accepts chunks.")
+async def two_transfers(c: Any) -> None:
+    """Two followers are sent a snapshot, and the log grows a little beyond
+    snapshot_log_bytes. One gets it all. If the next snapshot has waited so
+    far, it waits on. The other transfer goes on, ends, or breaks off;
+    or the leader is deposed, or asked for a snapshot. The log grows until it
+    is cut, and all begins again."""
+    two, three, four, five = await sit(c, 2, 3, 4, 5)
+    laggers = Lagger(three), Lagger(five)
+    tasks = [asyncio.ensure_future(work) for work in (
+        four.follow(), *(one.serve() for one in laggers))]
+    try:
+        tasks.append((await lead_with_snapshot(c, (two, three)))[2])
+        await take_turns(c, two, *laggers)
+    finally:
+        await stopped(tasks)

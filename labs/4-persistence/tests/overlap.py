@@ -1,0 +1,192 @@
+"""Lab 4, part B: another request comes while a follower waits for a step of
+its snapshot."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+from typing import Any, Awaitable, Callable
+
+from conclave import Method, test
+
+from .leader import ENTRY_TERM, Leader, Transfer
+from .steps import LAST_MS, STEP_MS, STEPS, begin, next_state
+from .words import CALM, INSTALL, PATIENT, stopped
+
+AT_ONCE = ("labs/4-persistence/README.md, Whose turn it is: a follower may "
+           "take a snapshot of its own, receive one, and serve two copies of "
+           "the same chunk, all at once")
+
+
+# What may come while a snapshot is installed
+
+async def a_candidate(lead: Leader, it: Transfer) -> None:
+    lead.term += 1
+    await lead.ask(lead.three, Method.REQUEST_VOTE, "RequestVote", candidate=3,
+                   term=lead.term, last_log_index=lead.top,
+                   last_log_term=ENTRY_TERM)
+
+
+async def candidates(lead: Leader, it: Transfer) -> None:
+    async def later(steps: int) -> None:
+        await lead.c.sleep(steps * STEP_MS)
+        await a_candidate(lead, it)
+
+    await asyncio.gather(*map(later, range(0, 12, 2)))
+
+
+async def commit_short(lead: Leader, it: Transfer) -> None:
+    await lead.append(it.last - 1, commit=it.last - 1)
+
+
+async def entries_beyond(lead: Leader, it: Transfer) -> None:
+    await lead.append(it.last + 2, commit=it.last - 2)
+
+
+async def commit_beyond(lead: Leader, it: Transfer) -> None:
+    await lead.append(it.last + 2, commit=it.last + lead.c.rng.randrange(2))
+
+
+async def a_copy(lead: Leader, it: Transfer) -> None:
+    await lead.chunk(copy.copy(it))
+
+
+async def a_newer_one(lead: Leader, it: Transfer) -> None:
+    lead.term += 1
+    await lead.finish(
+        lead.transfer(it.last + 2, next_state(lead), 2, lead.three))
+
+
+async def its_own(lead: Leader, it: Transfer) -> None:
+    await lead.snapshot()
+
+
+Event = Callable[[Leader, Transfer], Awaitable[None]]
+
+
+async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
+                  ) -> bool:
+    """A new leader's snapshot is installed on a slow disk, and an event comes
+    after a while: whether that was before the transfer's end."""
+    c = lead.c
+    await lead.go_on()
+    await c.disk.set(1, sync_us=1000 * STEP_MS, op_us=1000 * STEP_MS)
+    lead.term += 1
+    it = lead.transfer(lead.top + 4, next_state(lead), 2)
+    transfer = asyncio.ensure_future(lead.finish(it))
+    await asyncio.wait([transfer], timeout=after_ms / 1000)
+    beside = [] if transfer.done() else [
+        asyncio.ensure_future(event(lead, it))]
+    try:
+        await transfer
+        if not crashes:
+            await asyncio.gather(*beside)
+    finally:
+        await stopped(beside)
+    lead.term += 1      # node 2 leads again
+    if crashes:
+        await lead.restart()
+    else:
+        await c.disk.set(1, sync_us=0, op_us=0)
+        await lead.check_log(INSTALL + ", rule 6: what follows the snapshot's "
+                             "last entry stays")
+    return bool(beside)
+
+
+# In the simulated world only: it needs a disk whose every step is slow.
+@test("Whatever comes while a snapshot is installed, each answer is true",
+      part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
+      worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks",
+      hint="After each await_ the term, the log and the machine may be "
+           "others. What was found before it has to be asked again, and what "
+           "an answer shows has to be durable, whenever it came.")
+async def any_step_overlaps(c: Any) -> str:
+    """During each operation of the disk in turn come candidates, entries that
+    reach beyond the snapshot or end before it, their commit, a copy of the
+    chunk, the next leader's snapshot, or SNAPSHOT. The node goes on, or loses
+    its power when it has answered the transfer's last chunk."""
+    lead = await begin(c)
+    tried = 0
+    for event, crashes, stride in (
+            (a_candidate, True, 2), (candidates, True, 3),
+            (entries_beyond, True, 1), (entries_beyond, False, 3),
+            (commit_beyond, False, 2), (commit_short, False, 3),
+            (a_copy, True, 3), (a_newer_one, False, 3), (its_own, False, 3)):
+        for step in range(c.rng.randrange(stride), STEPS, stride):
+            tried += 1
+            if c.now_ms() > LAST_MS or not await overlap(
+                    lead, event, STEP_MS * step + STEP_MS // 2, crashes):
+                break
+        await lead.go_on()
+        await lead.restart()
+    return f"{tried} moments"
+
+
+async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
+    """For three election timeouts a chunk comes every heartbeat interval, of
+    which the leader waits for none. Node 1 must not stand for election."""
+    c, seen = lead.c, len(lead.c.frames)
+    c.note(f"node 2 sends the same chunk every {PATIENT['heartbeat_ms']} ms, "
+           f"while {why}")
+    part = it.state[it.offset:it.offset + it.chunk_bytes]
+    for _ in range(3 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]):
+        await lead.two.send(
+            Method.INSTALL_SNAPSHOT, budget_ms=PATIENT["rpc_timeout_ms"],
+            term=it.term, leader=2, last_included_index=it.last,
+            last_included_term=ENTRY_TERM, offset=it.offset, data=part,
+            done=it.offset + len(part) == len(it.state))
+        await c.sleep(PATIENT["heartbeat_ms"])
+    await c.disk.set(1, sync_us=0, op_us=0)
+    for _ in range(20):   # what waited for the disk ends
+        await lead.two.send_append(it.term)
+        await c.sleep(PATIENT["heartbeat_ms"])
+    term = max((frame.msg["term"] for frame in c.frames[seen:]
+                if frame.frm == 1 and "term" in (frame.msg or {})), default=0)
+    c.check(term <= it.term, node=1, expected=f"node 1 hears its leader while "
+            f"{why}", observed=f"it has stood for election, in term {term}")
+
+
+# In the simulated world only: it needs a slow disk, and a punctual sender.
+@test("A chunk is a sign of the leader, however long it has to wait", part="B",
+      points=1, peers=[2, 3], config=PATIENT, worlds=("sim",), about="silence",
+      rule="labs/4-persistence/README.md, Where others fell: a chunk is a "
+           "sign of a leader, and the disk may be slow",
+      needs="install_in_chunks",
+      hint="Call election_heard_leader when a chunk comes, before any await_.")
+async def heard_while_busy(c: Any) -> None:
+    """Nothing but chunks comes, while the disk takes longer than an election
+    timeout: for a new term, for the node's own snapshot, for a chunk, for the
+    installation; or the chunk is not needed. Then chunks of a deposed leader
+    come, which are no sign."""
+    lead = Leader(c)
+    lead.term = 50      # node 1 may have campaigned
+    await lead.sit()
+    for why, chunks, ahead in (
+            ("a new term is synced", 2, 2), ("it takes a snapshot", 2, 2),
+            ("a chunk is written", 3, 2), ("it installs", 1, 2),
+            ("it needs nothing of that snapshot", 2, 0)):
+        await lead.go_on()
+        lead.term += why == "a new term is synced"
+        it = lead.transfer(lead.top + ahead, next_state(lead), chunks)
+        if chunks == 3:
+            await lead.chunk(it)
+        await c.disk.set(1, sync_us=700_000, op_us=700_000)
+        taking = [asyncio.ensure_future(lead.snapshot())
+                  for _ in range(why == "it takes a snapshot")]
+        await c.sleep(1)
+        await repeat_chunk(lead, it, why)
+        await asyncio.gather(*taking)
+    await lead.two.append(lead.term + 1)
+    c.note(f"node 3 sends chunks of term {lead.term}, which is over")
+    seen = len(c.frames)
+    for _ in range(5 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]):
+        await lead.three.send(
+            Method.INSTALL_SNAPSHOT, term=lead.term, leader=3, data=b"a part",
+            last_included_index=lead.top + 9, last_included_term=ENTRY_TERM)
+        await c.sleep(PATIENT["heartbeat_ms"])
+        if any(one.method == Method.REQUEST_VOTE for one in c.frames[seen:]):
+            return
+    c.check(False, node=1, expected="node 1 stands for election",
+            observed="it has not, after five election timeouts",
+            rule="labs/2-election/election.h, election_heard_leader",
+            hint="A chunk of a term that is over is no sign of a leader.")

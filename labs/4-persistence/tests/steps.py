@@ -1,0 +1,272 @@
+"""Lab 4, part B: each step of a follower's snapshot fails in turn."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Awaitable, Dict, Optional
+
+from conclave import test
+
+from .leader import FILLER, ROOM, Leader, Transfer, filled_state
+from .seat import sit_or_refused
+from .words import CALM, DISK, TAKEN, nothing_left, states_kept
+
+STEPS = 60        # of a snapshot: later ones are not tried
+STEP_MS = 2       # what an operation of a slow disk takes; a sync up to twice
+BESIDE_MS = range(-15, 6, STEP_MS)  # from an entry to a snapshot; mid-step
+LAST_MS = 35_000  # of virtual time: a node with many steps is not tried longer
+FILE = CALM["segment_bytes"]
+LARGE = 1150_000  # bytes of a state that is not synced at once
+LARGE_CHUNKS = 12  # all but the last are more than a megabyte
+ANY_STEP = ("labs/4-persistence/README.md, Task 10: if any step fails, the "
+            "last snapshot and the log are as they were, and no half file is "
+            "left")
+
+Fault = Dict[str, Any]
+
+
+async def begin(c: Any, state: Optional[bytes] = None) -> Leader:
+    """Node 1 has a snapshot, and no log before it."""
+    lead = Leader(c)
+    await lead.sit()
+    await lead.finish(lead.transfer(5, state or next_state(lead), 5))
+    return lead
+
+
+def next_state(lead: Leader) -> bytes:
+    """Most are shorter than the one before: what is left of that would show.
+    """
+    return filled_state(lead.top + 1, 2000 - 30 * (lead.top % 60))
+
+
+async def with_fault(lead: Leader, fault: Fault, work: Awaitable[Any]) -> Any:
+    """Something is done on a disk with a fault, which is gone afterwards."""
+    lead.may_end = True
+    if lead.c.alive(1):
+        lead.c.may_give_up(1)
+    await lead.c.disk.set(1, **fault)
+    result = await work
+    await lead.c.disk.set(1, error_at=(0, 0), fail_at=0, fail_shared=0,
+                          full=ROOM)
+    return result
+
+
+async def until_it_stalls(lead: Leader, it: Transfer) -> None:
+    """Chunks, up to the first that takes the transfer no further."""
+    while not it.has_ended and await lead.chunk(it):
+        pass
+
+
+async def count_of(lead: Leader, kind: str, work: Awaitable[Any]) -> int:
+    """How many operations, or syncs, something takes on a disk that works."""
+    before = getattr(await lead.c.disk.counts(1), kind)
+    await work
+    return min(STEPS, getattr(await lead.c.disk.counts(1), kind) - before)
+
+
+async def take_at_last(lead: Leader) -> None:
+    """SNAPSHOT on a disk that works again."""
+    for _ in range(3):
+        if await lead.snapshot() or not await lead.has_log():
+            return
+    lead.c.check(False, expected="a snapshot is taken: the disk works, and "
+                 "the log takes entries", observed="three errors", rule=TAKEN)
+
+
+async def restart_at_once(lead: Leader, is_taken: bool) -> None:
+    """All that node 1 has done to its files is durable, and it starts again.
+    """
+    c, last = lead.c, lead.look()
+    await lead.has_log()   # a cut that is only in memory goes with this entry
+    await c.sleep(20)
+    await c.disk.set(1, through=1)
+    left = [name for name, data in (await c.disk.image(1)).items()
+            if FILLER in data and lead.command(last) in data] \
+        if not is_taken and c.alive(1) else []
+    await c.disk.set(1, through=0)
+    await lead.restart()
+    c.check(not left or lead.began_with >= last, rule=ANY_STEP, node=1,
+            expected="a snapshot that is not taken leaves no file",
+            observed=f"{', '.join(left)} holds its state")
+
+
+async def failed_take(lead: Leader, fault: Fault, then: str) -> None:
+    """SNAPSHOT meets a fault, between two chunks of a transfer."""
+    await lead.go_on()
+    it = lead.transfer(lead.top + 2, next_state(lead), 2)
+    if then == "go on":
+        await lead.chunk(it)
+    is_taken = await with_fault(lead, fault, lead.snapshot())
+    if then == "restart":
+        await restart_at_once(lead, is_taken)
+        return
+    if then == "go on":
+        await lead.finish(it)
+        await lead.go_on()
+    await take_at_last(lead)
+    await lead.restart()
+
+
+async def failed_install(lead: Leader, fault: Fault, then: str) -> None:
+    """A new leader's transfer meets a fault. A longer one has broken off
+    before."""
+    await lead.go_on()
+    await lead.chunk(lead.transfer(lead.top + 1, filled_state(1, 4200), 2))
+    lead.term += 1
+    it = lead.transfer(lead.top + 1, next_state(lead), 3)
+    await with_fault(lead, fault, until_it_stalls(lead, it))
+    if then == "restart":
+        await restart_at_once(lead, True)
+        return
+    await lead.finish(it)
+    await lead.go_on()
+    await lead.restart()
+
+
+async def die_alone(lead: Leader, n: int) -> None:
+    """Node 1's process dies at the n-th sync of an entry and of the snapshot
+    after it. The next one reads all that was written."""
+    c = lead.c
+    lead.may_end = True
+    await c.disk.set(1, stay=1)
+    await c.crash_at(1, "sync", n)
+    await lead.append(lead.stored + 1, 0)
+    await lead.snapshot()
+    await c.power_cut(1)    # if it lives
+    await c.disk.set(1, stay=0)
+
+
+async def two_halves(lead: Leader, n: int) -> None:
+    """Node 1 dies in a transfer, and in a snapshot of its own."""
+    c = lead.c
+    await lead.go_on()
+    await c.disk.set(1, through=1)
+    most = await states_kept(c, FILLER)
+    await lead.chunk(lead.transfer(lead.top + 2, next_state(lead), 2))
+    await die_alone(lead, n)
+    await c.start(1)
+    await lead.sit()
+    await nothing_left(c, FILLER, most)
+    await c.disk.set(1, through=0)
+    await lead.restart()
+
+
+async def failed_start(lead: Leader, fault: Fault, dies_at: int = 0) -> None:
+    """A start meets a fault. The node refuses, or has all that it promised.
+    """
+    c = lead.c
+    await lead.go_on()
+    await (die_alone(lead, dies_at) if dies_at else c.power_cut(1))
+    seats = await with_fault(lead, fault, sit_or_refused(c, 2, 3))
+    if seats:
+        lead.two, lead.three = seats
+        c.may_give_up(1)
+        await lead.check_promises()
+        await lead.go_on()
+    await lead.restart()
+
+
+async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
+                         is_sent: bool) -> None:
+    """A snapshot is taken or installed on a slow disk, some time after an
+    entry has made the log begin a file. A sync of the folder fails that covers
+    names of both. Then one more entry needs a file, and the power fails."""
+    c = lead.c
+    await lead.go_on()
+    await c.sleep(20)
+
+    async def entry(wait_ms: int) -> None:
+        await c.sleep(wait_ms)
+        lead.sizes.setdefault(lead.stored + 1, FILE * 3 // 4)
+        await lead.append(lead.stored + 1, 0)
+
+    async def snapshot() -> None:
+        await c.sleep(max(0, after_ms))
+        await (lead.chunk(it) if it else lead.snapshot())
+
+    it = lead.transfer(lead.top + 2, next_state(lead), 1) if is_sent else None
+    fault = {"fail_shared": 1, "op_us": 1000 * STEP_MS, "sync_us": sync_us}
+    await with_fault(lead, fault,
+                     asyncio.gather(snapshot(), entry(max(0, -after_ms))))
+    await entry(0)
+    await lead.restart()
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("Whichever step of a snapshot fails, nothing else is harmed", part="B",
+      points=1, peers=[2, 3], config={**CALM, "snapshot_log_bytes": 1 << 20},
+      worlds=("sim",), rule=ANY_STEP, needs="install_in_chunks",
+      hint="Every function of disk.h can fail, a removal too. What do memory "
+           "and the folder say afterwards, of the last snapshot and of a "
+           "transfer? A failed sync of the folder takes along every name that "
+           "was not durable, whoever has made it.")
+async def any_step_fails(c):
+    """A follower takes a snapshot, or is sent one, and the n-th operation of
+    its disk fails, for every n; or two in a row, or the disk is full. Then it
+    is restarted, or asked again, or the transfer goes on. It may answer with
+    errors or end itself; what it says must be so, and it must start again.
+    The same for the operations of a start, and for a sync of the folder that
+    the log and a snapshot share."""
+    lead = await begin(c)
+    await lead.go_on()
+    takes = await count_of(lead, "operations", lead.snapshot())
+    lead.term += 1
+    installs = await count_of(lead, "operations", lead.finish(
+        lead.transfer(lead.top + 1, next_state(lead), 3)))
+    await lead.go_on()
+    starts = await count_of(lead, "operations", lead.restart())
+    cases = [(failed_start, {"error_at": (n, 1)})
+             for n in range(1, starts + 1)]
+    cases += [(failed_take, {"error_at": (n, row)}, then)
+              for n in range(1, takes + 1)
+              for row, then in ((1, "restart"), (1, "again"),
+                                (1, "go on"), (2, "go on"))]
+    cases += [(failed_install, {"error_at": (n, row)}, then)
+              for n in range(1, installs + 1)
+              for row, then in ((1, "restart"), (1, "go on"), (2, "go on"))
+              if row == 1 or c.rng.random() < 0.25]
+    cases += [(failed_take, {"room": 0}, "go on"),
+              (failed_install, {"room": 0}, "go on")]
+    cases += [(failed_start, {"fail_at": n}, dies_at)
+              for n in (1, 2) for dies_at in range(1, 5)]
+    cases += [(two_halves, n) for n in (2, 3)]
+    cases += [(beside_the_log, after_ms, 0, False) for after_ms in BESIDE_MS]
+    tried = 0
+    for case, *details in cases:
+        if c.now_ms() < LAST_MS:
+            await case(lead, *details)
+            tried += 1
+    return f"{tried} faults"
+
+
+# In the simulated world only: a machine's disk does not fail on demand.
+@test("No sync of a large snapshot fails unnoticed", part="B", points=1,
+      peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
+      worlds=("sim",), rule=DISK, needs="install_in_chunks",
+      hint="The last sync of a file does not make up for an earlier one that "
+           "has failed, nor does your sync of the folder for the log's.")
+async def large_on_bad_disk(c):
+    """A state of more than a megabyte is taken, and then installed. The n-th
+    sync fails, for every n but the last two, which a small state has as well.
+    The transfer goes on, and then the power fails. Before, a sync of the
+    folder fails that the log and a snapshot share; here the log has no old
+    files to use again."""
+    lead = await begin(c)
+    for after_ms in BESIDE_MS:
+        await beside_the_log(lead, after_ms, 1000 * STEP_MS,
+                             c.rng.random() < 0.5)
+    lead.has_no_ops = True
+    state = filled_state(1, LARGE)
+    installs = await count_of(lead, "syncs", lead.finish(
+        lead.transfer(lead.top + 1, state, LARGE_CHUNKS)))
+    await lead.go_on()
+    takes = await count_of(lead, "syncs", lead.snapshot())
+    for n in range(1, takes - 1):
+        await lead.go_on()
+        await with_fault(lead, {"fail_at": n}, lead.snapshot())
+        await lead.restart()
+    for n in range(1, installs - 1):
+        it = lead.transfer(lead.top + 1, state, LARGE_CHUNKS)
+        await with_fault(lead, {"fail_at": n}, until_it_stalls(lead, it))
+        await lead.finish(it)
+        await lead.restart()

@@ -1,0 +1,226 @@
+"""Lab 5, part A: commands that are drawn, each judged by a model."""
+
+from __future__ import annotations
+
+from typing import Any, Dict, List, Optional, Sequence, Tuple
+
+from conclave import RespError, test
+from conclave.common.resp import encode_command
+from conclave.language.client import describe, describe_reply
+
+from .store_model import (READS, SESSIONS_MAX, Model, Words, draw, in_words,
+                          is_so)
+from .words import (ALONE, BOUND, COMMANDS, EXPIRY, ONCE, STATE,
+                    VERSIONS, leader, says, version_of)
+
+KEYS = ("a", "b", "c")
+WRITES = ("SET", "SET", "DEL", "INCRBY", "INCRBY", "APPEND", "CAS", "PEXPIRE")
+Why = Tuple[str, Optional[str]]    # a rule, and a hint
+
+
+class Drawn:
+    """One node, a client who sends drawn commands, and what they must do."""
+
+    def __init__(self, c: Any, node: int, version: int) -> None:
+        self.c, self.rng, self.node = c, c.rng, node
+        self.model = Model(version)
+        self.model.answer(("SET", "who leads", b"?"))
+        self.given: List[int] = []                       # sessions
+        self.asked: Dict[Tuple[int, int], Words] = {}    # their requests
+        self.is_restored = False      # and nobody has looked since
+        self.was_left_out = False     # the last transaction's commands
+
+    async def pass_expiries(self) -> None:
+        """Waits until keys that are about to go have gone."""
+        while True:     # after a wait, another key may be near its end
+            self.model.now_ms = self.c.now_ms()
+            ends = [pair.goes_ms for pair in self.model.keys.values()
+                    if pair.goes_ms and pair.goes_ms < self.c.now_ms() + 500]
+            if not ends:
+                return
+            gone_ms = max(ends) + 100 + self.model.late_ms()
+            await self.c.sleep(max(0, gone_ms - self.c.now_ms()))
+            self.model.now_ms = max(ends)   # later ones have their own wait
+            self.model.expire()
+
+    async def send(self, commands: Sequence[Words]) -> None:
+        """Commands in one packet."""
+        await self.pass_expiries()
+        client = await self.c.client(self.node)
+        await client.send(b"".join(encode_command(*one) for one in commands))
+        replies = [await client.reply() for _ in commands]
+        client.close()
+        self.model.answered(self.c.now_ms())
+        for words, reply in zip(commands, replies):
+            self.c.note(f"of one packet: {describe(words)} -> "
+                        f"{describe_reply(reply)}")
+        for words, reply in zip(commands, replies):
+            self.judge(words, reply)
+
+    def versions(self, keys: Sequence[str]) -> List[int]:
+        """Of some keys; 0: there is no such key."""
+        return [self.model.keys[key].version if key in self.model.keys else 0
+                for key in keys]
+
+    async def transact(self) -> None:
+        """WATCH, perhaps another client's command, MULTI, commands and EXEC:
+        an entry with checks, on some of which others hang."""
+        client = await self.c.client(self.node)
+        keys = self.rng.sample(KEYS, self.rng.randint(1, 2))
+        await self.pass_expiries()
+        await client.cmd("WATCH", *keys)
+        self.c.note(f"WATCH {' '.join(keys)}")
+        watched = self.versions(keys)
+        if self.rng.random() < 0.6:
+            await self.send([draw(self.rng, self.model, keys * 2, WRITES)])
+        commands = [draw(self.rng, self.model, KEYS, words) for words in
+                    (("MSETNX", "SET"), ("MSETNX", "GET"), WRITES, WRITES)]
+        await self.pass_expiries()
+        await client.send(b"".join(encode_command(*one) for one in
+                                   (("MULTI",), *commands, ("EXEC",))))
+        replies = [await client.reply() for _ in range(len(commands) + 2)][-1]
+        client.close()
+        self.model.answered(self.c.now_ms())
+        self.c.note(f"MULTI, {', '.join(map(describe, commands))}, EXEC -> "
+                    f"{describe_reply(replies)}")
+        is_done = watched == self.versions(keys)
+        self.c.check(
+            isinstance(replies, list) if is_done else replies is None,
+            expected="EXEC is done: the watched keys have their versions"
+            if is_done else
+            "EXEC is answered by nil: a watched key has another version",
+            observed=describe_reply(replies), node=self.node, rule=COMMANDS)
+        for words, reply in zip(commands, replies or ()):
+            self.judge(words, reply)
+        self.was_left_out = not is_done
+        await self.send([("GETM", key) for key in KEYS])
+        self.was_left_out = False
+
+    def judge(self, words: Words, reply: Any) -> None:
+        """A command's answer is the model's."""
+        is_new = words[0] != "REQ" or self.model.is_new(*words[1:3])
+        wanted = self.model.answer(words)
+        error = str(reply) if isinstance(reply, RespError) else ""
+        rule, hint = self.why(words, wanted, reply) if is_new else (
+            ONCE, "Of each session the last request done is known, and its "
+            "own answer: no other one's of the same entry.")
+        if (wanted == "NOSESSION") != error.startswith("NOSESSION"):
+            rule, hint = BOUND, (
+                "Who has written nothing for the longest is forgotten. A read "
+                "is no write, nor is a request that is told KV_OLD_SEQUENCE.")
+        self.c.check(
+            is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
+            expected=f"{describe(words)} is answered by {in_words(wanted)}",
+            observed=f"node {self.node} answered {describe_reply(reply)}")
+
+    def why(self, words: Words, wanted: Any, reply: Any) -> Why:
+        """Whose rule a wrong answer breaks."""
+        if words[0] == "SESSION":
+            return VERSIONS, "A session's number is a version, the next one."
+        if self.was_left_out:
+            return COMMANDS, ("EXEC was refused: all commands that hang on "
+                              "its KV_CHECK are left out, a KV_CHECK among "
+                              "them too.")
+        if self.is_restored:
+            return STATE, ("The node has started again since. What does its "
+                           "snapshot leave out, what does it count anew?")
+        if self.model.gone and words[0] in READS:
+            return EXPIRY, (f"{' and '.join(self.model.gone)} had expired. "
+                            "Any read that finds the time come puts it into "
+                            "the log.")
+        if words[0] == "GETM" and wanted and isinstance(reply, list) and \
+                reply[0] == wanted[0]:
+            return VERSIONS, "Every write takes the next number, reads none."
+        return COMMANDS, None
+
+    async def look(self, first: int) -> None:
+        """All that there is, read at once; another kind of read is first."""
+        reads: List[Words] = [("DBSIZE",), ("MGET", *KEYS), ("EXISTS", *KEYS)]
+        reads += [(word, key) for key in KEYS
+                  for word in ("GET", "GETM", "PTTL")]
+        await self.send(sorted(
+            reads, key=lambda one: one[0] != READS[first % len(READS)]))
+        self.is_restored = False
+        self.model.gone.clear()
+
+    async def restart(self) -> None:
+        """Perhaps from a snapshot."""
+        if self.rng.random() < 0.7:
+            await says(self.c, self.node, b"OK", "SNAPSHOT", rule=STATE)
+        if self.rng.random() < 0.5:
+            await self.send([self.command()])
+        await self.c.restart(self.node)
+        await leader(self.c)
+        self.model.restarted(self.c.now_ms())
+        self.model.answer(("SET", "who leads", b"?"))
+        self.is_restored = True
+
+    async def open_session(self) -> None:
+        """One more session. Before it each of the others writes, and the
+        first of them asks what is no write; then each is asked for."""
+        held = list(self.model.sessions)
+        self.rng.shuffle(held)
+        packet = [self.request_of(session, 2) for session in held]
+        if held and self.rng.random() < 0.7:
+            await self.send(packet)
+            # Not its last request again: kits before 1.2 did not say whether
+            # that counts when it comes to who is forgotten.
+            old = self.request_of(held[0], -1)
+            packet = [old, ("REQ", held[0], old[2] + 2, "GET", "a")]
+            if self.rng.random() < 0.3:
+                await self.send(packet)
+                await self.restart()
+                packet = []
+        await self.send([*packet, ("SESSION",)])
+        self.given = sorted({*self.given, *self.model.sessions})
+        if held:
+            await self.send([self.request_of(session) for session in held])
+
+    def command(self) -> Words:
+        """Any, without a session."""
+        return draw(self.rng, self.model, KEYS, (*READS, *WRITES, "MSETNX"))
+
+    def request(self) -> Words:
+        """A session's, perhaps asked before; or another command."""
+        if not self.given or self.rng.random() < 0.3:
+            return self.command()
+        return self.request_of(
+            self.rng.choice(self.given[-SESSIONS_MAX - 1:]),
+            self.rng.choice((-1, 0, 0, 1, 1, 1, 2 ** 33)))
+
+    def request_of(self, session: int, step: int = 1) -> Words:
+        """A session's next request, or one so many steps from its last."""
+        done = self.model.sessions.get(session, (0, None))[0]
+        number = max(1, done + step)
+        words = self.asked.setdefault(
+            (session, number), draw(self.rng, self.model, KEYS, WRITES))
+        return ("REQ", session, number, *words)
+
+
+async def drawn(c: Any) -> Drawn:
+    """One node that leads, and its model."""
+    one = await leader(c)
+    return Drawn(c, one, await version_of(c, one, "who leads", b"?") - 1)
+
+
+@test("Whatever is asked together, each command does what it says", part="A",
+      points=3, nodes=1, config=ALONE, worlds=("sim",), seeds=4,
+      needs="sets_and_gets", rule=COMMANDS)
+async def any_commands(c):
+    """Packets of up to six drawn commands on three keys, with numbers of up to
+    64 bits and times to live; the node starts again in between, or time
+    passes; and transactions, of which some are refused. A model says what each
+    is answered."""
+    one = await drawn(c)
+    for turn in range(10):
+        for _ in range(c.rng.randint(1, 4)):
+            await one.send([one.command() for _ in range(c.rng.randint(1, 6))])
+        await one.transact()
+        if c.rng.random() < 0.3:
+            await one.restart()
+        else:
+            await c.sleep(1200)
+        await one.look(turn)
+    for first in READS.index("DBSIZE"), c.rng.randrange(len(READS)):
+        await one.send([("SET", "a", b"x", "PX", 100)])
+        await one.look(first)

@@ -1,0 +1,113 @@
+"""Lab 5, part C: what many clients see is what one store would say.
+
+Each test ends with the judgement of all that its clients saw (docs/checking.md).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from conclave import Clients, exploration, test
+
+from .words import BRISK, EXPIRY, READS, equal_states, others
+
+async def finish(c: Any, clients: Clients, least: int) -> None:
+    """All is healed and runs; they end, and the replicas are the same."""
+    await c.heal()
+    for node in c.ids:
+        if not c.alive(node):
+            await c.start(node)
+    await c.until(lambda: clients.done >= least,
+                  what=f"{least} operations were answered")
+    await clients.stop()
+    c.note(f"{clients.done} operations in all")
+    await equal_states(c)
+
+
+@test("Many clients of few keys see one store", part="C", points=2, nodes=3,
+      config=BRISK, needs="sets_and_gets", rule=READS)
+async def many_clients(c):
+    """Nothing is broken. One client writes, and at once others read, each at
+    another node; then five clients read, write, append, compare and set."""
+    kv, readers = c.kv.client(), {node: c.kv.client() for node in c.ids}
+    for number in range(10):
+        await kv.set("x", f"mark {number}")
+        await asyncio.gather(*(reader.ask(node, "GET", "x")
+                               for node, reader in readers.items()))
+    await finish(c, Clients(c, 5), 200)
+
+
+@test("On links that lose, repeat, delay and reorder, too", part="C", points=1,
+      nodes=3, config=BRISK, needs="sets_and_gets", rule=READS)
+async def unreliable_links(c):
+    """A tenth of all messages is lost, a tenth comes twice, some are late."""
+    await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30",
+                 chunk=400)
+    await finish(c, Clients(c, 4), 100)
+
+
+@test("While partitions move", part="C", points=2, nodes=5, config=BRISK,
+      needs="sets_and_gets", rule=READS)
+async def partitions(c):
+    """Six times the nodes fall apart in another way, the leader on the smaller
+    side where it can be."""
+    clients = Clients(c, 4, pace_ms=40)
+    kv = c.kv.client()
+    kv.answer_s = 0.3
+    for number in range(6):
+        await kv.set("x", f"mark {number}")
+        near = [kv.found] + c.rng.sample(others(c, kv.found), 1)
+        await c.partition(near, others(c, *near))
+        await c.sleep(c.rng.randint(200, 700))
+    await finish(c, clients, 60)
+
+
+@test("While leaders crash", part="C", points=2, nodes=3, config=BRISK,
+      needs="sets_and_gets", rule=READS)
+async def crashes(c):
+    """Four times whoever leads is killed, and comes back, and clocks jump. One
+    client watches keys expire."""
+    clients = Clients(c, 4)
+    mortal = asyncio.ensure_future(_mortal(c, clients))
+    kv = c.kv.client()
+    for number in range(4):
+        await kv.set("x", f"mark {number}")
+        one = kv.found
+        await c.sleep(c.rng.randint(0, 60))
+        await c.kill(one)
+        await c.sleep(c.rng.randint(0, 250))
+        await c.start(one)
+        await c.jump_wall(one, c.rng.choice([-60_000, 500, 60_000]))
+    await finish(c, clients, 60)
+    await mortal
+
+
+async def _mortal(c: Any, others_too: Clients) -> None:
+    """Sets a key that expires, and reads it: once gone, it stays gone. How long
+    it lives is not judged, for the clocks jump."""
+    kv = c.kv.client()
+    kv.answer_s = 0.3
+    await kv.open_session()   # else a late copy of SET would set it again
+    for number in range(1000):
+        key, is_gone = f"mortal {number}", False
+        await kv.run("SET", key, "x", "PX", c.rng.choice([40, 300, 2000]))
+        for _ in range(8):
+            if not others_too.goes_on:
+                return
+            value = await kv.run("GET", key)
+            c.check(value in ((None,) if is_gone else (None, b"x")),
+                    expected=f"'{key}', which nobody sets again, is "
+                    + ("gone for good" if is_gone else "x, or gone"),
+                    observed=repr(value), rule=EXPIRY)
+            is_gone = value is None
+            await c.sleep(c.rng.randint(10, 150))
+
+
+@exploration("Whatever breaks, all clients see one store", part="C", points=3,
+             seeds=110, plan="store", needs="sets_and_gets", rule=READS)
+def swarm():
+    """Clients read, write, append, count and delete while all of lab 4's faults
+    strike: crashes, pauses, partitions, one-way cuts, bad links, slow and torn
+    disks, clocks that jump and drift. Small files and small snapshots. Once all is
+    well, clients are served, and what they saw from the beginning is judged."""

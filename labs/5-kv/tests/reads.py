@@ -1,0 +1,271 @@
+"""Lab 5, part C: reads are linearizable, and cost no entry."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import Any, List
+
+from conclave import follow, leads, test
+from conclave.common.patience import COMMAND_LIMIT_S
+from conclave.common.resp import encode_command
+
+from .stalls import (AGAIN, EXPIRED, RESTARTED, RESTORED, SILENT, STALLED, Ask,
+                     stalled)
+# REFUSALS: not to be LOST is asked of one test only, for it is no lie about a
+# value.
+from .words import (BRISK, READS, REFUSALS, SLOW, applied, lead_of,
+                    leader, others, overtaken_asleep, same_place, says,
+                    word_of)
+
+
+@test("Reads cost no entry", part="C", points=2, nodes=3, config=BRISK,
+      needs="sets_and_gets", rule=READS,
+      hint="A read asks await_leadership, not await_propose.")
+async def no_entries(c):
+    """A hundred reads while nothing is written, of keys that stay and one that has an
+    hour to live: no node applies anything for them. (A leader may have entries of its
+    own: its first, or the time.)"""
+    kv = c.kv.client()
+    kv.answer_s = COMMAND_LIMIT_S   # no late copy of the SET
+    await kv.set("x", "1")
+    await kv.run("SET", "mortal", "2", "EX", 3600)
+    await same_place(c)
+    before = {node: len(applied(c, node)) for node in c.nodes}
+    for _ in range(25):
+        for words, wanted in ((("GET", "x"), b"1"),
+                              (("MGET", "x", "y"), [b"1", None]),
+                              (("EXISTS", "x"), 1), (("GET", "mortal"), b"2")):
+            reply = await kv.run(*words)
+            c.check(reply == wanted, expected=f"{' '.join(words)} is answered "
+                    f"by {wanted}", observed=repr(reply), node=kv.found)
+    await same_place(c)
+    for node in c.nodes:
+        acts = applied(c, node)
+        grown = sum(act.term == acts[place - 1].term
+                    for place, act in enumerate(acts) if place >= before[node])
+        c.check(grown <= 10, expected="a hundred reads append nothing to the "
+                "log", observed=f"{grown} entries were applied meanwhile")
+
+
+async def are_equal(c, reader):
+    """What a client has read with one packet."""
+    seen = [await reader.reply(), await reader.reply()]
+    c.check(seen[0] == seen[1], expected="x and y of one moment: they are only ever "
+            "written together", observed=f"x {seen[0]!r} and y {seen[1]!r}", node=1)
+
+
+@test("Reads that came together show one moment", part="C", points=3,
+      peers=[2, 3], config=SLOW, needs="sets_and_gets", worlds=("sim",),
+      rule="labs/5-kv/kv.h, await_kv: all of them take effect at one moment",
+      hint="Confirm once, wait once, and read all: an await_ between two reads "
+           "lets a write come between them.")
+async def one_moment(c):
+    """A client reads x and y with one packet. While the node asks whether it
+    leads, another client writes both, with one packet, too. Then they go on for a
+    while in which a key expires every few milliseconds. At last both read and
+    write a counter with one packet each."""
+    two, three = await follow(c, 2, 3)
+    await leads(c, two, three, limit_s=10)
+    await leader(c)
+    reader, writer = await c.client(1), await c.client(1)
+    for turn in range(1, 4):
+        await says(c, 1, b"OK", "SET", "x", turn)
+        await says(c, 1, b"OK", "SET", "y", turn)
+        await c.sleep(1500)
+        two.holding = three.holding = True
+        await reader.send(encode_command("GET", "x")
+                          + encode_command("GET", "y"))
+        await c.until(lambda: two.held or three.held, limit_s=10,
+                      what="a peer is asked whether node 1 leads")
+        await writer.send(encode_command("SET", "x", turn + 1)
+                          + encode_command("SET", "y", turn + 1))
+        await c.sleep(100)
+        for seat in (two, three):
+            asked, seat.held = seat.held, []
+            for frame in asked:
+                await seat.answer(frame)
+                await c.sleep(5)
+        await two.release()
+        await three.release()
+        await are_equal(c, reader)
+        for _ in range(2):
+            await writer.reply()
+    two.holding = three.holding = False
+    await c.link(1, "*", delay_ms=5)
+    lives_ms = range(10, 800, 4)
+    await writer.send(b"".join(encode_command("SET", f"mortal {one}", 1, "PX", one)
+                               for one in lives_ms))
+    for _ in lives_ms:
+        await writer.reply()
+
+    async def write():
+        for turn in range(60):
+            await writer.send(encode_command("MSET", "x", turn, "y", turn))
+            await writer.reply()
+
+    writing = asyncio.ensure_future(write())
+    while not writing.done():
+        await reader.send(encode_command("GET", "x") + encode_command("GET", "y"))
+        await are_equal(c, reader)
+    for _ in range(3):
+        for one in (reader, writer):
+            await one.send(b"".join(encode_command(word, "count")
+                                    for word in ("GET", "INCR", "GET")))
+        for one in (reader, writer):
+            seen = [int(await one.reply() or 0) for _ in range(3)]
+            c.check(seen[0] + 1 == seen[1] == seen[2], node=1,
+                    expected="GET, INCR and GET of one moment",
+                    observed=f"{seen}", hint="Reads that come with a write are "
+                    "part of its entry.")
+
+
+@test("A leader that is cut off answers no read", part="C", points=2, nodes=3,
+      config=BRISK, needs="sets_and_gets", rule=READS,
+      hint="Before a read is answered a majority must have said, since it "
+           "came, that this node leads.", about="confirmed")
+async def stale_leader(c):
+    """The leader is cut off and asked at once, and again when the others have
+    written. As long as it is alone it can say no value, not even the right
+    one; and once it is back, not the old one."""
+    lead = await lead_of(c)
+    await says(c, lead, b"OK", "SET", "x", "old")
+    await says(c, lead, b"old", "GET", "x")
+    old = lead.node
+    await c.isolate(old)
+    clients = [c.kv.client() for _ in range(4)]
+    asked = [asyncio.ensure_future(clients[0].ask(old, "GET", "x",
+                                                  timeout_s=60))]
+    kv = c.kv.client(others(c, old))
+    await kv.set("x", "new")
+    asked += [asyncio.ensure_future(one.ask(old, "GET", "x", timeout_s=60))
+              for one in clients[1:]]
+    await c.sleep(400)
+    early = [task.result() for task in asked if task.done()]
+    c.check(all(word_of(one) in REFUSALS for one in early),
+            expected=f"node {old}, alone, answers no read, or MOVED or "
+                     "CLUSTERDOWN", observed=f"it answered {early!r}",
+            node=old)
+    await c.heal()
+    for reply in await asyncio.gather(*asked):
+        c.check(word_of(reply) in REFUSALS or reply == b"new",
+                expected="MOVED, CLUSTERDOWN, or the new value",
+                observed=f"node {old} answered {reply!r}", node=old)
+
+
+@test("A read waits until a majority has answered since it came", part="C",
+      points=3, peers=[2, 3], config=SLOW, needs="no_entries",
+      worlds=("sim",), rule=READS,
+      hint="An answer to a request that was sent before the read came proves "
+           "nothing about now.")
+async def majority_confirms(c):
+    """The followers are the test's. Both keep quiet: no answer. Then one of
+    them answers what it was sent since. In the simulated world, where waiting
+    costs nothing."""
+    two, three = await follow(c, 2, 3)
+    await leads(c, two, three, limit_s=10)
+    await leader(c)
+    await says(c, 1, b"OK", "SET", "x", "1")
+    await c.sleep(300)
+    two.holding = three.holding = True
+    start, count = len(two.appends), len(two.log)
+    asked = [asyncio.ensure_future(c.cmd(1, "GET", "x")) for _ in range(60)]
+    await c.sleep(300)
+    c.check(not any(task.done() for task in asked),
+            expected="no read is answered while no follower answers",
+            observed="node 1 answered", node=1)
+    await two.release()
+    for reply in await asyncio.gather(*asked):
+        c.check(reply == b"1", expected="x is '1'", observed=f"{reply!r}")
+    sent = len(two.appends) - start
+    c.check(sent <= 10, expected="sixty reads that wait share a round or two: "
+            "10 AppendEntries or less", observed=f"{sent} were sent to node 2")
+    c.check(len(two.log) <= count + 3, expected="no entries for sixty reads",
+            observed=f"{len(two.log) - count} entries")
+
+
+async def any_reads(c: Any, turn: int) -> List[Ask]:
+    """A key is written several times, and another takes the place of the
+    last turn's: reads of every kind, alone and together."""
+    new, old = f"key {turn}", f"key {turn - 1}"
+    for step in range(4):
+        await says(c, 1, b"OK", "SET", new, step)
+    await c.cmd(1, "DEL", old, "mortal")
+    await says(c, 1, b"OK", "MSET", new, "last", f"more {turn}", "x")
+    return [Ask([words], wanted) for words, wanted in (
+        (("GET", new), b"last"), (("GET", old), None), (("DBSIZE",), turn + 1),
+        (("MGET", old, new), [None, b"last"]), (("EXISTS", old), 0),
+        (("PTTL", new), -1), (("PTTL", old), -2))
+    ] + [Ask([("EXISTS", new), ("GET", new)], b"last")]
+
+
+@test("A new leader serves reads without a write, once it has applied what is "
+      "committed", part="C", points=3, peers=[2, 3], config=STALLED,
+      needs="majority_confirms", worlds=("sim",), rule=READS)
+async def idle_reads(c):
+    """The followers hold back the leader's first entry: they confirm that it
+    leads, but it cannot know what is committed. Then they store it. So it goes
+    in its first term, after others have led, and after restarts: to apply its
+    log takes it a while, in which once a write is committed."""
+    stalls = await stalled(c, any_reads, [Ask([("GET", "x")], None)])
+    await stalls.run(AGAIN)
+    await stalls.begin(RESTARTED)
+    await stalls.commit()
+    await says(c, 1, b"OK", "SET", "more 1", "y")
+    await stalls.check_answers()
+    await stalls.run(RESTORED)
+
+
+@test("A read of a leader that is deposed meanwhile is refused", part="C",
+      points=2, peers=[2, 3], config=STALLED, needs="majority_confirms",
+      worlds=("sim",), rule=READS, about="confirmed",
+      hint="After each await_: does this node still lead, in the same term? "
+           "If the time could not be put into the log, there is no answer "
+           "either.")
+async def deposed(c):
+    """Reads wait: for a majority, for the time to be stored, for the no-op.
+    The followers answer from a higher term; when the node leads again, the
+    reads come again. At last it is deposed while it applies its log."""
+    stalls = await stalled(c, any_reads)
+    for stall in (SILENT, EXPIRED, RESTARTED):
+        await stalls.run(stall, is_deposed=True)
+    await stalls.begin(RESTARTED)
+    await stalls.commit()
+    await stalls.depose(may_answer=True)
+
+
+@test("An idle cluster answers reads after a change of leaders", part="C",
+      points=1, nodes=3, config=BRISK, needs="sets_and_gets", rule=READS,
+      about="broadcast")
+async def idle_cluster(c):
+    """Three times the leader falls, and only reads are asked from then on."""
+    kv = c.kv.client()
+    await kv.set("x", "1")
+    for _ in range(3):
+        one = kv.found
+        await c.kill(one)
+        value = await kv.get("x")
+        c.check(value == b"1", expected="x is '1'", observed=repr(value))
+        await c.start(one)
+
+
+@test("A leader that was stopped answers nothing old when it goes on",
+      part="C", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
+      rule=READS,
+      hint="Whatever was known before a pause is worth nothing after it: ask "
+           "again, or know that time has passed.", about="confirmed")
+async def paused_leader(c):
+    """The leader serves reads, is stopped (SIGSTOP) while the others write,
+    and goes on with reads that wait at its door, before it hears from anybody.
+    Its wall clock has jumped back meanwhile, as if no time had passed."""
+    lead = await lead_of(c)
+    await says(c, lead, b"OK", "SET", "x", "old")
+    for _ in range(5):
+        await says(c, lead, b"old", "GET", "x")
+    old = lead.node
+    waiting = [await c.client(old) for _ in range(5)]
+    for reply in await overtaken_asleep(
+            c, old, [partial(one.cmd, "GET", "x") for one in waiting]):
+        c.check(word_of(reply) in REFUSALS or reply == b"new",
+                expected="MOVED, CLUSTERDOWN, or the new value",
+                observed=f"node {old} answered {reply!r}", node=old)

@@ -1,0 +1,298 @@
+"""Lab 5, part D: what a session asks is done at most once."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, List
+
+from conclave import RESTORE, SNAPSHOT, RespError, test
+from conclave.common.resp import encode_command
+
+from .stalls import RESTARTED, SILENT, STALLED, Ask, stalled
+from .store_model import SESSIONS_MAX
+from .drawn import drawn
+from .words import (ALONE, BOUND, BRISK, ONCE, Deposed,
+                    equal_states, in_one_reign, lead_of, leader, number,
+                    others, restart_all, says)
+
+
+@test("A request that comes again is answered again, not done again",
+      part="D", points=2, nodes=1, config=ALONE, needs="sets_and_gets",
+      rule=ONCE)
+async def at_most_once(c):
+    """One node. Requests are repeated at once, late, and within another
+    session; refusals of each kind are answers too. A read that comes together
+    with a write, and with its number, is not taken for it."""
+    one = await leader(c)
+    first = await number(c, one, "SESSION", rule=ONCE)
+    second = await number(c, one, "SESSION", rule=ONCE)
+    c.check(0 < first != second > 0, expected="two sessions, two numbers",
+            observed=f"{first} and {second}", rule=ONCE)
+    await says(c, one, b"OK", "SET", "n", 0)
+    for _ in range(3):
+        await says(c, one, 1, "REQ", first, 1, "INCR", "n", rule=ONCE)
+    await says(c, one, 2, "REQ", second, 1, "INCR", "n", rule=ONCE)
+    await says(c, one, 1, "REQ", first, 1, "INCR", "n", rule=ONCE)
+    await says(c, one, b"2", "GET", "n", rule=ONCE)
+    await says(c, one, 6, "REQ", first, 2, "INCRBY", "n", 4, rule=ONCE)
+    await says(c, one, "-OLDSEQUENCE", "REQ", first, 1, "INCR", "n", rule=ONCE)
+    await says(c, one, b"6", "GET", "n", rule=ONCE)
+    for step, (value, error, *words) in enumerate((
+            ("word", "-ERR", "INCR", "text"),
+            (bytes(512 << 10), "-ERR", "APPEND", "text", "x"),
+            ("word", "-VERSION", "CAS", "text", 0, "x")), 3):
+        await says(c, one, b"OK", "SET", "text", value)
+        await says(c, one, error, "REQ", first, step, *words, rule=ONCE)
+        await says(c, one, 1, "DEL", "text")
+        await says(c, one, error, "REQ", first, step, *words, rule=ONCE)
+        await says(c, one, None, "GET", "text", rule=ONCE)
+    written = await number(c, one, "REQ", first, 9, "CAS", "k", 0, "A")
+    await says(c, one, written, "REQ", first, 9, "CAS", "k", 0, "A", rule=ONCE)
+    await says(c, one, b"A", "REQ", first, 9, "GET", "k", rule=ONCE)
+    await says(c, one, "-NOSESSION", "REQ", first + second + 1000, 1, "SET",
+               "k", "B", rule=ONCE)
+    await says(c, one, b"A", "GET", "k", rule=ONCE)
+    for _ in range(2):  # numbers have 64 bits
+        await says(c, one, 7, "REQ", second, 1 << 40, "INCR", "n", rule=ONCE)
+    client = await c.client(one)
+    await client.send(encode_command("REQ", first, 10, "GET", "n")
+                      + encode_command("REQ", first, 10, "INCR", "n"))
+    replies = [await client.reply(), await client.reply()]
+    c.check(replies == [b"7", 8], expected="GET is answered by '7', and INCR by 8",
+            observed=repr(replies), node=one)
+
+
+@test("Whatever a session repeats, and among what, is done once", part="D",
+      points=3, nodes=1, config=dict(ALONE, sessions_max=SESSIONS_MAX),
+      worlds=("sim",), seeds=4, needs="at_most_once", rule=ONCE)
+async def any_requests(c):
+    """Requests of several sessions, drawn, new and old ones, alone and in
+    packets with others; two sessions are remembered. The node starts again in
+    between."""
+    one = await drawn(c)
+    for turn in range(10):
+        if turn % 2 == 0:
+            await one.open_session()
+        for _ in range(c.rng.randint(2, 5)):
+            await one.send([one.request() for _ in range(c.rng.randint(1, 4))])
+        if c.rng.random() < 0.3:
+            await one.restart()
+        await one.look(turn)
+
+
+@test("The next leader knows what was done", part="D", points=3, nodes=3,
+      config=BRISK, needs="sets_and_gets", rule=ONCE,
+      hint="The table is part of the replicated state: every node keeps it "
+           "when it applies.")
+async def failover(c):
+    """A request is answered, the leader falls, and the request comes again to
+    its successor; twice."""
+    lead = await lead_of(c)
+    session = await number(c, lead, "SESSION", rule=ONCE)
+    await says(c, lead, b"OK", "SET", "n", 0)
+    for turn in (1, 2):
+        await says(c, lead, turn, "REQ", session, turn, "INCR", "n", rule=ONCE)
+        one = lead.node
+        await c.kill(one)
+        await says(c, lead, turn, "REQ", session, turn, "INCR", "n", rule=ONCE)
+        await says(c, lead, b"%d" % turn, "GET", "n", rule=ONCE)
+        await c.start(one)
+        await lead.find()
+
+
+@test("A request whose answer was lost with the leader is done once",
+      part="D", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
+      rule=ONCE,
+      hint="A repeated request is a second entry; whether it was done is known "
+           "when it is applied, not when it is proposed.")
+async def answer_lost(c):
+    """What the followers answer is dropped: they store a request that the
+    leader cannot commit. The leader falls; the next one commits what it finds,
+    and the client sends its request again, to all that may listen."""
+    for turn in range(3):
+        lead = await lead_of(c)
+        session = await number(c, lead, "SESSION", rule=ONCE)
+        await says(c, lead, b"OK", "SET", f"n {turn}", 0)
+        old = lead.node
+        await c.cut_one_way("*", old)
+        asked = asyncio.ensure_future(c.cmd(
+            old, "REQ", session, 1, "INCR", f"n {turn}", timeout_s=60))
+        await c.sleep(60)
+        await c.isolate(old)
+        rest = others(c, old)
+        await leader(c, among=rest)
+        kv = c.kv.client(rest)
+        kv.session, kv.sequence = session, 0
+        kv.answer_s = 0.5
+        answer = await kv.incr(f"n {turn}")
+        await c.heal()
+        again = await asked
+        value = await c.kv.client().get(f"n {turn}")
+        c.check(answer == 1 and value == b"1",
+                expected="the request is answered by 1, and the counter is 1",
+                observed=f"it is answered by {answer!r}, the counter is "
+                         f"{value!r}; the old leader said {again!r}")
+
+
+async def next_requests(c: Any, turn: int) -> List[Ask]:
+    """Two copies of a session's second request, the first request of another
+    session, and one of a session that nobody has opened."""
+    key = f"n {turn}"
+    used = await number(c, 1, "SESSION", rule=ONCE)
+    await says(c, 1, 1, "REQ", used, 1, "INCR", key, rule=ONCE)
+    unused = await number(c, 1, "SESSION", rule=ONCE)
+    return [*[Ask([("REQ", used, 2, "INCR", key)], 2)] * 2,
+            Ask([("REQ", unused, 1, "INCR", f"m {turn}")], 1, f"m {turn}"),
+            Ask([("REQ", unused + 1000, 1, "INCR", key)], "NOSESSION")]
+
+
+@test("A request that comes twice before it is done is done once", part="D",
+      points=1, peers=[2, 3], config=STALLED, needs="sets_and_gets",
+      worlds=("sim",), rule=ONCE)
+async def asked_twice(c):
+    """A client asks over two connections while the followers store nothing:
+    both copies wait. Then both are committed; or the leader is deposed, and
+    they come again. After a restart they come before the sessions are in the
+    table. In the simulated world, where followers may keep quiet without being
+    given up."""
+    stalls = await stalled(c, next_requests)
+    await stalls.run(SILENT)
+    await stalls.run(SILENT, is_deposed=True)
+    await stalls.run(RESTARTED)
+    await stalls.one_by_one()
+
+
+@test("Sessions outlive restarts and snapshots", part="D", points=2, nodes=3,
+      config=BRISK, needs="sets_and_gets", rule=ONCE,
+      hint="The table, with its answers, is part of the snapshot.")
+async def kept(c):
+    """Requests of ten sessions; all nodes take snapshots and lose their power,
+    twice; then every request comes again, and the first one of an eleventh."""
+    lead = await lead_of(c)
+    *sessions, unused = [await number(c, lead, "SESSION", rule=ONCE)
+                         for _ in range(11)]
+    await says(c, lead, b"OK", "SET", "n", 0)
+    for place, session in enumerate(sessions):
+        await says(c, lead, place + 1, "REQ", session, 7, "INCR", "n")
+    for _ in range(2):
+        await equal_states(c)
+        await restart_all(c)
+        await lead.find()
+        for place, session in enumerate(sessions):
+            await says(c, lead, place + 1, "REQ", session, 7, "INCR", "n",
+                       rule=ONCE)
+            await says(c, lead, "-OLDSEQUENCE", "REQ", session, 6, "INCR", "n",
+                       rule=ONCE)
+        await says(c, lead, b"10", "GET", "n", rule=ONCE)
+    await says(c, lead, 11, "REQ", unused, 1, "INCR", "n", rule=ONCE)
+
+
+@test("The table is bounded: who wrote longest ago is forgotten", part="D",
+      points=2, nodes=3, config=dict(BRISK, sessions_max=4),
+      needs="sets_and_gets", rule=BOUND,
+      hint="Who has written nothing for the longest is forgotten, in the order "
+           "of the log. A snapshot holds that order.")
+async def bounded(c):
+    """Four sessions fit. The oldest writes once more; all nodes take a snapshot
+    and lose their power; a fifth begins: the second is forgotten, on every
+    node. Two more begin, and the first of them has a turn still. Then a hundred
+    begin."""
+    held, fifth = await five_sessions(c)
+    lead = await lead_of(c)
+    await c.kill(lead.node)
+    await lead.find()
+    again = [await lead.cmd("REQ", session, 1 + (session == held[0]), "INCR",
+                            "n") for session in held]
+    gone = sum(isinstance(reply, RespError) for reply in again)
+    c.check(gone == 1, rule=BOUND, observed=f"{gone} of them are",
+            expected="one of four sessions is forgotten when a fifth begins: "
+                     "sessions_max is 4")
+    await says(c, lead, "-NOSESSION", "REQ", held[1], 2, "INCR", "n",
+               rule=BOUND)
+    await says(c, lead, "-NOSESSION", "REQ", held[1], 1, "INCR", "n",
+               rule=BOUND)
+    await says(c, lead, b"5", "GET", "n", rule=BOUND)
+    await says(c, lead, 5, "REQ", held[0], 2, "INCR", "n", rule=BOUND)
+    await says(c, lead, 3, "REQ", held[2], 1, "INCR", "n", rule=BOUND)
+    await says(c, lead, 6, "REQ", fifth, 1, "INCR", "n", rule=BOUND)
+    new, _ = [await number(c, lead, "SESSION", rule=BOUND) for _ in range(2)]
+    await says(c, lead, 7, "REQ", new, 1, "INCR", "n", rule=BOUND)
+    await c.start()
+    before = await state_bytes(c)
+    for _ in range(100):
+        await number(c, lead, "SESSION", rule=BOUND)
+    after = await state_bytes(c)
+    c.check(after <= before + 100, expected="a snapshot of two keys and four "
+            f"sessions, as before a hundred others began: {before} bytes",
+            observed=f"{after} bytes", rule=BOUND)
+
+
+async def state_bytes(c):
+    """How long the state is, when all nodes have taken a snapshot of it."""
+    await equal_states(c)
+    last = [act for act in c.log.acts(c.ids[0])
+            if act.kind in (SNAPSHOT, RESTORE)][-1]
+    return int.from_bytes(last.head[:8], "little")
+
+
+async def five_sessions(c):
+    """Four sessions, of which each has raised n, the oldest once more; a
+    restart of all; a fifth session. Nobody may say twice that a session
+    begins: when an election comes between, four begin anew, which makes all
+    others be forgotten."""
+    async def four(one, turn):
+        await says(c, one, b"OK", "SET", "n", 0, rule=BOUND)
+        held = [await number(c, one, "SESSION", rule=BOUND) for _ in range(4)]
+        for session in held:
+            await number(c, one, "REQ", session, 1, "INCR", "n", rule=BOUND)
+        await says(c, one, 5, "REQ", held[0], 2, "INCR", "n", rule=BOUND)
+        return held
+
+    while True:
+        held = await in_one_reign(c, four)
+        await equal_states(c)
+        await restart_all(c)
+        lead = await lead_of(c)
+        try:
+            return held, await number(c, lead.node, "SESSION", rule=BOUND)
+        except Deposed as failure:
+            await lead.was_deposed(failure)
+
+
+@test("Every INCR counts once while leaders fall and links lose", part="D",
+      points=3, nodes=3, needs="sets_and_gets", seeds=3, rule=ONCE,
+      config=dict(BRISK, snapshot_log_bytes=20_000, segment_bytes=8192))
+async def churn(c):
+    """Four clients raise one counter, each request sent again until it is
+    answered, while leaders are killed and messages are lost and repeated."""
+    await c.link("*", "*", loss=0.08, dup=0.1, jitter_ms=5)
+    clients = [c.kv.client() for _ in range(4)]
+    answers = []
+
+    async def raise_it(kv):
+        kv.answer_s = 0.25
+        await kv.open_session()
+        for _ in range(12):
+            answers.append(await kv.incr("n"))
+            await c.sleep(c.rng.randint(0, 40))
+
+    kv = c.kv.client()
+    await kv.set("n", "0")
+    tasks = [asyncio.ensure_future(raise_it(kv)) for kv in clients]
+    for number_ in range(3):
+        await kv.set("mark", f"{number_}")
+        one = kv.found
+        await c.sleep(c.rng.randint(0, 50))
+        await c.kill(one)
+        await c.sleep(c.rng.randint(0, 200))
+        await c.start(one)
+    await asyncio.gather(*tasks)
+    await c.heal()
+    value = await kv.get("n")
+    wrong = [one for one in answers if not isinstance(one, int)]
+    c.check(not wrong, expected="every INCR is answered by a number",
+            observed=f"{len(wrong)} of them by others, such as {wrong[:1]!r}")
+    c.check(sorted(answers) == list(range(1, 49)) and value == b"48",
+            expected="48 requests are answered by 1 to 48, and n is 48",
+            observed=f"{len(set(answers))} different answers, n is {value!r}")
+    await equal_states(c)

@@ -1,0 +1,249 @@
+"""A leader that cannot answer yet, for each reason that there is.
+
+    stalls = await stalled(c, prepare)   # the followers are the test's
+    await stalls.run(RESTARTED, is_deposed=True)
+
+In each run something is written, the leader is stalled, and clients ask what
+depends on those writes. None is answered during the stall; all are answered
+rightly after it. Reads, writes and sessions each bring their own commands.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
+
+from conclave import Follower, RespError, follow, leads, power_cut
+from conclave.common.resp import encode_command
+from conclave.language.client import describe, describe_reply
+
+from .store_model import READS, Words, in_words, is_so
+from .words import ANSWERS, REFUSALS, SLOW, STATE, says, word_of
+
+# Elections are short, for a test has many. To apply a log takes a while.
+STALLED = dict(SLOW, heartbeat_ms=500, rpc_timeout_ms=490, apply_ms=40,
+               election_min_ms=1000, election_max_ms=1500)
+
+SILENT = "no follower answers"
+EXPIRED = "a key has expired, and no follower stores the time"
+NEW = "node 1 leads for the first time, and no follower stores its no-op"
+AGAIN = "node 1 leads again after others, and no follower stores its no-op"
+RESTARTED = "node 1 leads after a restart, and no follower stores its no-op"
+RESTORED = "node 1 leads from a snapshot, and no follower stores its no-op"
+
+_LIMIT_S = 10
+_READ_HINT = ("Every read waits for an entry of the present term to be "
+              "committed, for a majority's answer, for the state, and for "
+              "the time. Nothing of that is left from an earlier term.")
+_WRITE_HINT = ("A leader's own state may be old. What a write is answered, "
+               "a refusal too, is decided when its entry is applied; so is "
+               "whether its session is there, and has done it already.")
+
+
+class Ask(NamedTuple):
+    """Commands of one packet."""
+
+    commands: Sequence[Words]
+    wanted: Any       # the last one's answer, as store_model.py writes it
+    key: str = ""     # of a write: it stands in no other packet
+
+    def is_read(self) -> bool:
+        return all(words[0] in READS for words in self.commands)
+
+    def text(self) -> str:
+        return ", ".join(map(describe, self.commands))
+
+    def hint(self) -> str:
+        return _READ_HINT if self.is_read() else _WRITE_HINT
+
+
+Prepare = Callable[[Any, int], Awaitable[List[Ask]]]   # cluster, turn
+
+
+class Stalls:
+    """Node 1, its followers, and the clients that wait for it."""
+
+    def __init__(self, c: Any, seats: Sequence[Follower], prepare: Prepare):
+        self.c, self.seats, self.prepare = c, seats, prepare
+        self.term = 0     # the latest in which anybody has led
+        self.turn = 0
+        self.asks: List[Ask] = []
+        self.tasks: List["asyncio.Future[Any]"] = []   # one for each ask
+
+    async def run(self, stall: str, is_deposed: bool = False) -> None:
+        """One stall. If it ends with the leadership, others replace what was
+        not stored, and the clients ask again when node 1 leads again."""
+        await self.begin(stall)
+        if is_deposed:
+            await self.depose()
+            await self.elect()
+            await self.ask(AGAIN)
+        await self.release()
+        await self.check_answers()
+
+    async def begin(self, stall: str) -> None:
+        """The writes, the stall, and the clients."""
+        c = self.c
+        self.turn += 1
+        self.asks, self.tasks = await self.prepare(c, self.turn), []
+        if stall == EXPIRED:
+            await says(c, 1, b"OK", "SET", "mortal", "x", "PX", 500)
+            self.asks.append(Ask([("GET", "mortal")], None))
+        if stall == RESTORED:
+            await says(c, 1, b"OK", "SNAPSHOT", rule=STATE)
+        await c.sleep(50)
+        for seat in self.seats:
+            seat.most, seat.holding = len(seat.log), stall == SILENT
+        if stall == EXPIRED:
+            await c.sleep(600)
+        elif stall == AGAIN:
+            await self.depose()
+            await self.elect()
+        elif stall != SILENT:
+            await power_cut(c, *self.seats)
+            await self.elect()
+        await self.ask(stall)
+
+    async def elect(self) -> None:
+        """Node 1 wins a term; its followers answer, but store nothing."""
+        for seat in self.seats:
+            seat.most, seat.votes = len(seat.log), True
+        self.term = await leads(self.c, *self.seats, above_term=self.term)
+
+    async def release(self) -> None:
+        """The stall is over."""
+        self.c.note("the followers answer, and store all that they are sent")
+        for seat in self.seats:
+            seat.most = None
+            await seat.release()
+
+    async def commit(self) -> None:
+        """The same, until node 1 has its no-op committed: it applies now."""
+        await self.release()
+        two = self.seats[0]
+        await self.c.until(
+            lambda: two.log[-1][0] == self.term
+            and two.told_commit(self.term) >= len(two.log),
+            what="node 1 commits its no-op", limit_s=_LIMIT_S)
+
+    async def one_by_one(self) -> None:
+        """Each packet alone, at a leader that has applied all of its log."""
+        self.turn += 1
+        asks = await self.prepare(self.c, self.turn)
+        for one in {one.text(): one for one in asks}.values():   # no copies
+            for seat in self.seats:
+                seat.holding = True
+            self.asks = [one]
+            await self.ask(SILENT)
+            await self.release()
+            await self.check_answers()
+
+    async def ask(self, stall: str) -> None:
+        """Each packet comes from a client of its own. None is answered."""
+        self.c.note(stall)
+        self.c.rng.shuffle(self.asks)
+        self.tasks = [asyncio.ensure_future(self._reply_to(one))
+                      for one in self.asks]
+        # A follower that lags may be asked no sooner than by a heartbeat.
+        await self.c.sleep(200 if stall == SILENT else 800)
+        for one, task in zip(self.asks, self.tasks):
+            if task.done():
+                self.c.check(
+                    False, expected=f"{one.text()} waits while {stall}",
+                    observed="node 1 answered "
+                    + describe_reply(task.result()), node=1, hint=one.hint())
+
+    async def _reply_to(self, one: Ask) -> Any:
+        client = await self.c.client(1)
+        await client.send(b"".join(encode_command(*words)
+                                   for words in one.commands))
+        replies = [await client.reply(3 * _LIMIT_S) for _ in one.commands]
+        client.close()
+        self.c.note(f"{one.text()} -> {describe_reply(replies[-1])}")
+        return replies[-1]
+
+    async def _replies(self, when: str, hint: str) -> List[Any]:
+        if self.tasks:
+            await asyncio.wait(self.tasks, timeout=_LIMIT_S)
+        for one, task in zip(self.asks, self.tasks):
+            self.c.check(
+                task.done(), expected=f"{one.text()} is answered {when}",
+                observed=f"it still waits after {_LIMIT_S} s", node=1,
+                hint=hint)
+        return [task.result() for task in self.tasks]
+
+    async def check_answers(self) -> None:
+        """All are answered, from a state that holds all earlier writes."""
+        replies = await self._replies(
+            "once the followers store what they are sent",
+            "The leader's no-op is enough: no client's entry is needed. Or "
+            "does it wait for something that has ended with an earlier term?")
+        for one, reply in zip(self.asks, replies):
+            self._check_answer(one, reply)
+
+    def _check_answer(self, one: Ask, reply: Any) -> None:
+        error = str(reply) if isinstance(reply, RespError) else ""
+        self.c.check(
+            is_so(one.wanted, reply, error), node=1, hint=one.hint(),
+            expected=f"{one.text()} is answered by {in_words(one.wanted)}",
+            observed=f"node 1 answered {describe_reply(reply)}")
+
+    async def depose(self, may_answer: bool = False) -> None:
+        """Node 1 hears of a later term, and all who wait are refused. It
+        stores the no-ops of two other leaders, and learns of the first that it
+        is committed. In every second turn that first one is what it hears."""
+        self.c.note("the followers are in a later term")
+        led, log = self.term, list(self.seats[0].log)
+        leaders = list(self.seats[:2])
+        if self.turn % 2 == 0:
+            await self._lead(leaders.pop(), log)
+        for seat in self.seats:
+            seat.term, seat.votes = led + 1, False
+            await seat.release()
+        replies = await self._replies(
+            "once node 1 is deposed",
+            "After each await_: does this node still lead, in the same term?")
+        for one, reply in zip(self.asks, replies):
+            if may_answer and word_of(reply) not in REFUSALS:
+                self._check_answer(one, reply)
+            else:
+                self._check_refusal(one, reply, led)
+        for seat in leaders:
+            await self._lead(seat, log)
+        for seat in self.seats:
+            seat.log, seat.term = list(log), self.term
+
+    async def _lead(self, seat: Follower, log: List[Any]) -> None:
+        """A follower leads the next term: node 1 stores its no-op."""
+        self.term = max(self.term, *(one.term for one in self.seats)) + 1
+        await seat.give(self.term, len(log), log[-1][0], [(self.term, b"")],
+                        commit=len(log))
+        log.append((self.term, b""))
+
+    def _check_refusal(self, one: Ask, reply: Any, term: int) -> None:
+        words, why = REFUSALS, "node 1 is deposed"
+        if one.is_read():
+            words = ("MOVED", "CLUSTERDOWN")
+            why += ": others may have written, and a read is never LOST"
+        elif one.key and any(
+                one.key.encode() in entry[1] and entry not in seat.log
+                for seat in self.seats for msg in seat.sent_since(0, term)
+                for entry in msg["entries"]):
+            words = ("LOST",)
+            why += ", and who was sent the entry may commit it yet"
+        self.c.check(
+            word_of(reply) in words, node=1, rule=ANSWERS,
+            expected=f"{one.text()} is answered by {' or '.join(words)}: "
+            + why, observed=f"node 1 answered {describe_reply(reply)}")
+
+
+async def stalled(c: Any, prepare: Prepare, first: Sequence[Ask] = ()
+                  ) -> Stalls:
+    """Node 1 comes to lead; these are asked before its no-op is stored."""
+    stalls = Stalls(c, await follow(c, *c.ids[1:]), prepare)
+    await stalls.elect()
+    stalls.asks = list(first)
+    await stalls.ask(NEW)
+    await stalls.release()
+    await stalls.check_answers()
+    return stalls

@@ -1,0 +1,23 @@
+"""Leases, an elective: tests and points.
+
+Part A plays the peers of one voter, part B those of one leader; from part C on
+there are clusters, and what their clients saw is judged after every test
+(docs/checking.md).
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import voter, leader, cluster
+
+LAB = Lab(
+    title="Elective: Leases", hours="6-9",
+    parts={"A": "voters keep a promise to the leader that they hear",
+           "B": "a leader counts on it, for a little less long",
+           "C": "clusters: reads without a round, and still linearizable"},
+    elective=True,
+    replaces=("confirmed",))  # a lease needs no round
+
+# In the order of the parts.
+FILES = (voter, leader, cluster)

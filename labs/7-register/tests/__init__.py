@@ -1,0 +1,25 @@
+"""Registers, an elective: tests and points.
+
+Part A plays the coordinators of one replica, part B the replicas of one
+coordinator; part C has clusters, and what their clients saw is judged after
+every test (docs/checking.md). So are the rules of rules.py.
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import (rules, replica, coordinator, drawn,
+               cluster)
+from .messages import MESSAGES
+
+LAB = Lab(
+    title="Elective: An atomic register", hours="7-10",
+    parts={"A": "the replica: a copy that is kept, and answers that are true",
+           "B": "the coordinator: two phases, stamps, retries that end",
+           "C": "clusters: any node serves, whichever minority is gone"},
+    elective=True, messages=MESSAGES,
+    rules=(rules.one_stamp, rules.replica_keeps))
+
+# In the order of the parts.
+FILES = (replica, coordinator, drawn, cluster)

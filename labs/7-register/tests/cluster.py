@@ -1,0 +1,160 @@
+"""Registers, part C: clusters. After every test the checker judges all that its
+clients saw (docs/checking.md).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from conclave import Clients, RespError, exploration, test
+
+from .messages import LOCAL_READ, LOCAL_WRITE
+from .words import (ATOMIC, MAJORITY, Cell,
+                    replicas)
+
+_KEYS = ("x", "y", "z")
+
+
+def clients_of(c: Any, count: int, pace_ms: int = 15) -> Clients:
+    """Clients who read and write a few registers, each time at any node."""
+    return Clients(c, count, keys=_KEYS, pace_ms=pace_ms, does=("get", "set"),
+                   roams=True)
+
+
+async def finish(c: Any, clients: Clients, least: int) -> None:
+    """All is healed and runs; they end when so many operations are done."""
+    await c.heal()
+    for node in c.ids:
+        if not c.alive(node):
+            await c.start(node)
+    await c.until(lambda: clients.done >= least,
+                  what=f"{least} operations were answered")
+    await clients.stop()
+    c.note(f"{clients.done} operations in all")
+
+
+@test("Any node serves any client, as long as three of five are there",
+      part="C", points=2, nodes=5, rule=MAJORITY)
+async def any_node(c):
+    """Each node in turn sets a value, and all others get it. Then two nodes are
+    killed, and it goes on; then two others."""
+    kv = c.kv.client()
+    for dead in ((), (1, 2), (3, 5)):
+        for node in dead:
+            await c.kill(node)
+        up = [node for node in c.ids if node not in dead]
+        for node in up:
+            value = f"by node {node}, without {list(dead)}"
+            await _gives(c, kv, node, b"OK", "SET", "x", value)
+            for other in up:
+                await _gives(c, kv, other, value.encode(), "GET", "x")
+        for node in dead:
+            await c.start(node)
+
+
+async def _gives(c: Any, kv: Any, node: int, wanted: bytes, *words: str
+                 ) -> None:
+    """A node that is asked once answers so. CLUSTERDOWN, and LOST, which a
+    machine that stands still may cause, are tried again."""
+    for _ in range(5):
+        reply = await kv.ask(node, *words, timeout_s=50)
+        if not isinstance(reply, RespError):
+            break
+        await c.sleep(200)
+    c.check(reply == wanted, expected=f"{' '.join(words)} is answered by "
+            f"{wanted!r}", observed=f"node {node} answers {reply!r}", node=node)
+
+
+@test("Without a majority there is no answer, and nothing is lost", part="C",
+      points=3, nodes=5, worlds=("sim",), rule=MAJORITY)
+async def no_majority(c):
+    """Three of five nodes are killed; the others can say nothing. They return:
+    all is there. (In the simulated world: each refusal takes five seconds.)"""
+    kv = c.kv.client()
+    for key in _KEYS:
+        await kv.set(key, f"{key} of before")
+    for node in (2, 3, 5):
+        await c.kill(node)
+    replies = await asyncio.gather(*(
+        c.kv.client().ask(node, *words, timeout_s=50) for node in (1, 4)
+        for words in (("GET", "x"), ("SET", "y", "in vain"))))
+    c.check(all(isinstance(one, RespError) for one in replies),
+            expected="two of five nodes answer CLUSTERDOWN or LOST",
+            observed=f"{replies!r}")
+    for node in (2, 3, 5):
+        await c.start(node)
+    for node in c.ids:
+        await _gives(c, kv, node, b"x of before", "GET", "x")
+        await _gives(c, kv, node, b"z of before", "GET", "z")
+
+
+@test("Whoever reads after one who saw a value sees it, too", part="C", points=4,
+      nodes=3, peers=[3], rule=ATOMIC,
+      hint="The first Get has found the value on one node. It must not end "
+           "before a majority has it.")
+async def new_then_old(c):
+    """A Set has reached node 1 only, when that is killed. It returns. A client
+    reads at node 2, with node 1's help; node 1 is cut off; another reads at node
+    2, with the help of node 3, which the test plays, and which has not got the
+    new value."""
+    one, = await replicas(c, 3, node=1)
+    two, = await replicas(c, 3, node=2)
+    two.cells = one.cells   # node 3 has one copy, whoever asks
+    kv = c.kv.client()
+    await _gives(c, kv, 1, b"OK", "SET", "x", "old")
+    await c.cut(1, 2)
+    one.holds = {LOCAL_WRITE}
+    writing = asyncio.ensure_future(c.kv.client().ask(1, "SET", "x", "new"))
+    await c.until(lambda: _shows(one, b"new"), what="node 1 has the new value")
+    await c.kill(1)
+    await writing
+    await c.heal()
+    await c.start(1)
+    two.holds = {LOCAL_READ, LOCAL_WRITE}
+    await _gives(c, kv, 2, b"new", "GET", "x")
+    await c.isolate(1)
+    await two.release()
+    await _gives(c, kv, 2, b"new", "GET", "x")
+    await c.heal()
+
+
+async def _shows(seat: Any, value: bytes) -> bool:
+    cell: Cell = await seat.read("x")
+    return cell.value == value
+
+
+@test("Many clients of few registers", part="C", points=1, nodes=3,
+      rule=ATOMIC)
+async def many_clients(c):
+    """Nothing is broken. Five clients read and write three registers."""
+    await finish(c, clients_of(c, 5), 120)
+
+
+@test("On links that lose, repeat, delay and reorder, too", part="C", points=2,
+      nodes=3, rule=ATOMIC)
+async def unreliable_links(c):
+    """A tenth of all messages is lost, a tenth comes twice, some are late."""
+    await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30")
+    await finish(c, clients_of(c, 4), 100)
+
+
+@test("Power cuts, again and again", part="C", points=1, nodes=3,
+      rule=ATOMIC,
+      config={"store_sync_ms": 10})
+async def power_cuts(c):
+    """Five times all nodes lose their power at once, while clients write."""
+    clients = clients_of(c, 4)
+    for _ in range(5):
+        await c.sleep(c.rng.randint(30, 200))
+        await c.power_cut()
+        await c.start()
+    await finish(c, clients, 60)
+
+
+@exploration("Whatever breaks: disks, links, nodes", part="C", points=2, seeds=40,
+             plan="register", rule=ATOMIC)
+def swarm():
+    """Clients read and write at any node while nodes crash, pause and are cut off,
+    one way or both, and links lose, double and delay. Once all is well, clients are
+    served, and what they saw from the beginning is judged."""

@@ -1,0 +1,27 @@
+"""Failover, an elective: tests and points.
+
+Parts B to D play everybody else around one node, frame by frame, where a moment
+has to be met; else there are clusters. What clients saw, and the rules of
+rules.py, are judged after every test.
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import (active, backup, cluster, detector,
+               drawn, equal, front, primary, rules,
+               views)
+from .messages import MESSAGES
+
+LAB = Lab(
+    title="Elective: Failover", hours="14-18",
+    parts={"A": "a detector: who is silent, and who was only slow",
+           "B": "views: who decides who belongs to the group",
+           "C": "a primary, its backups, and no request lost or done twice",
+           "D": "active replicas: every member executes, in one order"},
+    elective=True, messages=MESSAGES, rules=rules.RULES)
+
+# In the order of the parts.
+FILES = (detector, views, primary, drawn, backup,
+         front, cluster, active, equal)

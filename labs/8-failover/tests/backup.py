@@ -1,0 +1,216 @@
+"""Failover, part C: node 2 is a backup, or leads after it was one.
+
+What a checkpoint looks like is the submission's own affair. So node 2 writes it
+itself, as a primary, and is given it back when it is something else.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from conclave import test
+
+from .messages import Method
+from .primary import LONG_MS, places
+from .words import (CALM, HELD, JOINING, NO_VIEW, ONCE, ORDER, TOLD, Member,
+                    Request, View, changed, lead, restart, says, until_known,
+                    view_of)
+
+TWO, THREE, FOUR = Member(2, 1), Member(3, 1), Member(4, 1)
+
+
+async def written(c, three, value):
+    """The checkpoint in which x has this value."""
+    await says(c, 2, b"OK", "SET", "x", value)
+    return three.latest()
+
+
+@test("A checkpoint that comes late does not put a backup back", part="C",
+      points=1, nodes=3, peers=[1, 3], config=dict(CALM, checkpoint_ms=50), rule=ORDER,
+      hint="Its answers have long left. What tells which of two is later? And which view "
+           "is it when a pause is over?")
+async def late_checkpoint(c):
+    """Node 2 is deposed while it waits for others that may share its next checkpoint.
+    It takes one of node 3's, and the one before arrives. A command that node 3 does not
+    answer is brought to it again. Then node 2 leads, as it has before; what it sent last
+    in those days is of no use now."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    new, former = await written(c, three, "new"), await written(c, three, "former")
+    asked = asyncio.ensure_future(c.cmd(2, "GET", "x"))
+    await c.sleep(5)
+    c.check(c.proxy.name != "sim" or not asked.done(), node=2, rule=HELD,
+            expected="no answer to the GET yet: node 3 has taken no update since it came",
+            observed="it was answered", hint="A read waits as a write does: who was "
+            "deposed, and has not heard of it, would answer what was true once.")
+    await monitor.set(THREE)
+    view = await monitor.set(THREE, TWO)
+    await three.tell(view)
+    await c.sleep(LONG_MS)
+    c.check(await three.update(view, former["number"] + 1, TWO, new), node=2,
+            expected="node 2 takes the checkpoint", observed="it refuses it")
+    await three.update(view, former["number"], TWO, former)
+    if c.proxy.name == "sim":   # where five seconds cost nothing
+        seen = len(three.executes)
+        await asked
+        c.check(len(three.executes) > seen, node=2, rule="labs/8-failover/README.md, "
+                "Task 14: again and again, until it is answered", observed="it was not",
+                expected="node 3, which leads and has not answered, is asked again")
+    seen = len(three.updates)
+    await monitor.set(TWO)
+    await three.tell(await monitor.set(TWO, THREE))
+    await c.sleep(LONG_MS)
+    c.check(former["content"] not in [one.msg["content"] for one in
+                                      three.updates[seen:]], node=2,
+            expected="node 2, which leads again, sends the state that it has now",
+            observed="it sends the one that it had sent when it led before")
+    await says(c, 2, b"new", "GET", "x", rule=ORDER)
+    await asked
+
+
+@test("Who was deposed changes no backup any more", part="C", points=1, nodes=4,
+      peers=[1, 3, 4], config={"detect_ms": 1000}, rule=ORDER,
+      hint="The old primary's number may be the higher one. What comes before "
+           "the number?")
+async def old_primary(c):
+    """Views are drawn, and updates of old and new ones, in any order, some of them for
+    another life. Nodes 3 and 4 send them when they lead, or have led. When node 2
+    leads it is asked for what it has."""
+    three, four = await places(c, 3, 4)
+    monitor = await lead(c, three)
+    states = [(one.encode(), await written(c, three, one)) for one in "abc"]
+    monitor.is_mute = monitor.silent = monitor.idle = True
+    value, stamp, views = b"c", (monitor.view.number, 0), [monitor.view]
+    known = monitor.view
+    for _ in range(60):
+        if c.rng.random() < 0.3:
+            views.append(await next_view(c, monitor))
+        view = c.rng.choice(views[-3:])
+        seat = {3: three, 4: four}.get(view.members[0].id)
+        if seat is None or c.rng.random() < 0.1:
+            known = max(known, view)
+            three.view = known      # which node 2 hears when node 3 answers it
+            await until_known(c, known)
+        if known.members[0] == TWO:
+            await says(c, 2, value, "GET", "x", rule=ORDER)
+        if seat is None:
+            continue
+        number, to = c.rng.randint(1000, 1005), c.rng.choice([TWO] * 8 + [Member(2, 7)])
+        brings, like = c.rng.choice(states)
+        seat.view = NO_VIEW     # so that this reply alone tells of one
+        taken = await seat.update(view, number, to, like)
+        known = max(known, view)
+        wanted = view == known and to == TWO
+        c.check(seat.view == known, node=2, rule="labs/8-failover/failover.h, struct "
+                "update_reply: its view_now()", observed=f"it tells of {seat.view}",
+                expected=f"the reply to an update of {view} tells of {known}",
+                hint="A backup learns the view of each update, and answers with the "
+                     "newest that it knows.")
+        # Who has taken or made an update of a later view may say so.
+        has_later = to == TWO and view.number < max(stamp[0], *(
+            one.number for one in views if one.members[0] == TWO and one <= known))
+        c.check(taken == wanted or has_later, node=2, observed="taken" if taken else "refused",
+                expected=f"{'taken' if wanted else 'refused'}; the latest that node 2 has "
+                         f"is update {stamp[1]} of view {stamp[0]}")
+        if wanted and (view.number, number) > stamp:
+            value, stamp = brings, (view.number, number)
+    await two_primaries(c, three, four, monitor.view.number + 2, states)
+
+
+async def two_primaries(c, three, four, first, states):
+    """Node 4 follows node 3, with a lower number; then node 2 leads."""
+    (_, a), (_, b), (last, like) = states
+    old, new = View(first, (THREE, FOUR, TWO)), View(first + 1, (FOUR, TWO))
+    await three.update(old, 2005, TWO, a)
+    await four.tell(new)
+    c.check(not await three.update(old, 2006, TWO, b), node=2, observed="it takes it",
+            expected=f"node 2, which knows {new}, refuses an update of the view before")
+    await four.update(new, 2005, TWO, like)
+    await four.tell(View(first + 2, (TWO,)))
+    await says(c, 2, last, "GET", "x", rule=ORDER)
+
+
+async def next_view(c, monitor):
+    """One that may follow: somebody comes, or is accused."""
+    view = monitor.view
+    while view == monitor.view:
+        by, who = c.rng.choice(view.members), c.rng.choice((TWO, THREE, FOUR))
+        view = changed(view, view.number, by, who not in view.members, who)
+    return await monitor.set(*view.members)
+
+
+@test("A request whose answer was lost with the primary is done once", part="C",
+      points=1, nodes=3, peers=[1, 3], config=CALM, rule=ONCE,
+      hint="The heir has the sum. Does it know that the request is in it, and "
+           "what was answered?")
+async def answer_lost(c):
+    """The update is sent, and the primary dies before it answers. Whoever has
+    taken the update leads, and the client asks again. That nobody else lacks it is
+    not known yet."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    await c.kv.client([2]).incr("x", 5)
+    three.holding, seen = True, len(three.updates)
+    one = await Request(c).begin("INCRBY", "x", 7)
+    await c.until(lambda: len(three.updates) > seen,
+                  what="the update is on its way")
+    sent = three.latest()
+    await restart(c, 2, monitor, three)
+    me = Member(2, 2)
+    await monitor.set(THREE)
+    view = await monitor.set(THREE, me)
+    await three.tell(view)
+    c.check(not await three.update(view, three.ahead(), TWO, sent), node=2,
+            expected="node 2 refuses what is meant for its former life",
+            observed="it takes it", rule=JOINING)
+    c.check(await three.update(view, three.ahead(), me, sent), node=2,
+            expected="node 2, in its next life, takes the state",
+            observed="it refuses it")
+    three.holding = True
+    await monitor.set(me)
+    await three.tell(await monitor.set(me, THREE))
+    await c.sleep(LONG_MS)
+    one.check_waits("node 3 has taken no update of node 2's, which leads now")
+    await three.release()
+    reply = await one.reply()
+    c.check(reply == 12, node=2, observed=repr(reply),
+            expected="the request has its first answer: 12")
+    monitor.silent = True
+    three.view = await monitor.set(me)
+    await says(c, 2, b"12", "GET", "x", rule=ONCE)
+    c.check(await view_of(c, 2) == three.view, node=2, rule=TOLD, observed="it does not",
+            expected=f"node 2 knows {three.view}, of which node 3's answer has told")
+
+
+@test("Who leads again answers nothing of what it has lost meanwhile", part="C",
+      points=1, nodes=3, peers=[1, 3], config=CALM, rule=HELD,
+      hint="A request was executed, and waits. Is what it did still in the state "
+           "when the wait is over?")
+async def leads_again(c):
+    """Node 2 has executed a request that no backup holds, and sleeps. Meanwhile
+    node 3 has led without it, and was removed. Node 2 wakes, and finds node 3's
+    state, and that it leads again, both at once."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    state = three.latest()  # an empty one, with which node 3 was let in
+    three.holding = True
+    one = await Request(c).begin("INCRBY", "n", 7)
+    await c.until(lambda: three.held, what="the update is on its way")
+    await c.pause(2)
+    monitor.silent = True
+    await monitor.set(THREE)
+    view = await monitor.set(THREE, TWO)
+    call = await three.send(Method.UPDATE, view=view.span(), number=three.ahead(),
+                            held=three.ahead() - 1, to=TWO.life, is_state=True,
+                            content=state["content"])
+    view = await monitor.set(TWO)
+    await three.send(Method.HEARTBEAT, life=THREE.life, view=view.span())
+    await c.sleep(50)  # all of that has arrived
+    await c.resume(2)
+    monitor.silent = False
+    await three.outcome_of(call)
+    await three.release()  # node 2 may take it for one who wants to join
+    reply = await one.reply()
+    c.check(reply == 7, node=2, expected="the request is answered: 7",
+            observed=repr(reply))
+    await says(c, 2, b"7", "GET", "n")

@@ -1,0 +1,114 @@
+"""Failover, part D: a member that takes a primary's updates has what that has.
+
+What an update holds is the submission's own affair. So node 2 makes them as a
+primary, and is given them back in its next life.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Dict, List
+
+from conclave import test
+
+from .messages import Member, Method, command
+from .primary import LONG_MS, places
+from .words import CALM, HELD, ONCE, Monitor, Place, lead, restart, says
+
+TWO, THREE = Member(2, 1), Member(3, 1)
+EQUAL = "labs/8-failover/README.md, Part D: every member executes the " \
+    "requests in the order of the updates, and nothing by itself"
+LONG_BYTES = 300_000    # of an answer, for which the table forgets all others
+# Requests that share an update: client, sequence, words. The second client
+# gives up each request, and makes the next.
+SHARED = ((11, 1, "APPEND", "n", "1"), (12, 1, "INCR", "long"),
+          (12, 2, "APPEND", "n", "2"), (11, 1, "APPEND", "n", "1"),
+          (12, 1, "INCR", "long"), (12, 3, "APPEND", "n", "3"),
+          (13, 1, "APPEND", "n", "4"))
+ALONE = ((14, 1, "APPEND", "n", "5"), (15, 1, "GET", "long"),
+         (16, 1, "APPEND", "n", "6"), (17, 1, "INCR", "m"),
+         (18, 1, "GET", "m"), (19, 1, "SET", "m", "1"))
+
+
+async def execute(seat: Place, client: int, sequence: int, *words: str) -> int:
+    """A front brings a request, once: its call."""
+    seat.c.note(f"request {sequence} of client {client}: {' '.join(words)}")
+    return await seat.send(Method.EXECUTE, budget_ms=60_000, client=client,
+                           sequence=sequence, command=command(*words))
+
+
+def since_the_state(seat: Place) -> List[Dict[str, Any]]:
+    """The last state that it was sent, and the updates behind that."""
+    first = seat.latest()["number"]
+    return list({one.msg["number"]: one.msg for one in seat.updates
+                 if one.msg["number"] >= first}.values())
+
+
+async def leads_after(monitor: Monitor, three: Place, me: Member,
+                      updates: List[Dict[str, Any]], requests: Any = ()
+                      ) -> None:
+    """Node 2 is node 3's backup, is asked for some requests, and is sent those
+    updates. Then it leads."""
+    view = await monitor.set(THREE, me)
+    await three.tell(view)
+    calls = [await execute(three, *request) for request in requests]
+    for number, like in enumerate(updates, three.ahead()):
+        three.c.check(
+            await three.update(view, number, me, like, held=number - 1),
+            expected=f"node 2 takes update {number}", observed="it refuses it",
+            node=2)
+    for call in calls:      # a primary would execute what it has forgotten
+        await three.ask_on.send("CANCEL", call_id=call)
+    await three.c.sleep(20)
+    await monitor.set(me)
+    await three.tell(await monitor.set(me, THREE))
+
+
+async def is_deposed(c: Any, monitor: Monitor, three: Place) -> None:
+    """Node 2 has executed a request, and made no update of it, when it hears
+    of a view without itself."""
+    await c.sleep(LONG_MS)
+    updates, three.holding = since_the_state(three), True
+    since = len(c.frames)
+    call = await execute(three, 9, 1, "APPEND", "n", "9")
+    await c.sleep(5)
+    await three.tell(await monitor.set(THREE))
+    await c.sleep(LONG_MS)
+    c.check(not any(one.method == Method.EXECUTE and one.type == "REPLY"
+                    and one.call_id == call and one.msg["outcome"] == 0
+                    for one in c.frames[since:]), rule=HELD, node=2,
+            expected="no answer: nobody else has that request",
+            observed="node 2, which is no member, answers it",
+            hint="Its table has the request. Which update has brought it?")
+    three.holding, three.held = False, []
+    await leads_after(monitor, three, TWO, updates)
+
+
+@test("Who has taken a primary's updates has what that has", part="D",
+      points=1, nodes=3, peers=[1, 3], worlds=("sim",), needs="first_answer",
+      config=dict(CALM, active=1, checkpoint_ms=50), rule=EQUAL)
+async def equal_again(c):
+    """Node 2 is deposed with a request under way, and leads again. Requests
+    share an update: some come twice, late, or are answered by an error. Then
+    it takes these updates in its next life, while it is asked for one."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    await says(c, 2, b"OK", "SET", "long", "x" * LONG_BYTES)
+    await is_deposed(c, monitor, three)
+    await says(c, 2, b"OK", "SET", "m", "the view's first update is a state")
+    for call in [await execute(three, *one) for one in SHARED]:
+        await three.outcome_of(call)
+    told = [await three.answer_to(await execute(three, *one)) for one in ALONE]
+    value, updates = await c.cmd(2, "GET", "n"), since_the_state(three)
+    await restart(c, 2, monitor, three)
+    await monitor.set(THREE)
+    await leads_after(monitor, three, Member(2, 2), updates, ALONE[:1])
+    await says(c, 2, value, "GET", "n", rule=EQUAL, hint=(
+        "That is what it had as the primary that made these updates. Do they "
+        "hold all that it has executed since the state, and nothing else? A "
+        "member only looks up what was answered: the table may forget it."))
+    for request, first in list(zip(ALONE, told))[2:]:
+        again = await three.answer_to(await execute(three, *request))
+        c.check(again == first, node=2, observed=repr(again["answer"]),
+                expected="that request has its first answer: "
+                         f"{first['answer']!r}", rule=ONCE,
+                hint="Reads and errors are remembered by all members, too.")

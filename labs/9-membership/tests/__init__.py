@@ -1,0 +1,25 @@
+"""Membership, an elective: tests and points.
+
+Part A plays the peers of one node and asks by whose votes it goes, part B those of
+a leader that changes the voters; from part C on there are clusters, and what their
+clients saw is judged after every test (docs/checking.md).
+"""
+
+from __future__ import annotations
+
+from conclave import Lab
+
+from . import (log, leader, below, drawn, cluster,
+               storm)
+
+LAB = Lab(
+    title="Elective: Membership", hours="9-13",
+    parts={"A": "who has a vote is a function of the log",
+           "B": "a leader changes it, one voter at a time",
+           "C": "newcomers and leavers, in clusters",
+           "D": "members change while everything breaks"},
+    elective=True, replaces=("confirmed",))  # as in lab 6, whose leases its nodes have
+
+# In the order of the parts.
+FILES = (log, leader, below, drawn, cluster,
+         storm)

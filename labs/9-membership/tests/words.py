@@ -1,0 +1,219 @@
+"""Words for the tests of membership: rules, voters, changes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, FrozenSet, List, Optional, Sequence
+
+from conclave import Failure, Follower, Method, RespError, follow, leads
+
+from conclave_lab_5_kv.words import word_of
+
+# A node that stands for election soon, beside peers that the test plays.
+EAGER = {"heartbeat_ms": 50, "election_min_ms": 200, "election_max_ms": 400,
+         "rpc_timeout_ms": 45, "snapshot_log_bytes": 0}
+# A voter whose promises end (labs/6-lease), and that hardly ever campaigns.
+WATCH = {"heartbeat_ms": 500, "election_min_ms": 2000,
+         "election_max_ms": 3600000, "rpc_timeout_ms": 400,
+         "snapshot_log_bytes": 0}
+
+TERM = 100     # of leaders that the test plays: higher than the node's own
+
+IN_FORCE = ("a server uses the latest configuration in its log, whether or not "
+            "it is committed (Ongaro's thesis, section 4.1)")
+MAY_LEAD = "labs/9-membership/README.md, Part A: who may lead"
+ANYBODY = ("servers grant votes to candidates that are not in their "
+           "configuration (Ongaro's thesis, section 4.1)")
+KEPT = ("labs/9-membership/membership.h, membership_machine: a snapshot holds the "
+        "voters that were applied last")
+STEPS = ("one server is added or removed at a time (Ongaro's thesis, section "
+         "4.1)")
+NO_OP_FIRST = ("a leader changes the voters only when an entry of its own term "
+               "is committed (Ongaro on raft-dev, 2015; README.md, Part B)")
+NEW_ONES = ("an entry with new voters is committed by a majority of these "
+            "(Ongaro's thesis, section 4.1)")
+LEAVES = ("a leader that removes itself does not count itself, and steps down "
+          "when that is committed (Ongaro's thesis, section 4.2.2)")
+ROUNDS = "a new server catches up before it counts (Ongaro's thesis, section 4.2.1)"
+ANSWERS = "labs/9-membership/membership.h, enum changed"
+
+
+def entry(*voters: int) -> bytes:
+    """The command that gives these nodes votes: docs in membership.h."""
+    return bytes([255, len(voters), *voters])
+
+
+def voters_in(data: bytes) -> Optional[FrozenSet[int]]:
+    """The voters in an entry, or None."""
+    if len(data) > 2 and data[0] == 255 and data[1] == len(data) - 2:
+        return frozenset(data[2:])
+    return None
+
+
+# ---- Part A: a candidate --------------------------------------------------------
+
+async def voters(c: Any, *seats: int) -> List[Follower]:
+    """Seats around node 1 that grant nothing yet."""
+    taken = await follow(c, *seats)
+    for one in taken:
+        one.votes = False
+    return taken
+
+
+async def stands_in_vain(c: Any, seats: Sequence[Follower], why: str,
+                         rule: str = IN_FORCE) -> None:
+    """Node 1 campaigns three times and does not lead."""
+    asked = seats[0].vote_requests
+    before, since = len(asked), [len(one.appends) for one in seats]
+    await c.until(lambda: len(asked) >= before + 3 or any(
+        len(one.appends) > had for one, had in zip(seats, since)),
+        what="node 1 asks for votes in three more terms")
+    leads_to = [one.id for one, had in zip(seats, since)
+                if len(one.appends) > had]
+    c.check(not leads_to, expected=f"node 1 is not elected: {why}",
+            observed=f"it leads, and sends AppendEntries to node {leads_to[:1]}",
+            rule=rule, node=1)
+
+
+async def is_elected(c: Any, seats: Sequence[Follower], why: str,
+                     rule: str = IN_FORCE) -> None:
+    """Node 1 leads soon."""
+    since = [len(one.appends) for one in seats]
+    await c.until(lambda: any(len(one.appends) > had
+                              for one, had in zip(seats, since)),
+                  what=f"node 1 is elected: {why}", rule=rule, limit_s=10)
+
+
+async def is_quiet(c: Any, why: str) -> None:
+    """Node 1 asks nobody for a vote, for 25 election timeouts."""
+    since = len(c.frames)
+    await c.sleep(25 * c.config["election_max_ms"])
+    asked = [one for one in c.frames[since:] if one.frm == 1
+             and one.type == "REQUEST" and one.method == Method.REQUEST_VOTE]
+    c.check(not asked, expected=f"node 1 does not stand for election: {why}",
+            observed=f"it asks for votes {len(asked)} times", rule=MAY_LEAD,
+            node=1)
+
+
+# ---- Part B: a leader --------------------------------------------------------------
+
+async def led(c: Any, *seats: int, spares: Sequence[int] = ()
+              ) -> List[Follower]:
+    """Seats that node 1 leads, and that hold all it has; x is '1'."""
+    taken = await follow(c, *seats)
+    for one in taken:
+        one.votes = one.id not in spares
+    await leads(c, *taken, limit_s=20)
+    reply = await c.cmd(1, "SET", "x", "1")
+    c.check(reply == b"OK", expected="SET is executed: a majority of the voters "
+            "answers", observed=repr(reply), rule=NEW_ONES, node=1)
+    await c.until(lambda: len({len(one.log) for one in taken}) == 1
+                  and taken[0].log, what="all hold what the leader has")
+    return taken
+
+
+async def leads_no_more(c: Any, seat: Follower) -> None:
+    """Node 1, whose removal is committed, has stepped down."""
+    await c.sleep(300)
+    count = len(seat.appends)
+    await c.sleep(1000)
+    c.check(len(seat.appends) == count, expected="node 1 leads no more",
+            observed="it sends AppendEntries a second after it was removed",
+            rule=LEAVES, node=1, hint="Task 6: it steps down when its removal is "
+            "committed, also if it was elected only to finish that.")
+
+
+def hold(*seats: Follower) -> None:
+    """They answer, and store nothing that is new."""
+    for one in seats:
+        one.most = len(one.log)
+
+
+async def fall_silent(c: Any, *seats: Follower) -> None:
+    """They answer no more, for so long that no lease is left."""
+    for one in seats:
+        one.holding = True
+    await c.sleep(2 * c.config["election_max_ms"])
+
+
+class Change:
+    """MEMBER ADD or MEMBER REMOVE, under way."""
+
+    def __init__(self, c: Any, *words: Any):
+        self.c = c
+        self.words = " ".join(map(str, words))
+        self.task = asyncio.ensure_future(c.cmd(1, "MEMBER", *words,
+                                                timeout_s=50))
+
+    async def waits(self, why: str, rule: str, limit_s: float = 0.6) -> None:
+        """It has no answer for a while."""
+        done, _ = await asyncio.wait({self.task}, timeout=limit_s)
+        self.c.check(not done, expected=f"MEMBER {self.words} waits: {why}",
+                     observed=f"it is answered by {done and self.task.result()!r}",
+                     rule=rule, node=1)
+
+    async def is_not_done(self) -> None:
+        """Who asks for what is under way may wait, or be refused."""
+        await asyncio.wait({self.task}, timeout=0.6)
+        self.c.check(not self.task.done() or self.task.result() != b"OK",
+                     expected=f"no OK yet to who asks again for MEMBER {self.words}: "
+                     "it is not committed", observed="OK", rule=ANSWERS, node=1)
+
+    async def is_refused(self) -> bool:
+        """Whether the answer is BUSY: another change is under way."""
+        done, _ = await asyncio.wait({self.task}, timeout=10)
+        return bool(done) and word_of(self.task.result()) == "BUSY"
+
+    async def says(self, wanted: Any, rule: str = ANSWERS, why: str = "",
+                   hint: Optional[str] = None) -> None:
+        """Its answer; "-BUSY" stands for an error of that kind, "-MOVED or -LOST"
+        for one of two."""
+        done, _ = await asyncio.wait({self.task}, timeout=10)
+        reply = self.task.result() if done else "nothing for 10 s"
+        holds = f"-{word_of(reply)}" in wanted.split(" or ") \
+            if isinstance(wanted, str) else reply == wanted
+        told = wanted if isinstance(wanted, str) else wanted.decode()
+        self.c.check(holds, expected=f"MEMBER {self.words} is answered by {told}"
+                     + (why and f": {why}"), observed=repr(reply), rule=rule,
+                     hint=hint, node=1)
+
+
+def proposed(*seats: Follower) -> List[FrozenSet[int]]:
+    """The voters that these were sent, in order."""
+    found = [voters_in(data) for one in seats for msg in one.sent_since()
+             for _, data in msg["entries"]]
+    return [one for one in found if one]
+
+
+# ---- Clusters ------------------------------------------------------------------------
+
+async def change(c: Any, *words: Any, among: Optional[Sequence[int]] = None
+                 ) -> int:
+    """Changes the voters, as often as it takes; who answered."""
+    kv = c.kv.client(among)
+    kv.answer_s = 20.0
+    reply: Any = None
+    for _ in range(30):
+        try:
+            reply = await kv.run("MEMBER", *words)
+        except Failure as failure:
+            failure.rule, failure.hint = ANSWERS, (
+                "A change begins when the voters in force are committed, and an "
+                "entry of this leader's term: nothing else holds it up.")
+            raise
+        if word_of(reply) != "SLOW":
+            break
+        await c.sleep(100)
+    c.check(reply == b"OK", expected=f"MEMBER {words[0]} {words[1]} is done",
+            observed=repr(reply), rule=ANSWERS)
+    c.note(f"MEMBER {words[0]} {words[1]} is done, says node {kv.found}")
+    return int(kv.found)
+
+
+async def members(c: Any, node: int) -> List[int]:
+    """Who has a vote, as a node knows."""
+    reply = await c.cmd(node, "MEMBERS")
+    c.check(isinstance(reply, list) and not isinstance(reply, RespError),
+            expected="MEMBERS is answered by ids", observed=repr(reply),
+            node=node)
+    return list(reply)
