@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs one file of tests: the command that the pages of released kits name.
 
-    grader/selftest/lines.py grader/selftest/test_attacks.py
+    grader/selftest/lines.py grader/selftest/sandbox/test_attacks.py
 """
 
 import os

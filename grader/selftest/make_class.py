@@ -28,7 +28,7 @@ from typing import Callable, Dict, List, Optional, Tuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "grader"))
-sys.path.insert(0, str(ROOT / "grader" / "selftest"))
+sys.path.insert(0, str(ROOT / "grader" / "selftest" / "support"))
 sys.dont_write_bytecode = True
 
 import class_people  # noqa: E402 - the path comes first

@@ -1,0 +1,51 @@
+"""Starts the commands in grader/: checks Python's version, and restarts Python
+in UTF-8 mode, without the PYTHON* variables that would change its behavior.
+
+    launch.run("conclave.cli")     calls the module's main() and exits
+
+This file must parse on every Python 3, so that it can report an old version.
+"""
+
+import importlib
+import os
+import sys
+
+# These say where Python is, or change nothing of what it does.
+_HARMLESS = ("PYTHONHOME", "PYTHONUTF8", "PYTHONDONTWRITEBYTECODE",
+             "PYTHONPYCACHEPREFIX", "PYTHONUNBUFFERED", "PYTHONHASHSEED")
+
+
+def run(module: str) -> None:
+    """Runs a command. Does not return."""
+    if sys.version_info < (3, 9):
+        sys.exit(os.path.basename(sys.argv[0])
+                 + ": Python 3.9 or newer is required")
+    _use_utf8()
+    sys.exit(importlib.import_module(module).main())
+
+
+def _use_utf8() -> None:
+    """Has Python read and write UTF-8 everywhere, here and in all that we
+    start; a byte that is none passes through."""
+    odd = [name for name in os.environ
+           if name.startswith("PYTHON") and name not in _HARMLESS]
+    if sys.flags.utf8_mode and not odd and not _open_closed():
+        return
+    for name in odd:
+        del os.environ[name]
+    os.environ["PYTHONUTF8"] = "1"
+    _open_closed()
+    os.execv(sys.executable, [sys.executable, *sys.argv])
+
+
+def _open_closed() -> bool:
+    """Whether input, output or errors were closed ("<&-"): they lead nowhere
+    now, and Python has to begin anew to know it."""
+    closed = False
+    for number in range(3):
+        try:
+            os.fstat(number)
+        except OSError:  # what is opened next gets its number
+            os.set_inheritable(os.open(os.devnull, os.O_RDWR), True)
+            closed = True
+    return closed

@@ -1,0 +1,38 @@
+"""The C unit tests by every compiler that is at hand, under sanitizers
+and valgrind, and with the stack switch of processors that have no own one."""
+
+import unittest
+
+import c_programs  # by name its test of one program would count as one of ours
+from c_programs import built, paths
+
+SLOW = "handout/", "grader/", "solution/4-persistence/", "Makefile"
+
+
+class Thorough(unittest.TestCase):
+    def run_all(self, programs, *before):
+        for path in programs:
+            with self.subTest(path):
+                c_programs.Program(path, *before).runTest()
+
+    def test_clang(self):
+        self.run_all(paths(built("clang", "release", "tools", "selftest")))
+
+    def test_sanitized_by_gcc(self):
+        self.run_all(paths(built("gcc", "asan", "tools", "selftest")))
+
+    def test_sanitized_by_clang(self):
+        self.run_all(paths(built("clang", "asan", "tools", "selftest")))
+
+    def test_memory_that_was_never_written(self):
+        """Sanitizers have seen the others, which fork and kill."""
+        folder = built("cc", "release", "selftest")
+        self.run_all([path for path in paths(folder) if not
+                      path.name.startswith(("host_", "wal_"))],
+                     "valgrind", "-q", "--error-exitcode=9")
+
+    def test_stack_switch_of_other_processors(self):
+        wanted = [f"grader/selftest/c/{name}_test" for name in ("co", "event")]
+        folder = built("cc", "release", "selftest", name="ucontext",
+                       words=["CFLAGS=-DCO_UCONTEXT"])
+        self.run_all([f"{folder}/{name}" for name in wanted])

@@ -1,0 +1,78 @@
+"""Proves that each lab's assignment says what its tests do: points of every
+part, hours, names of tests; and that it has what a student looks for."""
+
+import re
+import unittest
+
+from conclave.course import discover
+from paths import ROOT
+
+SECTIONS = ("The idea", "Read", "Where others fell", "How it is graded",
+            "Questions")
+ROW = re.compile(r"^\| *([\w-]+) *\| *(\d+) *\|", re.MULTILINE)
+
+
+def text_of(course):
+    return (ROOT / "labs" / course.lab.folder / "README.md").read_text(
+        encoding="utf-8")
+
+
+def part(name):
+    return name.replace("-", "").lower() if len(name) > 1 else name
+
+
+def section(text, name):
+    found = re.search(rf"^## {name}$(.*?)(?=^## |\Z)", text,
+                      re.MULTILINE | re.DOTALL)
+    return found.group(1) if found else ""
+
+
+class Assignments(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.courses = discover.load_all(ROOT / "labs")
+
+    def test_each_has_what_a_student_looks_for(self):
+        for course in self.courses:
+            text = text_of(course)
+            for name in SECTIONS:
+                self.assertGreater(len(section(text, name)), 200,
+                                   f"{course.lab.name}: {name}")
+            self.assertRegex(text, r"\*\*Task \d+")
+            self.assertIn("Check", text)
+
+    def test_points_of_parts_are_those_of_the_tests(self):
+        for course in self.courses:
+            text = section(text_of(course), "How it is graded")
+            told = {part(name): int(points)
+                    for name, points in ROW.findall(text)}
+            self.assertEqual(told, course.points(), course.lab.name)
+
+    def test_points_in_headings_are_the_same(self):
+        for course in self.courses:
+            points = course.points()
+            for name, number in re.findall(
+                    r"^## (?:Part )?([\w-]+):.*\((\d+) points\)$",
+                    text_of(course), re.MULTILINE):
+                self.assertEqual(int(number), points[part(name)],
+                                 f"{course.lab.name}: {name}")
+
+    def test_hours_are_those_of_the_lab(self):
+        for course in self.courses:
+            low, high = course.lab.hours.split("-")
+            self.assertIn(f"Plan **{low} to {high} hours**", text_of(course))
+
+    def test_a_check_names_tests_that_there_are(self):
+        for course in self.courses:
+            names = {test.name for test in course.tests}
+            found = 0
+            for line in re.findall(r"^Check:(.*?)(?=\n\n|\Z)", text_of(course),
+                                   re.MULTILINE | re.DOTALL):
+                for name in re.findall(r"`([a-z][a-z_0-9]*)`", line):
+                    self.assertIn(name, names, course.lab.name)
+                    found += 1
+                for pattern in re.findall(r"--only (\S+?)[`\s]", line):
+                    self.assertTrue(
+                        discover.select([course], [pattern]), pattern)
+                    found += 1
+            self.assertGreater(found, 0, course.lab.name)

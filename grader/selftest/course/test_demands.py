@@ -1,0 +1,70 @@
+"""Proves that each sentence which demands something has a guard, or a reason
+why it has none."""
+
+import pathlib
+import tempfile
+import unittest
+
+from conclave.bugs import demands, planted
+from conclave.course import discover
+from paths import ROOT
+
+
+class Sentences(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+        for name in ("docs", "labs/1-one", "solution/bugs"):
+            (self.root / name).mkdir(parents=True)
+        (self.root / "labs/1-one/one.h").write_text(
+            "/*\n * Calls once. It must\n * not wait. Why never?\n */\n"
+            "int must(void); /* at most 3 */\n")
+        (self.root / "labs/1-one/README.md").write_text(
+            "# One\n\n## The idea\n\nIt must be so.\n\n## Tasks\n\nOnly two. "
+            "At most three.\n")
+        self.reasons = self.root / "solution/bugs/unguarded.md"
+        self.reasons.write_text("Text.\n\n- `at most 3`: a number.\n")
+
+    def bug(self, against):
+        return planted.Bug("a-bug", "ours", "one", "LIVE", "It is wrong.",
+                           "Any.", ("one/test",), "", (), against)
+
+    def test_comments_and_tasks_are_read(self):
+        found, _ = demands.guarded(self.root, [self.bug("Only two")])
+        self.assertEqual([one.text for one in found],
+                         ["Only two.", "At most three.", "It must not wait.",
+                          "at most 3"])
+
+    def test_a_bug_names_what_it_breaks(self):
+        found, strays = demands.guarded(self.root, [
+            self.bug("must not wait / said nowhere")])
+        self.assertEqual(strays, ["a-bug: said nowhere"])
+        self.assertEqual([[bug.name for bug in one.bugs] for one in found],
+                         [[], ["a-bug"], []])
+        self.assertEqual([one.why_not for one in found], ["", "", "a number."])
+        text = demands.table(found)
+        self.assertIn("| It must not wait. | `one/test` | "
+                      "a-bug |", text)
+        self.assertIn("| at most 3 | - | a number. |", text)
+
+
+@unittest.skipUnless((ROOT / "solution" / "bugs").is_dir(),
+                     "there is no solution/bugs here")
+class Guarded(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        courses = discover.load_all(ROOT / "labs")
+        cls.demands, cls.strays = demands.guarded(ROOT, [
+            one for one in planted.load_all(ROOT / "solution", courses)
+            if isinstance(one, planted.Bug)])
+
+    def test_every_sentence_has_a_guard_or_a_reason(self):
+        self.assertEqual([f"{one.path}: {one.text}" for one in self.demands
+                          if not one.bugs and not one.why_not], [],
+                         "say in a seeded bug's header whom it breaks "
+                         "(Against), or in solution/bugs/unguarded.md why "
+                         "nobody does")
+
+    def test_what_is_quoted_is_said(self):
+        self.assertEqual(self.strays, [])

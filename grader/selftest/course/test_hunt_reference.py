@@ -1,0 +1,32 @@
+"""Lab 12: the reference hunts convict every wrong node that is given, and
+spare every right one from 20 first seeds."""
+
+import unittest
+
+from conclave.course import discover
+from conclave.hunting import told
+from conclave.hunting.part import OFFICIAL_SEEDS
+from conclave.hunting.player import Bench
+from conclave.hunting.round import ENOUGH, Round, count
+from conclave.submissions.build import build_word
+from paths import ROOT
+
+SLOW = ("solution/12-hunt/", "grader/conclave/hunting/", "labs/12-hunt/")
+
+
+class ReferenceHunts(unittest.TestCase):
+    def test_each_part_can_be_solved(self):
+        hunt, = discover.load_hunt(ROOT / "labs")
+        for part in hunt.tests:
+            with self.subTest(part.name):
+                played = Round(part.find_nodes(), Bench(
+                    ROOT / "solution" / "12-hunt" / f"{part.name}.py",
+                    ROOT / build_word() / "release" / "sim"),
+                    1, OFFICIAL_SEEDS, has_hidden=True, jobs=2)
+                played.play()
+                counted = count(played)
+                said = "\n".join(told.matrix(played) + told.remarks(played))
+                self.assertEqual(len(counted.sound), len(played.hunts), said)
+                self.assertEqual(set(played.pack.having(True))
+                                 - counted.convicted, set(), said)
+                self.assertGreaterEqual(len(counted.convicted), ENOUGH, said)

@@ -1,0 +1,81 @@
+"""Proves that a lab is a folder: one that the kit has never seen (made_lab/) is
+built, listed, graded in both worlds, packed for students and shown by the demo,
+by adding its folders and nothing else."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from paths import ROOT, SELFTEST
+
+SLOW = "grader/", "Makefile"
+LIMIT_S = 900
+# As in a terminal: nothing of this build is inherited.
+ENV = {name: value for name, value in os.environ.items() if name not in (
+    "BUILD", "FLAVOUR", "MAKEFLAGS", "MAKELEVEL", "PYTHONPATH")}
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+class NewLab(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        folder = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(folder.cleanup)
+        cls.kit = pathlib.Path(folder.name) / "kit"
+        shutil.copytree(ROOT, cls.kit, symlinks=True, ignore=lambda path, _: (
+            [".git", "build", "made_lab"]
+            if pathlib.Path(path) in (ROOT, SELFTEST / "course") else ["__pycache__"]))
+        shutil.copytree(SELFTEST / "course" / "made_lab", cls.kit, dirs_exist_ok=True)
+        cls.run_it("make", "skeletons")
+
+    @classmethod
+    def run_it(cls, *words, typed="", fine=(0,)):
+        """What a command in the kit's copy prints."""
+        done = subprocess.run(
+            [str(word) for word in words], cwd=cls.kit, env=ENV, input=typed,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            timeout=LIMIT_S)
+        if done.returncode not in fine:
+            raise AssertionError(f"{words} ended with status "
+                                 f"{done.returncode}:\n{done.stdout}")
+        return done.stdout
+
+    def grade(self, *words):
+        """{test: its status}, in the worlds that it met."""
+        results = self.kit / "results.json"
+        self.run_it("grader/grade", "made", *words, "--json", results,
+                    fine=(0, 1))
+        lab, = json.loads(results.read_text())["labs"]
+        return {test["name"]: test["status"] for test in lab["tests"]}
+
+    def test_it_is_listed_and_graded(self):
+        self.assertIn("made/doubles", self.run_it("grader/grade", "made",
+                                                  "--list"))
+        self.assertEqual(set(self.grade("--solution").values()), {"passed"})
+        self.assertEqual(self.grade("--submission", "labs", "--world", "sim"),
+                         {"made/doubles": "failed",
+                          "made/doubles_for_others": "failed"})
+
+    def test_students_get_it(self):
+        for words in (["init", "-q"], ["add", "-A"], [
+                "-c", "user.name=x", "-c", "user.email=x@y", "commit", "-qm",
+                "all"]):
+            self.run_it("git", *words)
+        self.run_it("make", "shared-lines")
+        self.run_it("git", "-c", "user.name=x", "-c", "user.email=x@y",
+                    "commit", "-qam", "lines", fine=(0, 1))
+        self.run_it("make", "handout")
+        package, = (self.kit / "build" / "handout").glob("conclave-*/")
+        self.assertIn("return number;", (
+            package / "labs" / "99-made" / "made.c").read_text())
+        self.assertTrue((package / "handout" / "apps" / "made").is_dir())
+        self.assertFalse((package / "solution").exists())
+
+    def test_the_demo_shows_it(self):
+        said = self.run_it("make", "demo", "LAB=made", "NODES=2",
+                           typed="double 21\n")
+        self.assertIn("42", said)

@@ -1,0 +1,43 @@
+"""Every seeded bug and every right design compiles without a warning: what is
+wrong with it is not told by the compiler."""
+
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from conclave.bugs import planted
+from conclave.course import discover
+from paths import ROOT
+
+SLOW = "solution/", "labs/", "handout/"
+WARNINGS = ["-Wall", "-Wextra", "-Wno-unused-parameter",
+            "-Wno-unused-variable", "-Wno-unused-function",
+            "-Wno-missing-field-initializers", "-Wshadow",
+            "-Wstrict-prototypes", "-Wmissing-prototypes", "-Wvla"]
+
+
+@unittest.skipUnless((ROOT / "solution" / "bugs").is_dir(),
+                     "there is no solution/bugs here")
+class Planted(unittest.TestCase):
+    def test_each_compiles_without_a_warning(self):
+        headers = [f"-I{folder}" for folder in (
+            *ROOT.glob("labs/*/"), *ROOT.glob("handout/**/"))
+            if folder.name != "uv" and "older" not in folder.parts]
+        for bug in planted.load_all(ROOT / "solution",
+                                    discover.load_all(ROOT / "labs")):
+            if not bug.changes:
+                continue
+            with self.subTest(bug.name), \
+                    tempfile.TemporaryDirectory() as folder:
+                planted.plant(bug, ROOT, pathlib.Path(folder))
+                files = [pathlib.Path(folder).joinpath(
+                    *pathlib.PurePath(change.path).parts[1:])
+                    for change in bug.changes]
+                done = subprocess.run(
+                    [*(os.environ.get("CC") or "cc").split(), "-std=c11",
+                     "-fsyntax-only", *WARNINGS, *headers, *files],
+                    text=True, stdout=subprocess.PIPE,
+                    stderr=subprocess.STDOUT)
+                self.assertEqual((done.returncode, done.stdout), (0, ""))

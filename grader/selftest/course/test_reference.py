@@ -1,0 +1,10 @@
+"""The reference has full marks in the simulated world, electives too."""
+
+import unittest
+
+from graded import complaints
+
+
+class Reference(unittest.TestCase):
+    def test_has_full_marks(self):
+        self.assertEqual(complaints("--solution", "--world", "sim"), [])

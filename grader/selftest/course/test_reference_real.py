@@ -1,0 +1,33 @@
+"""The reference has full marks in both worlds, and under sanitizers; skeletons
+that somebody has begun give nothing, quietly."""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from graded import ROOT, complaints, results
+
+SLOW = "handout/", "labs/", "solution/", "grader/", "Makefile"
+
+
+class Thorough(unittest.TestCase):
+    def test_reference_against_real_processes(self):
+        self.assertEqual(complaints("--solution", "--world", "real"), [])
+
+    def test_reference_under_sanitizers(self):
+        """Explorations with a tenth of their schedules: each is dear here."""
+        self.assertEqual(complaints("--solution", "--world", "sim", "--seeds",
+                                    "10%", FLAVOUR="asan"), [])
+
+    def test_skeletons_give_nothing(self):
+        with tempfile.TemporaryDirectory() as empty:
+            subprocess.run([sys.executable, ROOT / "grader" / "skeleton.py",
+                            "--into", empty], check=True)
+            for path in pathlib.Path(empty).glob("*/*.c"):
+                path.write_text(path.read_text() + "\nstruct begun;\n")
+            self.assertEqual([(one["name"], one["status"], one["score"])
+                              for one in results("--submission", empty)
+                              if one["score"] or one["status"] != "failed"],
+                             [])

@@ -1,0 +1,163 @@
+"""Proves that the demo's page can be watched and used by whoever was told its
+address, and by no other page or user; that what is clicked there stands in the
+terminal, and what happens in the terminal on the page.
+
+Where a browser is installed, it is driven by clicks; where none is, that part is
+skipped and says so.
+"""
+
+import asyncio
+import http.client
+import pathlib
+import tempfile
+import threading
+import unittest
+import urllib.parse
+
+from browser import Browser
+from conclave.demo.web import Web, is_loopback
+from demo_driver import LIMIT_S, Demo
+
+
+class Door(unittest.TestCase):
+    """Requests as a browser, and as others, would make them."""
+
+    def setUp(self):
+        self.typed = []
+        self.loop = asyncio.new_event_loop()
+        self.web = Web(lambda: "the page", lambda: '{"past": 1}',
+                       self.typed.append)
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+        address = urllib.parse.urlsplit(self.wait(self.web.open(0)))
+        self.port, self.path = address.port, address.path
+        self.own = f"http://127.0.0.1:{self.port}"
+
+    def tearDown(self):
+        self.wait(self.web.close())
+        self.loop.call_soon_threadsafe(self.loop.stop)
+
+    def wait(self, coroutine):
+        return asyncio.run_coroutine_threadsafe(coroutine,
+                                                self.loop).result(LIMIT_S)
+
+    def ask(self, method, path, body=None, **headers):
+        """(status, text) of the answer to a request."""
+        connection = http.client.HTTPConnection("127.0.0.1", self.port,
+                                                timeout=LIMIT_S)
+        self.addCleanup(connection.close)
+        connection.request(method, path, body, headers)
+        answer = connection.getresponse()
+        if answer.headers["Content-Type"] == "text/event-stream":
+            return answer.status, answer.readline().decode()
+        return answer.status, answer.read().decode()
+
+    def refused(self, *words, **more):
+        self.assertEqual(self.ask(*words, **more), (403, "Forbidden\n"))
+        self.assertEqual(self.typed, [])
+
+    def test_its_own_page_sees_and_types(self):
+        self.assertEqual(self.ask("GET", self.path), (200, "the page"))
+        self.assertEqual(self.ask("GET", self.path + "events"),
+                         (200, 'data: {"past": 1}\n'))
+        self.assertEqual(self.ask("POST", self.path + "line", "kill 2",
+                                  Origin=self.own), (204, ""))
+        self.assertEqual(self.typed, ["kill 2"])
+
+    def test_a_tunnel_leads_here(self):
+        self.assertEqual(
+            self.ask("POST", self.path + "line", "heal", Host="localhost:99",
+                     Origin="http://localhost:99")[0], 204)
+
+    def test_another_page_presses_no_button(self):
+        for origin in ("http://evil.example", "null", self.own + "1",
+                       self.own.replace("http:", "https:")):
+            with self.subTest(origin=origin):
+                self.refused("POST", self.path + "line", "kill 1",
+                             Origin=origin)
+                self.refused("GET", self.path + "events", Origin=origin)
+        self.refused("POST", self.path + "line", "kill 1")  # no origin at all
+
+    def test_a_foreign_name_that_points_here_reads_nothing(self):
+        for host in ("evil.example", f"evil.example:{self.port}",
+                     "127.0.0.1.evil.example", "localhost.evil.example", "",
+                     "127.0.0.1@evil.example", "[::1", "10.0.0.1"):
+            with self.subTest(host=host):
+                self.assertFalse(is_loopback(host))
+                for path in ("", "events"):
+                    self.refused("GET", self.path + path, Host=host)
+                self.refused("POST", self.path + "line", "kill 1", Host=host,
+                             Origin=f"http://{host}")
+
+    def test_without_the_token_nothing_is_told(self):
+        wrong = "/" + "x" * (len(self.path) - 2) + "/"
+        for path in ("/", "//", "/events", "/line", wrong, self.path[:-2] + "/",
+                     self.path[:-1]):
+            with self.subTest(path=path):
+                self.refused("GET", path)
+                self.refused("POST", path + "line", "kill 1", Origin=self.own)
+
+    def test_what_is_no_request_ends(self):
+        for data in (b"\r\n\r\n",
+                     b"GET / HTTP/1.1\r\nContent-Length: x\r\n\r\n",
+                     b"x" * 100_000, b"POST / HTTP/1.1\r\nContent-Length: "
+                     b"99999999\r\n\r\n"):
+            with self.subTest(data=data[:40]):
+                connection = http.client.HTTPConnection(
+                    "127.0.0.1", self.port, timeout=LIMIT_S)
+                connection.connect()
+                try:
+                    connection.sock.sendall(data)
+                    self.assertEqual(connection.sock.recv(100), b"")
+                except ConnectionError:
+                    pass
+                connection.close()
+        self.test_its_own_page_sees_and_types()
+
+
+class Page(unittest.TestCase):
+    """The real one, over a real cluster."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-demo-")
+        self.addCleanup(folder.cleanup)
+        self.browser = Browser()
+        self.addCleanup(self.browser.close)
+        self.demo = Demo(pathlib.Path(folder.name) / "demo", "--nodes", "3")
+        self.addCleanup(self.demo.kill)
+        self.browser.open(self.demo.until(r"(http://127\.0\.0\.1:\S+)")[1])
+
+    def leader(self, but=0):
+        return int(self.browser.until(
+            "(() => { const one = document.documentElement.dataset.leader; "
+            f"return one && one !== '0' && one !== '{but}' && one; }})()"))
+
+    def test_clicks_are_lines_and_lines_are_seen(self):
+        first = self.leader()
+        self.browser.click('[data-key="k"]')
+        self.assertEqual(self.demo.until(r"^> (.*)")[1], "kill leader")
+        self.demo.until(f"^node {first} is killed")
+        second = self.leader(but=first)
+        self.demo.until(rf"^\* [\d:]+ node {second} leads in")
+        self.browser.until("document.querySelector('#heads [data-node="
+                           f"\"{first}\"]').className === 'role-down'")
+
+        self.browser.click(f'#ring [data-node="{first}"]')
+        self.browser.click('[data-key="r"]')
+        self.assertEqual(self.demo.until("^> (.*)")[1], f"restart {first}")
+        self.demo.until(f"^node {first} runs again")
+        self.browser.click('[data-key="x"]')
+        self.assertEqual(self.demo.until("^> (.*)")[1], f"partition {first}")
+        self.demo.until("^the network has parted")
+        self.browser.until("DATA.bands.length === 1 && "
+                           "FRAMES.some((one) => one.lost === 'cut')")
+
+        self.demo.type("heal", "set colour blue")
+        self.demo.until("^OK ")
+        self.browser.until("document.querySelector('#keys').innerText"
+                           ".includes('blue')")
+        said = self.browser.run("document.querySelector('#said').innerText")
+        for line in (f"partition {first}", "> set colour blue",
+                     f"node {second} leads in term"):
+            self.assertIn(line, said)
+        self.assertIsNone(
+            self.browser.run("document.documentElement.dataset.error"))

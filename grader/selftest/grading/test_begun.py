@@ -1,0 +1,168 @@
+"""Proves that only what a student has written is graded, and that a report
+says one thing at length, and what comes next."""
+
+import io
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from types import SimpleNamespace
+
+from conclave.course import discover
+from conclave.course.results import (Grade, LabResult, Run,
+                                     TestResult)
+from conclave.engine import evidence
+from conclave.language.node import Asked
+from conclave.reports.report import Report
+from conclave.submissions import begun
+from conclave.submissions.submission import Submission
+from paths import ROOT
+
+COURSES = discover.load_all(ROOT / "labs")
+
+
+def result(name, **more):
+    return TestResult(**{**dict(
+        name=f"fake/{name}", title=f"{name} holds", part="A", kind="scenario",
+        stack="own", max_score=2, seed=1, status="failed",
+        replay=f"grader/grade --replay fake/{name}:1"), **more})
+
+
+def shown(*tests, **more):
+    """What a student reads of a lab with these tests."""
+    lab = LabResult("fake", "Lab 0", {"A": "one"}, [Run("own", list(tests))],
+                    folder="0-fake", is_begun=more.pop("is_begun", True),
+                    untouched=more.pop("untouched", ()))
+    stream = io.StringIO()
+    report = Report(stream)
+    for test in tests:
+        report.test_ended(test)
+    one = Grade([lab], 1, "labs", **more)
+    report.failures(one)
+    report.table(one)
+    return stream.getvalue()
+
+
+class Explained(unittest.TestCase):
+    TESTS = (result("waits", observed="no progress: not seen within 20 s"),
+             result("says", observed="node 2 votes twice"),
+             result("later", observed="two leaders"),
+             *(result(f"idle{number}", was_run=False, observed="not run: "
+                      "it needs fake/waits, which failed")
+               for number in range(9)))
+
+    def test_what_explains_most_stands_in_full(self):
+        text = shown(*self.TESTS)
+        self.assertEqual(text.count("  replay "), 1)
+        self.assertIn("--replay fake/says:1", text)
+        self.assertIn("Next: fake/says, explained above", text)
+        self.assertIn("labs/0-fake/README.md", text.splitlines()[-1])
+
+    def test_a_crash_comes_first_and_what_is_not_begun_last(self):
+        to_do = result("to_do", rule="labs/0-fake/more.h, await_more",
+                       observed="RPC_FAILED")
+        crash = result("crash", status="crashed", observed="SIGSEGV")
+        for tests, name in (((to_do, *self.TESTS), "says"),
+                            ((to_do, *self.TESTS, crash), "crash"),
+                            ((to_do,), "to_do")):
+            self.assertIn(f"Next: fake/{name}, explained above",
+                          shown(*tests, untouched=["more.c"]))
+
+    def test_one_that_others_rest_on_comes_before_them(self):
+        moved = result("moved", observed="TRYAGAIN", behind=["fake/says"])
+        self.assertIn("Next: fake/says, explained above",
+                      shown(moved, *self.TESTS))
+        self.assertIn("Next: fake/moved, explained above", shown(moved))
+
+    def test_a_request_without_an_answer_is_a_step(self):
+        node = SimpleNamespace(asked=[Asked("SET x 1", 0.1, 0.2, "OK"),
+                                      Asked("INCR n", 0.3), Asked("GET x", 1)])
+        told = evidence.under_way(SimpleNamespace(nodes={2: node}), [
+            "1. node 2: SET x 1 -> OK", "2. node 2: GET x -> no answer"])
+        self.assertEqual(told, ["   node 2: INCR n -> no answer yet"])
+
+    def test_what_was_not_run_is_one_line(self):
+        text = shown(*self.TESTS)
+        self.assertNotIn("idle", text)
+        self.assertIn("9 tests were not run: without fake/waits they cannot "
+                      "pass", text)
+
+    def test_who_grades_others_sees_one_of_each_kind(self):
+        text = shown(*self.TESTS, official=True)
+        self.assertEqual(text.count("  replay "), 3)
+        self.assertNotIn("Next:", text)
+
+    def test_a_lab_that_is_not_begun_is_one_line(self):
+        text = shown(*(result(f"t{number}", was_run=False, observed="not run")
+                       for number in range(5)), is_begun=False)
+        self.assertNotIn("FAILED", text)
+        self.assertRegex(text, r"Lab 0 +0/10 +not begun\n")
+        self.assertIn("Next: Lab 0. Begin with labs/0-fake/README.md", text)
+
+
+class Begun(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-test-")
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def begun(self):
+        """The labs that a submission has begun."""
+        labs = [course.lab for course in COURSES]
+        submission = Submission(self.folder, ROOT, labs, [])
+        return [lab.name for lab in labs
+                if submission.stage(lab) is not None
+                and begun.is_begun(ROOT, submission, lab)]
+
+    def take(self, top, *folders):
+        for name in folders:
+            shutil.copytree(ROOT / top / name, self.folder / name)
+
+    def test_a_skeleton_is_nobodys_work(self):
+        self.take("labs", "1-rpc", "2-election")
+        self.assertEqual(self.begun(), [])
+        path = self.folder / "1-rpc" / "warmup.c"
+        path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
+        self.assertEqual(self.begun(), [])
+        path.write_text(path.read_text() + "struct mine;\n")
+        self.assertEqual(self.begun(), ["rpc"])
+        (self.folder / "2-election" / "more.c").write_text("struct mine;\n")
+        self.assertEqual(self.begun(), ["rpc", "election"])
+
+    def grade(self, *words):
+        """A grade in the simulated world: status, what it says, the labs."""
+        path = self.folder / "out.json"
+        done = subprocess.run(
+            [sys.executable, "-B", ROOT / "grader" / "grade", "--submission",
+             self.folder, "--world", "sim", "--json", path, *words], cwd=ROOT,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            env={name: value for name, value in os.environ.items()
+                 if name != "FLAVOUR"})
+        return done.returncode, done.stdout, {
+            lab["name"]: lab for lab in json.loads(path.read_text())["labs"]}
+
+    def test_the_first_grade_shows_one_test_and_what_comes_next(self):
+        self.take("labs", "1-rpc", "2-election")
+        status, text, labs = self.grade("rpc", "election")
+        self.assertEqual(status, 1, text)
+        first = labs["rpc"]["tests"][0]["name"]
+        self.assertEqual(text.count("FAILED "), 2, text)  # a line, a report
+        self.assertIn(f"Next: {first}", text.splitlines()[-1])
+        for course in COURSES[:2]:
+            lab = labs[course.lab.name]
+            self.assertEqual((lab["score"], lab["max_score"], lab["is_begun"]),
+                             (0, sum(course.points().values()), False))
+
+    @unittest.skipUnless((ROOT / "solution").is_dir(),
+                         "there is no solution/ here")
+    def test_full_marks_above_an_untouched_lab_say_nothing_of_it(self):
+        self.take("labs", "1-rpc")
+        self.take("solution", "7-register")
+        status, text, labs = self.grade("register", "--only", "register/A")
+        self.assertEqual(status, 0, text)
+        self.assertNotIn("FAILED", text)
+        self.assertEqual(labs["register"]["counted"], "reference")

@@ -1,0 +1,298 @@
+"""Proves that a submission which lacks a function is told which one it is, which
+file should define it, and what to do; and that a call past the kit is still
+what it was."""
+
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from paths import ROOT
+
+SLOW = "grader/conclave/submissions/", "labs/", "solution/"
+
+from conclave.course import discover, kit, results
+from conclave.course.spec import REAL, SIM
+from conclave.submissions import missing, salvage
+from conclave.submissions.build import Builder
+from conclave.submissions.submission import Submission
+
+MASTERS = ROOT / "solution" if (ROOT / "solution").is_dir() else ROOT / "labs"
+LABS = {one.lab.name: one.lab for one in discover.load_all(ROOT / "labs")}
+LAB = LABS["replication"]
+
+# What tools print, of a stage 9-fake.
+CHECKED = "build/own/obj/9-fake/caller.c.o calls {}(): nothing defines it\n"
+KITS = "build/handout/node/boot.c.o calls {}(): nothing defines it\n"
+BY_LD = ("/usr/bin/ld: obj/9-fake/caller.c.o: in function `run':\n"
+         "{}/9-fake/caller.c:7: undefined reference to `{}'\n")
+BY_LLD = ("ld.lld: error: undefined symbol: {}\n>>> referenced by caller.c:7\n")
+
+
+class Sentences(unittest.TestCase):
+    """A kit with one stage of two files, and a submission of it."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-test-")
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+        self.kits = self.root / "labs" / "9-fake"
+        self.mine = self.root / "mine" / "9-fake"
+        for path in (self.kits, self.mine):
+            path.mkdir(parents=True)
+        self.kits.joinpath("fake.h").write_text(
+            "/* Before fake_lost() was here. */\n"
+            "int fake_start(uint64_t term,\n               int id);\n"
+            "void fake_stop(void);\n")
+        self.kits.joinpath("fake.c").write_text(
+            "static void own_step(void)\n{\n}\n\n"
+            "int fake_start(uint64_t term,\n               int id)\n{\n"
+            "    fake_stop();\n}\n")
+        self.kits.joinpath("other.c").write_text(
+            "void fake_stop(void)\n{\n}\n\nvoid shared_sync(void)\n{\n}\n")
+        for path in self.kits.glob("*.c"):
+            shutil.copy(path, self.mine)
+
+    def test_a_header_that_is_spelled_with_other_capitals(self):
+        tried = salvage.Salvage(self.root)
+        tried.learn("labs/9-fake/other.c:3:10: fatal error: Fake.h: No such "
+                    "file or directory\n", {("9-fake", "other.c")},
+                    {"9-fake": self.mine})
+        self.assertIn("line 3: Fake.h: No such file or directory; it is called "
+                      "fake.h, and", tried.notes[0])
+
+    def test_a_file_that_was_handed_in_loose(self):
+        tried = salvage.Salvage(self.root)
+        loose = self.root / "loose"
+        tried.learn(f"{loose}/other.c:3:1: error: expected ';'\n",
+                    {("9-fake", "other.c")}, {"9-fake": loose})
+        self.assertIn("does not compile: line 3: expected ';'", tried.notes[0])
+
+    def said(self, text):
+        found = missing.all_of(text, self.root, {"9-fake": self.mine})
+        return found[0].sentence if found else None
+
+    def test_a_file_that_is_missing(self):
+        (self.mine / "other.c").unlink()
+        for text in (CHECKED, KITS, BY_LLD):
+            self.assertEqual(
+                self.said(text.format("fake_stop") + text.format(
+                    "shared_sync") + text.format("fake_stop")),
+                "fake_stop() and 1 more function are missing: 9-fake/other.c "
+                "should define them, and the submission has no such file. Put "
+                "it there: yours, or if you have not begun it the one that "
+                "came with the kit")
+
+    def test_a_function_that_is_missing(self):
+        for text in (CHECKED.format("fake_start"),
+                     BY_LD.format(self.mine.parent, "fake_start")):
+            self.assertEqual(
+                self.said(text),
+                "fake_start() is missing: 9-fake/fake.c should define it, and "
+                "does not. Define it there, spelled like that")
+
+    def test_a_missing_file_is_told_before_other_functions(self):
+        (self.mine / "other.c").unlink()
+        self.assertIn("fake_stop() is missing: 9-fake/other.c", self.said(
+            CHECKED.format("fake_start") + CHECKED.format("fake_stop")))
+
+    def test_a_function_of_the_students_own(self):
+        for name in ("own_step", "helper", "fake_lost"):
+            self.assertEqual(
+                self.said(CHECKED.format(name)),
+                f"{name}() is missing: 9-fake/caller.c calls it, and no file "
+                "defines it. Is the name right? Else define it, or add "
+                "the file that does")
+
+    def test_a_function_of_the_simulators(self):
+        """It is missing only if it is a stage's as well."""
+        checked = CHECKED.replace("nothing defines it",
+                                  f"so, and {missing.SIMULATORS}")
+        linked = BY_LD.replace("{}/9-fake", f"{self.mine}")
+        self.assertIn("9-fake/fake.c should define it",
+                      self.said(checked.format("fake_start")))
+        self.assertIsNone(self.said(checked.format("world_kill")
+                                    + linked.format("world_kill")))
+
+    def test_what_is_not_for_the_submission(self):
+        self.assertIsNone(self.said(KITS.format("kits_own")))
+        self.assertIsNone(self.said(
+            "build/own/obj/8-past/past.c.o calls past(): nothing defines it"))
+        self.assertIsNone(self.said(
+            "9-fake/caller.c:7:1: error: unknown type name 'term'\n"))
+
+
+class Submissions(unittest.TestCase):
+    """Real ones, built for both worlds."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-test-")
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+        self.mine = self.folder / "mine"
+        for name in LAB.stages:
+            shutil.copytree(MASTERS / LABS[name].folder,
+                            self.mine / LABS[name].folder)
+        self.stage = self.mine / LAB.folder
+
+    def build(self, world):
+        builder = Builder(ROOT, self.folder)
+        made = builder.node(
+            LAB, LABS, Submission(self.mine, ROOT, list(LABS.values()), []),
+            results.OWN, [world])[world]
+        self.assertTrue(made.is_file())
+        made.rename(self.folder / "node")
+        return builder.salvage
+
+    def told(self, world):
+        """What is said of it, though it builds."""
+        return "\n".join(self.build(world).notes)
+
+    def change(self, file, place, better):
+        path = self.stage / file
+        text, count = re.subn(place, better, path.read_text())
+        self.assertEqual(count, 1, f"the place to change: {place}")
+        path.write_text(text)
+
+    def test_a_stage_without_one_of_its_files(self):
+        (self.stage / "applier.c").unlink()
+        for world in (SIM, REAL):
+            self.assertRegex(
+                self.told(world),
+                r"^\w+\(\) and \d+ more functions are missing: "
+                r"3-replication/applier\.c should define them, and the "
+                r"submission has no such file\. .* skeleton stands in$")
+
+    def test_a_file_that_does_not_compile_is_left_out_and_told_once(self):
+        self.change("applier.c", r"(?m)^(\w.* \**)await_propose\(",
+                    r"nonsense \1await_propose(")
+        for world in (SIM, REAL):
+            salvage = self.build(world)
+            (note,) = salvage.notes
+            self.assertRegex(note, r"^3-replication/applier\.c was left out, "
+                                   r"since it does not compile: line \d+: ")
+            self.assertRegex(salvage.told(), r"(?s)applier\.c:\d+:.*\n3-replic")
+
+    def test_a_helper_that_does_not_compile_ends_who_calls_it(self):
+        path = self.stage / "applier.c"
+        path.write_text("int helper(void);\n" + path.read_text())
+        self.change("applier.c", r"(?ms)^(\w[^\n]* \**await_propose\(.*?\n\{)",
+                    r"\1 helper();")
+        (self.stage / "helper.c").write_text("int helper(void) { return 1 }\n")
+        self.assertRegex(self.told(SIM), r"\A[^\n]*helper\.c was left out, "
+                                         r"[^\n]*line 1: expected ';'[^\n]*\Z")
+
+    def test_of_two_files_that_define_the_same_the_kits_stays(self):
+        (self.stage / "all.c").write_text('#include "applier.c"\n')
+        shutil.copy(self.stage / "applier.c", self.stage / "Applier.c")
+        for world in (SIM, REAL):
+            notes = sorted(self.build(world).notes)
+            self.assertEqual(len(notes), 2)
+            for name, note in zip(("Applier.c", "all.c"), notes):
+                self.assertRegex(note, f"^3-replication/{name} was left out: it "
+                                       r"defines \w+\(\), and so does 3-repl")
+
+    def test_a_main_of_the_students_own_is_left_out(self):
+        (self.stage / "try.c").write_text("int main(void) { return 0; }\n")
+        self.assertEqual(self.told(REAL), "3-replication/try.c was left out: it "
+                         "defines main(), and so does the node itself")
+
+    def test_every_definition_of_a_skeleton_gives_way(self):
+        for name, content in kit.originals(ROOT).items():
+            if not name.endswith(".c"):
+                continue
+            text = missing.without_comments(content.decode())
+            defined = {found[1] for found in re.finditer(
+                r"(?ms)^(?!static)\w[^;{}()]*?\b(\w+)\([^;{}]*\)\n\{", text)}
+            weak = set(re.findall(r"(?m)^#pragma weak (\w+)$",
+                                  salvage.weak(content).decode()))
+            self.assertLessEqual(defined, weak, name)
+
+    def test_a_function_by_another_name(self):
+        self.change("applier.c", r"(?m)^(\w.* \**)await_propose\(",
+                    r"\1await_proposal(")
+        path = self.stage / "applier.c"
+        path.write_text("#pragma GCC diagnostic ignored \"-Wmissing-"
+                        "prototypes\"\n" + path.read_text())
+        for world in (SIM, REAL):
+            self.assertRegex(
+                self.told(world),
+                r"^await_propose\(\) is missing: 3-replication/"
+                r"applier\.c should define it, and does not\. ")
+
+    def test_a_call_past_the_kit_is_told_as_such(self):
+        (self.stage / "past.c").write_text(
+            "#include <fcntl.h>\n#include <sys/socket.h>\n"
+            "int past_kit(void);\nint past_kit(void)\n{\n"
+            "    return socket(AF_INET, SOCK_STREAM, 0) + open(\"x\", 0);\n}\n")
+        self.assertRegex(
+            self.told(SIM),
+            r"\A3-replication/past\.c calls open\(\): a node reaches the world "
+            r"through the kit's functions only; use disk.h to keep data\. Here "
+            r"that call ends the node\n3-replication/past\.c calls socket\(\): ")
+
+    def test_a_call_of_the_simulators_is_told_as_such(self):
+        (self.stage / "past.c").write_text(
+            "void world_kill(void *, int);\nvoid past_kit(void);\n"
+            "void past_kit(void)\n{\n    world_kill((void *)0, 1);\n}\n")
+        self.assertRegex(
+            self.told(SIM),
+            r"\A3-replication/past\.c calls world_kill\(\): a node reaches the "
+            r"world through the kit's functions only, and .*\Z")
+
+    def test_a_call_past_the_kit_costs_what_hangs_on_it(self):
+        self.change("applier.c", r"(?ms)^(\w[^\n]*\bawait_propose\(.*?\n\{)",
+                    r'\1 system("true");')
+        self.change("applier.c", r"\A", "#include <stdlib.h>\n")
+        salvage = self.build(SIM)
+        (note,) = salvage.notes
+        self.assertRegex(note, r"^3-replication/applier\.c calls system\(\): a "
+                               r"node is one process\. Here that call ends")
+        self.assertRegex(salvage.log, r"\A\S*applier\.c\.o calls system.*\n\Z")
+
+    def test_a_name_that_others_have_is_left_out_whoever_has_it(self):
+        """Parts of the kit in either world; libc's and libuv's that they call."""
+        names = ("node_random", "client_table_find", "conn_close", "main",
+                 "memcmp", "realloc", "pwrite", "uv_now")
+        for name in names:
+            (self.stage / f"{name}.c").write_text(
+                f"#pragma GCC diagnostic ignored \"-Wmissing-prototypes\"\n"
+                f"int {name}(int, char **);\n"
+                f"int {name}(int a, char **b)\n{{\n    return a && b;\n}}\n")
+        notes = sorted(self.build(SIM).notes)
+        self.assertEqual(len(notes), len(names), notes)
+        for name, note in zip(sorted(names), notes):
+            self.assertRegex(note, rf"^3-replication/{name}\.c was left out\W.* "
+                                   rf"defines {name}\(\)")
+
+    @unittest.skipUnless(shutil.which("nm"), "no nm here")
+    def test_libraries_keep_what_a_stage_calls_its_own(self):
+        """Libuv calls them, and the kit does not."""
+        (self.stage / "own.c").write_text(
+            "int epoll_pwait(int);\nint epoll_pwait(int a)\n{\n"
+            "    return a;\n}\n")
+        self.assertEqual(self.build(REAL).notes, [])
+        shared = subprocess.run(["nm", "-D", "--defined-only",
+                                 str(self.folder / "node")], check=True,
+                                stdout=subprocess.PIPE).stdout
+        self.assertNotIn(b"epoll_pwait", shared)
+
+    def test_a_stage_without_a_function_that_the_simulator_has(self):
+        (self.mine / "1-rpc" / "frame.c").unlink()
+        self.assertIn("1-rpc/frame.c should define them", self.told(SIM))
+
+    def test_what_c11_does_not_declare_is_declared_and_told_first(self):
+        """Taken to return int, it would cut a pointer in half."""
+        self.change("applier.c", r"(?ms)^(\w[^\n]*\bawait_propose\(.*?\n\{)",
+                    r'\1 char *a = strdup("a"); own(a); usleep(1);')
+        (self.stage / "own.c").write_text(
+            "void own(char *);\nvoid own(char *a)\n{\n    *a = 0;\n}\n")
+        self.assertRegex(
+            self.told(SIM),
+            r"\A3-replication/applier\.c, line \d+, calls strdup\(\), which C11 "
+            r"does not declare: write #define _GNU_SOURCE [^\n]*\n3-replication/"
+            r"applier\.c, line \d+, calls own\(\), which nothing declares[^\n]*\n"
+            r"3-replication/applier\.c calls usleep\(\): it stops the whole node; "
+            r"use await_sleep_us\. Here that call ends the node\Z")

@@ -1,0 +1,101 @@
+"""Proves that a stage's files are graded under any name that a file system
+allows, that the kit's headers are the kit's, and that whatever was renamed,
+replaced or left out is told, once and in the same words everywhere."""
+
+import pathlib
+import tempfile
+import unittest
+
+from conclave.submissions import stage_files
+
+HEADERS = {"rpc.h": b"the kit's"}
+
+
+class Taken(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-test-")
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def take(self, files):
+        for name, text in files.items():
+            path = self.folder / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+        taken = stage_files.take(self.folder, "1-rpc", HEADERS)
+        return {name: content.decode()
+                for name, content in taken.files.items()}, taken.notes
+
+    def test_odd_names_get_plain_ones(self):
+        files, notes = self.take({
+            "rpc (1).c": "1", "my helper.c": "2", "hélper.c": "3",
+            "你好.c": "4", "UPPER.C": "5", "saved.c.txt": "6", "$x.c": "7",
+            "frame copy.c": "8", "two words.h": "9", "rpc_more (2).h": "10"})
+        self.assertEqual(files, {
+            "rpc.c": "1", "my_helper.c": "2", "helper.c": "3",
+            "u4f60u597d.c": "4", "UPPER.c": "5", "saved.c": "6", "_x.c": "7",
+            "frame.c": "8", "two words.h": "9", "rpc_more.h": "10"})
+        self.assertEqual(len(notes), stage_files.MAX_NOTES)
+        self.assertTrue(all(" was taken as " in note for note in notes))
+
+    def test_a_link_is_told(self):
+        (self.folder / "link.c").symlink_to(self.folder / "rpc.c")
+        self.assertEqual(self.take({"rpc.c": "x"}), ({"rpc.c": "x"}, [
+            "1-rpc/link.c is a link, and was left out: put the file itself "
+            "there"]))
+
+    def test_bytes_that_are_no_text_are_read_as_latin_1(self):
+        files, notes = self.take({"h\udce9lper.c": "x"})
+        self.assertEqual((list(files), notes), (["helper.c"], [
+            "1-rpc/h\xe9lper.c was taken as helper.c"]))
+
+    def test_what_was_saved_as_utf_16_is_read(self):
+        for kind in ("utf-16", "utf-16-le", "utf-16-be"):
+            (self.folder / "link.c").write_bytes("int é;\r\n".encode(kind))
+            self.assertEqual(self.take({}), ({"link.c": "int é;\r\n"}, [
+                "1-rpc/link.c was saved as UTF-16, and taken as UTF-8"]))
+
+    def test_what_a_crash_has_filled_with_zeros_is_told(self):
+        (self.folder / "link.c").write_bytes(b"int x;\nint " + bytes(99))
+        self.assertRegex(self.take({})[1][0], "0 from line 2 on: it is damaged$")
+
+    def test_lines_may_end_as_on_old_macs(self):
+        (self.folder / "link.c").write_bytes(b"// x\rint x;\r")
+        files, notes = self.take({"rpc.c": "int y;\r\n"})
+        self.assertEqual((files["link.c"], len(notes)), ("// x\nint x;\n", 1))
+
+    def test_what_has_a_plain_name_comes_first(self):
+        files, notes = self.take({"rpc.c": "new", "rpc (1).c": "old",
+                                      "link.c": "same", "link (3).c": "same"})
+        self.assertEqual(files, {"rpc.c": "new", "link.c": "same"})
+        self.assertEqual(notes, [
+            "1-rpc/rpc (1).c was left out: there is rpc.c, too; if this is "
+            "the newer one, call it rpc.c"])
+
+    def test_of_copies_alone_the_last_counts(self):
+        files, notes = self.take({"rpc (2).c": "new", "rpc (1).c": "old",
+                                      "rpc (10).c": "newest"})
+        self.assertEqual(files, {"rpc.c": "newest"})
+        self.assertEqual(notes[-1], "1-rpc/rpc (10).c was taken as rpc.c")
+        self.assertEqual(len(notes), 3)
+
+    def test_an_edited_header_is_replaced_and_told(self):
+        files, notes = self.take({"rpc.h": "edited", "rpc.c": "x"})
+        self.assertEqual(list(files), ["rpc.c"])
+        self.assertRegex(notes[0], r"^1-rpc/rpc\.h was replaced by the kit's")
+        for same in ("the kit's", "the kit's\r\n", "\ufeffthe kit's\n"):
+            self.assertEqual(self.take({"rpc.h": same})[1], [])
+
+    def test_files_in_deeper_folders_are_told(self):
+        files, notes = self.take({"rpc.c": "x", "old/rpc.c": "y",
+                                      "build/x.c": "", ".git/x.c": ""})
+        self.assertEqual(list(files), ["rpc.c"])
+        self.assertEqual(notes, [
+            "1-rpc/old/rpc.c was left out: only files that lie in 1-rpc/ "
+            "itself are compiled"])
+
+    def test_backups_and_others_are_nobodys(self):
+        files, notes = self.take({"rpc.c~": "", ".rpc.c.swp": "",
+                                      "#rpc.c#": "", "._rpc.c": "", "a.o": "",
+                                      "rpc.c.new": "", "rpc.h.mine": ""})
+        self.assertEqual((files, notes), ({}, []))

@@ -1,0 +1,86 @@
+"""A store whose disks fill up (handout/runtime/disk_room.h): reads go on, nobody
+ends, and writes go on where there is room."""
+
+import unittest
+
+from conclave import RespError, test
+from sim_world import holds
+
+ROOMY = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
+         "rpc_timeout_ms": 40, "pre_vote": 1, "min_room_mb": 1,
+         "segment_bytes": 65536}
+LOW = 500_000             # bytes: less than it should be
+ENOUGH = 1 << 30
+
+
+@test("Disks that fill up stop writes, and nothing else", points=1, nodes=3,
+      config=ROOMY)
+async def fills_up(c):
+    """The leader's disk is nearly full: another leads, and writes go on. Then all
+    are: reads go on. Then there is room."""
+    kv = c.kv.client()
+    await kv.run("SET", "a", "1")
+    first = kv.found
+    await c.disk.set(first, room=LOW)
+    await c.sleep(5_000)
+    await kv.run("SET", "a", "2")
+    c.check(kv.found != first, expected="a node with room leads",
+            observed=f"node {first} leads")
+
+    for node in c.ids:
+        await c.disk.set(node, room=LOW)
+    await c.sleep(10_000)
+    value = await kv.run("GET", "a")
+    c.check(value == b"2", expected="2", observed=repr(value))
+    answer = await c.cmd(kv.found, "SET", "a", "3")
+    c.check(isinstance(answer, RespError) and "MISCONF" in str(answer),
+            expected="MISCONF", observed=repr(answer))
+
+    for node in c.ids:
+        await c.disk.set(node, full=ENOUGH)
+    await c.sleep(2_000)
+    await kv.run("SET", "a", "4")
+
+
+@test("A disk without any room is waited for", points=1, nodes=3, config=ROOMY)
+async def is_waited_for(c):
+    """A follower can write nothing, while the others go on; then it can."""
+    kv = c.kv.client()
+    await kv.run("SET", "a", "0")
+    late = next(node for node in c.ids if node != kv.found)
+    await c.disk.set(late, room=0)
+    for number in range(100):
+        await kv.run("SET", f"key {number}", "v" * 5_000)
+    await c.disk.set(late, full=ENOUGH)
+    end = (await c.status(kv.found))["applied"]
+    while (await c.status(late))["applied"] < end:
+        await c.sleep(100)
+
+
+@test("Disks of a majority that are full to the end", points=1, nodes=3, config=ROOMY)
+async def are_full(c):
+    """The followers', then all: in between there is room. Nobody can lead then, but
+    everybody is answered."""
+    kv = c.kv.client()
+    await kv.run("SET", "a", "1")
+    for full in ([node for node in c.ids if node != kv.found], c.ids):
+        for node in full:
+            await c.disk.set(node, room=0)
+        said = b"OK"
+        while not isinstance(said, RespError):
+            said = await c.cmd(kv.found, "SET", "b", "v" * 5_000)
+        await c.sleep(5_000)
+        for words in (["GET", "a"], ["SET", "b", ""]):
+            said = await c.cmd(kv.found, *words)
+            c.check(isinstance(said, RespError), expected="an error",
+                    observed=repr(said))
+        for node in full:
+            await c.disk.set(node, full=ENOUGH)
+        await c.sleep(3_000)
+        await kv.run("SET", "a", "1")
+
+
+class DiskRoom(unittest.TestCase):
+    def test_holds_in_the_simulated_world(self):
+        for function in (fills_up, is_waited_for, are_full):
+            holds(self, "kv", function, range(1, 6))

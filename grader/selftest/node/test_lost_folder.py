@@ -1,0 +1,73 @@
+"""A node whose data folder was lost starts on an empty one, while all others
+run: it has everything again soon, whatever the leader believes of it."""
+
+import unittest
+
+from sim_world import ROOT, holds
+
+from conclave import test
+from conclave.course import discover
+from conclave.observed.frames import Method
+
+discover.load_all(ROOT / "labs", ["kv"])
+from conclave_lab_5_kv.words import leader, same_place
+
+CONFIG = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
+          "rpc_timeout_ms": 40, "pre_vote": 1}
+
+
+async def lose(c, silence_ms):
+    """A follower's folder is gone right after a write, and nobody reaches the
+    follower for so long when it comes back."""
+    first = await leader(c)
+    lost = c.rng.choice([node for node in c.nodes if node != first])
+    await c.kv.client().set("key", 1)
+    await c.kill(lost)
+    await c.disk.restore(lost, {})
+    await c.isolate(lost)
+    await c.restart(lost)
+    await c.sleep(silence_ms)
+    await c.heal()
+    await same_place(c)
+
+
+@test("A lost folder's node gets all again", points=1, nodes=3, config=CONFIG)
+async def at_once(c):
+    """It is asked what it holds as soon as it runs."""
+    await lose(c, 0)
+
+
+@test("A lost folder's node is unheard at first", points=1, nodes=3,
+      config=CONFIG)
+async def after_a_while(c):
+    """Nobody answers while it asks what it has promised."""
+    await lose(c, 200)
+
+
+@test("A folder is lost right after a snapshot came", points=1, nodes=3,
+      config={**CONFIG, "snapshot_log_bytes": 4096})
+async def after_a_snapshot(c):
+    """The leader has sent the snapshot, and nothing behind it yet."""
+    first = await leader(c)
+    lost = c.rng.choice([node for node in c.nodes if node != first])
+    for _ in range(2):
+        await c.kill(lost)
+        await c.disk.restore(lost, {})
+        kv = c.kv.client()
+        for number in range(100):
+            await kv.set("key", f"{number:0100}")
+        sent = len(c.frames)
+        await c.restart(lost)
+        await c.until(lambda: any(
+            frame.type == "REPLY" and frame.method == Method.INSTALL_SNAPSHOT
+            for frame in c.frames[sent:]), "a snapshot has been sent")
+    await c.kill(lost)
+    await c.disk.restore(lost, {})
+    await c.restart(lost)
+    await same_place(c)
+
+
+class LostFolder(unittest.TestCase):
+    def test_it_has_everything_again(self):
+        for function in at_once, after_a_while, after_a_snapshot:
+            holds(self, "kv", function, range(1, 11))

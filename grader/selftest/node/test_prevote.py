@@ -1,0 +1,144 @@
+"""PreVote and CheckQuorum (handout/node/boot_prevote.h): leaders stay when they
+should, and go when they should."""
+
+import re
+import unittest
+
+from conclave import test
+from conclave.course import discover, results
+from conclave.course.spec import SIM
+from conclave.engine import trial
+from sim_world import BUILD, ROOT, make, reference
+
+discover.load_all(ROOT / "labs", ["election"])
+from conclave_lab_2_election.words import (
+    agree, campaigns, others, top_term)
+
+STAYS = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
+         "rpc_timeout_ms": 40, "pre_vote": 1}
+
+
+@test("Who was cut off deposes nobody when it returns", points=1, nodes=3,
+      config=STAYS)
+async def returns_quietly(c):
+    """A follower is alone for ten timeouts, and comes back. Then it alone does
+    not hear the leader, and reaches everybody."""
+    leader, term = await agree(c)
+    lonely = c.rng.choice(others(c, leader))
+    await c.isolate(lonely)
+    await c.sleep(5_000)
+    await c.heal()
+    await c.sleep(1_000)
+    await c.cut_one_way(leader, lonely)
+    await c.sleep(5_000)
+    c.check(not [one for one in campaigns(c, lonely) if one > term],
+            expected="no campaign without a majority to vote for it",
+            observed=f"node {lonely} asked for votes in terms "
+                     f"{campaigns(c, lonely)}")
+    c.check(top_term(c) == term, expected=f"term {term}, as before",
+            observed=f"term {top_term(c)}")
+
+
+@test("A leader that hears nobody gives way", points=1, nodes=3, config=STAYS)
+async def gives_way(c):
+    """All hear the leader, and it hears nobody. Another one is elected, though
+    nobody stops its heartbeats."""
+    leader, term = await agree(c)
+    for other in others(c, leader):
+        await c.cut_one_way(other, leader)
+    await agree(c, others(c, leader), above_term=term)
+
+
+@test("A leader that dies is replaced", points=1, nodes=5, config=STAYS)
+async def is_replaced(c):
+    """Three times; who was killed comes back, with what it knew."""
+    term = 0
+    for _ in range(3):
+        leader, term = await agree(c, above_term=term)
+        await c.kill(leader)
+        await agree(c, others(c, leader), above_term=term)
+        await c.restart(leader)
+
+
+@test("A log that is too short does not stand for election", points=1, nodes=3,
+      config=STAYS, logs={1: [1], 2: [1, 2], 3: [1, 2]}, start=False)
+async def short_log_waits(c):
+    """Node 1 lacks an entry, and is the only one that times out: node 2 has
+    just been started, again and again."""
+    await c.start(1)
+    await c.start(2)
+    await agree(c, [1, 2])
+    c.check(not campaigns(c, 1), expected="node 1 asks for no vote: nobody would "
+            "give it one", observed=f"it did in terms {campaigns(c, 1)}")
+
+
+SCENARIOS = (returns_quietly, gives_way, is_replaced, short_log_waits)
+PREVOTE = ROOT / "handout" / "node" / "boot_prevote.c"
+
+# Mistakes in that file: what stands there, what stands there instead, and the
+# scenario that must fail, whatever the seed. The stage is the kit's: no patch of
+# solution/bugs reaches it.
+BUGS = {
+    "a voter does not mind that it has a leader": (
+        "!has_leader() && is_up_to_date",
+        "(!has_leader() || true) && is_up_to_date", returns_quietly),
+    "a voter believes in its leader for ever": (
+        "node_now_us() - heard_us < quiet_us", "quiet_us > 0", is_replaced),
+    "any log will do": (
+        "is_up_to_date(&args);", "(is_up_to_date(&args) || true);",
+        short_log_waits),
+    "who is refused campaigns all the same": (
+        "await_poll(false, CANDIDATE_ASKS) &&",
+        "(await_poll(false, CANDIDATE_ASKS) || true) &&", returns_quietly),
+    "a PreVote raises the term of who is asked": (
+        "    put_vote_reply(", "    election_saw_term(args.term);\n"
+        "    put_vote_reply(", returns_quietly),
+    "a leader without a majority stays": (
+        "election_saw_term(term + 1);", "", gives_way),
+}
+
+
+class Prevote(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if not (ROOT / "solution").is_dir():
+            raise unittest.SkipTest("there is no solution/ here")
+        cls.sim, cls.code = reference()
+
+    def planted(self, name):
+        """A node with one of the mistakes."""
+        old, new, _ = BUGS[name]
+        text = PREVOTE.read_text()
+        self.assertEqual(text.count(old), 1, f"{name}: {old}")
+        folder = f"{BUILD}/release/prevote/{name.replace(' ', '-')}"
+        (ROOT / folder).mkdir(parents=True, exist_ok=True)
+        (ROOT / folder / PREVOTE.name).write_text(text.replace(old, new))
+        parts = re.search(r"election\.app := ((?:.*\\\n)*.*)", (
+            ROOT / "labs" / "2-election" / "lab.mk").read_text()).group(1)
+        parts = parts.replace("\\\n", " ").replace(
+            f"node/{PREVOTE.name}", f"../{folder}/{PREVOTE.name}")
+        make("node-election.so", f"OUT={folder}", "STAGES=solution",
+             f"--eval=override election.app := {parts}")
+        return ROOT / folder / "node-election.so"
+
+    def outcome(self, function, seed, code=None):
+        """How a scenario ends in the simulated world."""
+        name = f"election/{function.conclave_test.name}"
+        return trial.run_sim(trial.Trial(
+            spec=function.conclave_test, name=name, stack=results.OWN,
+            binary=code or self.code, proxy=self.sim, seed=seed,
+            replay="none", raft=True, sanitized=False, trace=False, world=SIM))
+
+    def test_holds_in_the_simulated_world(self):
+        for function in SCENARIOS:
+            for seed in range(1, 11):
+                result = self.outcome(function, seed)
+                self.assertTrue(result.passed, f"{result.name}, seed {seed}: "
+                                f"{result.expected}, {result.observed}")
+
+    def test_mistakes_are_found(self):
+        for name, (_, _, function) in BUGS.items():
+            code = self.planted(name)
+            for seed in range(1, 4):
+                with self.subTest(bug=name, seed=seed):
+                    self.assertFalse(self.outcome(function, seed, code).passed)

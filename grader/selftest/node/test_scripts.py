@@ -1,0 +1,111 @@
+"""The scripts of lock libraries do what they say, however they are written;
+others are refused. Sentinel's questions are answered, browsers are not."""
+
+import hashlib
+import socket
+import threading
+
+from real_cluster import RealCluster
+from conclave.common import ports
+from conclave.common.resp import encode_command
+
+LIMIT_S = 200
+RELEASE = """
+    -- whose lock is it?
+    if redis.call('get', KEYS[1]) == ARGV[1] then
+        return redis.call('del', KEYS[1])
+    else
+        return 0
+    end"""
+EXTEND = RELEASE.replace("'del', KEYS[1]", "'pexpire', KEYS[1], ARGV[2]")
+
+
+class Store:
+    """A connection that is asked one thing at a time."""
+
+    def __init__(self, port):
+        self.sock = socket.create_connection((ports.HOST, port), LIMIT_S)
+        self.replies = self.sock.makefile("rb")
+
+    def __call__(self, *words):
+        self.sock.sendall(encode_command(*words))
+        return self.reply()
+
+    def reply(self):
+        line = self.replies.readline().decode().strip()
+        if line[:1] == "$":
+            return (self.replies.read(int(line[1:]) + 2)[:-2].decode()
+                    if line != "$-1" else None)
+        if line[:1] == "*":
+            return [self.reply() for _ in range(int(line[1:]))]
+        return int(line[1:]) if line[:1] == ":" else line
+
+
+class Scripts(RealCluster):
+    nodes = 1
+    config = {}
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.__enter__()
+        self.addCleanup(self.cluster.__exit__)
+        self.port = self.cluster.clients[1]
+        self.store = Store(self.port)
+
+    def test_a_lock_is_released_by_its_owner_alone(self):
+        store = self.store
+        digest = hashlib.sha1(RELEASE.encode()).hexdigest()
+        self.assertEqual(store("SET", "door", "me", "NX", "PX", 60000), "+OK")
+        self.assertIn("NOSCRIPT", store("EVALSHA", digest, 1, "door", "me"))
+        self.assertEqual(store("SCRIPT", "LOAD", RELEASE), digest)
+        self.assertEqual(store("SCRIPT", "EXISTS", digest, "0" * 40), [1, 0])
+        self.assertEqual(store("EVALSHA", digest, 1, "door", "you"), 0)
+        self.assertEqual(store("EVAL", EXTEND, 1, "door", "me", 90000), 1)
+        self.assertGreater(store("PTTL", "door"), 60000)
+        self.assertEqual(store("EVALSHA", digest, 1, "door", "me"), 1)
+        self.assertEqual(store("EXISTS", "door"), 0)
+        self.assertEqual(store("EVALSHA", digest, 1, "door", "me"), 0)
+
+    def test_other_scripts_are_refused(self):
+        for script in ("return 1", RELEASE.replace("==", "~="), "",
+                       "x" * 9999):
+            self.assertIn("no scripts here but",
+                          self.store("EVAL", script, 1, "a", "b"))
+        for words in ((2, "a"), (-1, "a"), ("x", "a"), (0, "a"), (1, "a")):
+            self.assertRegex(self.store("EVAL", EXTEND, *words), "^-ERR ")
+
+    def test_one_of_many_releases(self):
+        """They all have the token, and ask at once: one removes the key."""
+        self.store("SET", "door", "all")
+        answers = []
+        users = [threading.Thread(target=lambda: answers.append(
+            Store(self.port)("EVAL", RELEASE, 1, "door", "all")))
+            for _ in range(16)]
+        for user in users:
+            user.start()
+        for user in users:
+            user.join(LIMIT_S)
+        self.assertEqual(sorted(answers), [0] * 15 + [1])
+
+    def test_sentinels_questions(self):
+        here = [ports.HOST, str(self.port)]
+        self.assertEqual(self.store("SENTINEL", "get-master-addr-by-name",
+                                    "mymaster"), here)
+        told, = self.store("SENTINEL", "masters")
+        told = dict(zip(told[::2], told[1::2]))
+        self.assertEqual([told["name"], told["ip"], told["port"],
+                          told["flags"]], ["mymaster", *here, "master"])
+        self.assertEqual(self.store("SENTINEL", "replicas", "mymaster"), [])
+
+    def test_a_web_page_cannot_write(self):
+        with socket.create_connection((ports.HOST, self.port)) as page:
+            page.sendall(b"POST / HTTP/1.1\r\nHost: here\r\n\r\n"
+                         b"SET hacked 1\r\n")
+            with page.makefile("rb") as said:
+                self.assertIn(b"not HTTP", said.read())
+        self.assertEqual(self.store("EXISTS", "hacked"), 0)
+
+    def test_limits_are_named(self):
+        self.assertIn("1024 words", self.store("MGET", *["a"] * 1024))
+        self.assertIn("1 MB", Store(self.port)("SET", "a", "x" * 2_000_000))
+        self.assertIn("524288", Store(self.port)("SET", "a", "x" * 600_000))

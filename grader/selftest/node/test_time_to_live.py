@@ -1,0 +1,111 @@
+"""How long a key lives when nodes that know the time are started again
+(handout/apps/kv/kv_clock.h): never less than it was given, whatever the clocks on the
+wall say, and more only by what nobody has measured."""
+
+import unittest
+
+from conclave import test
+from sim_world import holds
+
+BRISK = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
+         "rpc_timeout_ms": 40}
+HOUR_MS = 3_600_000
+GIVEN_MS = 30_000
+UNSEEN_MS = 12_000        # between two entries for the time, and an election
+
+
+async def check_left(c, kv, least_ms):
+    """The key has so much time left, or a little more."""
+    left_ms = await kv.run("PTTL", "lock")
+    c.check(least_ms <= left_ms <= least_ms + UNSEEN_MS,
+            expected=f"{least_ms} ms left, or up to {UNSEEN_MS} more",
+            observed=f"PTTL {left_ms}")
+
+
+@test("All nodes of an idle store are down for a moment", points=1, nodes=3,
+      config=BRISK)
+async def all_at_once(c):
+    """Meanwhile their clocks jump: an hour ahead, an hour back, and not at all."""
+    kv = c.kv.client()
+    await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
+    await c.sleep(15_000)
+    for node in c.ids:
+        await c.kill(node)
+    for node, jump_ms in zip(c.ids, (HOUR_MS, -HOUR_MS, 0)):
+        await c.start(node, wall_offset_ms=jump_ms)
+    await check_left(c, kv, GIVEN_MS - 15_000 - 2_000)
+    await c.sleep(GIVEN_MS - 15_000 + UNSEEN_MS)
+    value = await kv.run("GET", "lock")
+    c.check(value is None, expected="the key is gone", observed=repr(value))
+
+
+@test("One after the other is started again, and nobody writes", points=1, nodes=3,
+      config=BRISK)
+async def one_by_one(c):
+    """In the end no node runs that has seen the last write. The time went on."""
+    kv = c.kv.client()
+    await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
+    for node in c.ids:
+        await c.sleep(8_000)
+        await c.kill(node)
+        await c.start(node, wall_offset_ms=HOUR_MS)
+    await check_left(c, kv, GIVEN_MS - 3 * 8_000 - 2_000)
+
+
+@test("Time passes while one write follows the other", points=1, nodes=3, config=BRISK)
+async def under_load(c):
+    """No moment is without a write under way: what those take counts, too."""
+    kv = c.kv.client()
+    await kv.run("SET", "lock", "me", "PX", 500)
+    end_ms = c.now_ms() + 500
+    while c.now_ms() < end_ms:
+        await kv.run("SET", "other", "x")
+    value = await kv.run("GET", "lock")
+    c.check(value is None, expected="the key is gone after 500 ms",
+            observed=repr(value))
+
+
+async def first_write(c, node, *words):
+    """It is taken the moment the node leads, before that has applied anything."""
+    while await c.cmd(node, *words) != b"OK":
+        await c.sleep(1)
+
+
+@test("A write comes before the log is applied again", points=1, nodes=1,
+      config=BRISK)
+async def write_before_replay(c):
+    """The clock on the wall has jumped ahead meanwhile."""
+    kv = c.kv.client()
+    await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
+    await c.kill(1)
+    await c.disk.set(1, sync_us=20_000)
+    await c.start(1, wall_offset_ms=HOUR_MS)
+    await first_write(c, 1, "SET", "other", "x")
+    await check_left(c, kv, GIVEN_MS - 2_000)
+
+
+@test("Such a write is the last one of its leader", points=1, nodes=3,
+      config=BRISK, clocks={1: 3.0})
+async def last_write_before_replay(c):
+    """Node 1 leads, for its clock is fast. The others have measured a long time
+    without a write, which the new key has not lived through."""
+    await first_write(c, 1, "SET", "other", "x")
+    await c.sleep(20_000)
+    await c.kill(1)
+    await c.disk.set(1, sync_us=20_000)
+    await c.start(1)
+    await first_write(c, 1, "SET", "lock", "me", "PX", GIVEN_MS)
+    await c.sleep(200)
+    await c.kill(1)
+    await check_left(c, c.kv.client(), GIVEN_MS - 2_000)
+
+
+class TimeToLive(unittest.TestCase):
+    def test_holds_in_the_simulated_world(self):
+        for function in (all_at_once, one_by_one, under_load,
+                         write_before_replay, last_write_before_replay):
+            holds(self, "kv", function, range(1, 6))
+
+    def test_holds_where_members_change(self):
+        for function in (all_at_once, write_before_replay):
+            holds(self, "membership", function, range(1, 3), ("confirmed",))

@@ -1,0 +1,47 @@
+"""What clients see of locks (handout/apps/transactions/txn_front.c): commands that were
+sent together wait for them one by one, and what is prepared is never read."""
+
+import asyncio
+import unittest
+
+from conclave import test
+from conclave.course import discover
+from sim_world import ROOT, holds
+
+discover.load_all(ROOT / "labs")
+
+from conclave_lab_10_sharding.cluster import CALM
+from conclave_lab_10_sharding.words import HOUR_MS, key_in
+from conclave_lab_11_transactions.words import prepare, end
+
+ONE_WAY_MS = 30
+
+
+@test("A read behind a write waits for every lock", points=1, groups={1: [1, 2, 3]},
+      config={**CALM, "lock_ms": HOUR_MS})
+async def read_behind_a_write(c):
+    """A client sends a write and a read together, and the read meets a lock. When it
+    ends, another transaction is on its way, which is prepared while the leader
+    makes sure that it still leads."""
+    node, _ = await c.wait_for_leader()
+    key, free = key_in(3, "key"), key_in(3, "free")
+    await c.cmd(node, "SET", key, "old")
+    await prepare(c, 3, 1, ["SET", key, "never"], node=node)
+    await c.link("*", "*", delay_ms=ONE_WAY_MS)
+    client = await c.client(node)
+    await client.send(b"SET %s 1\r\nGET %s\r\n" % (free.encode(), key.encode()))
+    await c.sleep(10 * ONE_WAY_MS)
+    ending = asyncio.ensure_future(end(c, 3, 1, "ABORT", "ABORTED", node=node))
+    await c.sleep(ONE_WAY_MS)
+    await prepare(c, 3, 2, ["SET", key, "nor this"], node=node)
+    await ending
+    await c.sleep(10 * ONE_WAY_MS)
+    await end(c, 3, 2, "ABORT", "ABORTED", node=node)
+    replies = [await client.reply(), await client.reply()]
+    c.check(replies == [b"OK", b"old"], expected="OK, and the old value",
+            observed=f"{replies}")
+
+
+class Front(unittest.TestCase):
+    def test_holds_in_the_simulated_world(self):
+        holds(self, "transactions", read_behind_a_write, range(1, 6))

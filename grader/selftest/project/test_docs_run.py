@@ -1,0 +1,237 @@
+"""Runs each command of README, docs/, the assignments and `make help` as it
+stands there, in a clone with few and short tests (doc_scratch.py). What is not
+run is in NOT_RUN, with its reason.
+
+    DOCS=student grader/selftest/lines.py grader/selftest/project/test_docs_run.py
+
+runs those of the pages whose names hold one of these words.
+"""
+
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tarfile
+import tempfile
+import unittest
+
+import doc_pages
+from doc_scratch import Scratch
+from paths import ROOT
+
+SLOW = "docs/", "README.md", "Makefile", "grader/packing/"
+ONLY = os.environ.get("DOCS", "").split()
+
+# A command, and why it is not run here.
+NOT_RUN = (
+    (r"^make (test(-all)?|help)\b", "runs this test, or is read below"),
+    (r"^CONCLAVE_ATTACKS=all", "test_attacks.py, for an hour"),
+    (r"^make bench", "measures: it needs a quiet machine, and minutes"),
+    (r"^git clone \.\.\.", "the address is each course's own"),
+    (r"^ssh |--sshlogin", "needs other machines"),
+    (r"^ls .*\| parallel|^sbatch|SLURM|^mapfile|^job=|^count=",
+     "needs GNU parallel, or Slurm"),
+    (r"^kill ", "is typed in the demo, or ends what runs"),
+    (r"^valgrind .*\.\.\.$|^redis-cli -c -p 7001$|^redis-cli -p 7001$",
+     "goes on until somebody ends it"),
+    (r"^redis-cli -c -p 7001 member", "needs the machines of its page; "
+     "test_electives.py adds and removes members"),
+    (r"^build/release/check FILE", "test_lin.py runs it on histories"),
+    (r"^grader/grade-class (made-up|--loads)", "a class takes minutes; "
+     "test_class_real.py grades one"),
+    (r"^grader/selftest/make_class", "needs all seeded bugs, and has few "
+     "here; test_class_made.py runs it"),
+    (r"^grader/bake-off ", "a class takes minutes; "
+     "test_bake_off_class.py runs one"),
+    (r"^(make format|make check-format|clang-format)", "needs clang-format"),
+    (r"^make update KIT=\.\./", "is typed in the students' package: "
+     "docs/student.md has it"),
+    (r"^make (shared-lines|skeletons)$", "writes into solution/ and labs/; "
+     "test_handout.py and test_skeleton.py try both"),
+    (r"^make debug$", "needs the name of a test; docs/student.md has one"),
+    (r"^make demands", "needs all tests, and here are few; test_demands.py "
+     "makes it"),
+    (r"^make asan$|FLAVOUR=asan", "compiles the kit anew for minutes; "
+     "test_reference_real.py grades that build"),
+)
+# Words that a page leaves to its reader.
+FILLED = (
+    (r"rpc/NAME:SEED", "rpc/echo:1"),
+    (r" \[options as for a class\]", " --lab rpc"),
+    (r"ada:bob", "solution"),
+    (r"KIT=\S+", "KIT=$(ls ../kits/*.tar.gz)"),
+    (r"/some/1-rpc/", "../solution/1-rpc/"),
+    (r"-p PORT", "-p {port}"),
+    (r"SECRET=FILE", "SECRET=course-secret"),
+    (r"FORM=source\|objects", "FORM=source"),
+    (r"seeds-1\.0\.json", "$(ls seeds-*.json)"),
+    (r"--seeds \d+", "--seeds 20"),  # as many as show that it works
+)
+# Points are lost, or there is something to look at: no failure of the command.
+MAY_LOSE = re.compile(r"^make grade|^grader/grade(-class)? |run_autograder")
+WEAK = "--allow-weak-sandbox"
+DEMO = "wait\nstatus\nquit\n"
+
+
+def is_wanted(page):
+    return not ONLY or any(one in page for one in ONLY)
+
+
+def reason_not_to_run(command):
+    return next((why for pattern, why in NOT_RUN
+                 if re.search(pattern, command)), "")
+
+
+def named_tests():
+    """Tests that pages speak of, and those that hidden ones need."""
+    text = "".join(page.read_text() for page in doc_pages.pages(ROOT))
+    hidden = "".join(path.read_text() for path in
+                     ROOT.glob("solution/hidden/*/*.py"))
+    needs = "".join(re.findall(r"\bneeds=([(\[].*?[)\]]|\S+)", hidden,
+                               re.DOTALL))
+    return set(re.findall(r"--only (?:\w+/)?([a-z_]{3,})", text)) \
+        | set(re.findall(r"\w+", needs)) | {"echo", "one_vote_a_term"}
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir() and (ROOT / ".git").exists(),
+                     "this is no clone of the whole kit")
+class Run(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # A polite kill is an interrupt: what runs is ended, too.
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        cls.top = pathlib.Path(tempfile.mkdtemp(prefix="cv-docs-"))
+        cls.addClassCleanup(shutil.rmtree, cls.top, True)
+        cls.top.chmod(0o755)  # a sandbox's other users may enter it
+        cls.scratch = Scratch(cls.top, sorted(named_tests()))
+        cls.scratch.furnish()
+
+    def tearDown(self):
+        self.scratch.end()
+
+    def package(self):
+        """The students' package, unpacked as they do, and one to update to."""
+        shutil.rmtree(self.scratch.kit / "build/handout", ignore_errors=True)
+        status, text = self.scratch.run("make handout")
+        self.assertEqual(status, 0, text)
+        made = next((self.scratch.kit / "build" / "handout").glob("*.tar.gz"))
+        kits = self.top / "kits"
+        kits.mkdir(exist_ok=True)
+        shutil.copy(made, kits)
+        with tarfile.open(made) as tar:
+            tar.extractall(self.top)
+        folder = self.top / made.name[:-len(".tar.gz")]
+        shutil.copytree(self.scratch.kit / "build" / "release",
+                        folder / "build" / "release", dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("labs"))
+        return folder
+
+    def one(self, command, cwd):
+        """Runs one; what is wrong, or nothing."""
+        for pattern, words in FILLED:
+            command = re.sub(pattern, lambda _: words, command)
+        command = command.replace("{port}", str(self.scratch.ports[1]))
+        if "--config" in command and "--id" in command:
+            command = re.sub(r"--id \d", "--id 1", command)
+            command = re.sub(r"--data \S+", f"--data {self.top}/data", command)
+            status, text = self.scratch.start(command, cwd)
+        elif "redis-cli" in command and not self.scratch.nodes:
+            status, text = self.scratch.start(
+                f"build/release/labs/{self.node} --config cluster.conf --id 1 "
+                f"--data {self.top}/data", cwd)
+            if status == 0:
+                status, text = self.scratch.run(command, cwd)
+        else:
+            status, text = self.scratch.run(
+                command, cwd, DEMO if "make demo" in command else "")
+        if status and WEAK in text:  # an ordinary user without bubblewrap
+            status, text = self.scratch.run(f"{command} {WEAK}", cwd)
+        fine = (0, 1, 2) if MAY_LOSE.match(command) and re.search(
+            r"^Total|: median \d", text, re.MULTILINE) or "report" in command \
+            else (0,)
+        wrong = re.search(r"^Traceback|GRADER ERROR|No such file|not found$",
+                          text, re.MULTILINE)
+        if status in fine and not wrong:
+            return ""
+        return f"ended with status {status}\n{text[-1500:]}"
+
+    def page(self, name, cwd=None):
+        if not is_wanted(name):
+            return
+        cwd = cwd or self.scratch.kit
+        self.node = f"node-{name.split('/')[1].partition('-')[2]}" \
+            if name.startswith("labs/") else "node-rpc"
+        done = set()
+        for one in doc_pages.commands(ROOT, ROOT / name):
+            if one.text in done or reason_not_to_run(one.text):
+                continue
+            done.add(one.text)
+            into = cwd
+            if re.search("^unzip|cp source/|run_autograder", one.text):
+                into = cwd / "g"  # where the line before has gone
+            if one.text == "make demo" and "student" in name:
+                # What the sentence is about: a reference that was handed out.
+                shutil.copytree(self.scratch.kit / "solution",
+                                cwd / "reference", dirs_exist_ok=True)
+            with self.subTest(f"{name}:{one.line}", command=one.text):
+                wrong = self.one(one.text, into)
+                print(f"# {name}:{one.line}: {one.text}"
+                      f"{': ' if wrong else ''}{wrong}", file=sys.stderr)
+                self.assertEqual(wrong, "", f"\n{one.text}\n{wrong}")
+            if one.text.startswith("make seeds"):  # as students are given it
+                for path in (cwd / "build" / "handout").glob("seeds-*.json"):
+                    shutil.copy(path, cwd)
+            if one.text.endswith("--json FILE"):
+                shutil.copy(cwd / "FILE", cwd / "result.json")
+
+    def test_readme(self):
+        self.page("README.md")
+
+    def test_student(self):
+        if not is_wanted("docs/student.md"):
+            return
+        folder = self.package()
+        shutil.copy(self.scratch.kit / "cluster.conf", folder)
+        status, text = self.scratch.run("make seeds SECRET=course-secret")
+        self.assertEqual(status, 0, text)
+        seeds = next((self.scratch.kit / "build/handout").glob("seeds-*"))
+        shutil.copy(seeds, folder / "FILE")
+        self.page("docs/student.md", folder)
+
+    def test_instructor(self):
+        self.page("docs/instructor.md")
+
+    def test_handing_out(self):
+        self.page("docs/handing-out.md")
+
+    def test_other_pages(self):
+        for page in sorted((ROOT / "docs").glob("*.md")):
+            if page.stem not in ("student", "instructor", "handing-out"):
+                self.page(f"docs/{page.name}")
+
+    def test_assignments(self):
+        for page in sorted(ROOT.glob("labs/*/README.md")):
+            self.page(page.relative_to(ROOT).as_posix())
+
+    def test_help(self):
+        """Each target, with the values that its line shows."""
+        if not is_wanted("help"):
+            return
+        text = subprocess.run(["make", "-s", "help"], cwd=ROOT, check=True,
+                              capture_output=True, text=True).stdout
+        lines = re.findall(r"^  ([a-z][\w.-]*)  +(.*)$", text, re.MULTILINE)
+        self.assertGreater(len(lines), 20)
+        shutil.rmtree(self.scratch.kit / "build" / "demo", ignore_errors=True)
+        for target, words in lines:
+            values = re.findall(r'\b[A-Z]+=(?:"[^"]*"|[\w./|-]+)', words)
+            command = " ".join(["make", target, *(
+                one for one in values if not one.endswith(("=DIR", "=LAB")))])
+            if reason_not_to_run(command) or target in (
+                    "update", "debug", "clean"):  # docs/student.md has them
+                continue
+            with self.subTest(command):
+                self.assertEqual(self.one(command, self.scratch.kit), "",
+                                 command)

@@ -1,0 +1,137 @@
+"""Proves that folders depend on each other in one direction, in C and in Python,
+so that whoever reads one never has to read what stands above it."""
+
+from __future__ import annotations
+
+import ast
+import pathlib
+import re
+import unittest
+from typing import Dict, Iterator, List, Set, Tuple
+
+from conclave.course import discover
+from paths import ROOT
+
+_INCLUDE = re.compile(r'^ *# *include "([^"]+)"', re.MULTILINE)
+
+# folder -> the folders that it needs, each with a file that says so
+Needs = Dict[str, Dict[str, str]]
+
+
+def circles(needs: Needs) -> List[str]:
+    """A sentence on each arrow that closes a circle of folders."""
+    found: List[str] = []
+    done: Set[str] = set()
+
+    def visit(folder: str, way: Tuple[str, ...]) -> None:
+        for other, file in sorted(needs.get(folder, {}).items()):
+            if other in way:
+                found.append(f"{file} needs {other}, which needs "
+                             + ", which needs ".join(
+                                 (*way[way.index(other) + 1:], other)))
+            elif other not in done:
+                visit(other, (*way, other))
+        done.add(folder)
+
+    for folder in sorted(needs):
+        if folder not in done:
+            visit(folder, (folder,))
+    return found
+
+
+def c_needs() -> Needs:
+    """By #include. A header of another folder is found by its name, as the
+    compiler finds it: what students are given sees nothing of the grader."""
+    needs: Needs = {}
+    given = _headers("handout", "labs")
+    tools = _headers("grader")
+    for top, shared in (("handout", given), ("labs", given),
+                        ("grader", {**given, **tools})):
+        for path in (ROOT / top).rglob("*.[chS]"):
+            if path.stem.endswith("_test") or "selftest" in path.parts:
+                continue  # tests may look at everything
+            for name in _INCLUDE.findall(path.read_text(errors="replace")):
+                beside = (path.parent / name).resolve()
+                found = beside if beside.exists() else shared.get(name)
+                if found and found.parent != path.parent:
+                    needs.setdefault(_folder(path), {}).setdefault(
+                        _folder(found), _shown(path))
+    return needs
+
+
+def _headers(*tops: str) -> Dict[str, pathlib.Path]:
+    """Those that others find by name; a host's are its own."""
+    return {path.name: path for top in tops
+            for path in (ROOT / top).rglob("*.h")
+            if not {"uv", "selftest", "sim"} & set(path.parts)}
+
+
+def python_needs() -> Needs:
+    """By import between the packages of grader/conclave. What is imported for
+    type hints alone does not count."""
+    top = ROOT / "grader" / "conclave"
+    needs: Needs = {}
+    for path in top.glob("*/*.py"):
+        for node in _imports(ast.parse(path.read_text())):
+            package = ("." * node.level + (node.module or "")).split(".")
+            if node.level != 2:
+                continue
+            names = [package[2]] if package[2] else \
+                [one.name for one in node.names]
+            for name in names:
+                if (top / name).is_dir() and name != path.parent.name:
+                    needs.setdefault(path.parent.name, {}).setdefault(
+                        name, _shown(path))
+    return needs
+
+
+def _imports(tree: ast.AST) -> Iterator[ast.ImportFrom]:
+    for node in ast.iter_child_nodes(tree):
+        if isinstance(node, ast.If) and "TYPE_CHECKING" in ast.dump(node.test):
+            continue
+        if isinstance(node, ast.ImportFrom):
+            yield node
+        yield from _imports(node)
+
+
+def _folder(path: pathlib.Path) -> str:
+    return _shown(path.parent)
+
+
+def _shown(path: pathlib.Path) -> str:
+    return path.resolve().relative_to(ROOT).as_posix()
+
+
+class Structure(unittest.TestCase):
+    def test_folders_of_c_need_each_other_in_one_direction(self):
+        needs = c_needs()
+        self.assertGreater(len(needs), 10)
+        self.assertEqual(circles(needs), [])
+
+    def test_the_runtime_knows_nothing_above_it(self):
+        needs = c_needs()
+        self.assertEqual(needs.get("handout/runtime", {}), {})
+        for folder in "raft", "tables", "clients":
+            self.assertEqual(list(needs[f"handout/{folder}"]),
+                             ["handout/runtime"])
+
+    def test_a_lab_knows_none_that_is_not_below_it(self):
+        for folder, others in c_needs().items():
+            lab = folder.partition("labs/")[2]
+            for other, file in others.items() if lab else ():
+                name = other.partition("labs/")[2]
+                with self.subTest(file, needs=other):
+                    self.assertTrue(not name or name.partition("-")[2] in
+                                    discover.stages_of(ROOT / "labs", lab))
+
+    def test_packages_of_the_grader_need_each_other_in_one_direction(self):
+        needs = python_needs()
+        self.assertGreater(len(needs), 8)
+        self.assertEqual(circles(needs), [])
+
+    def test_a_circle_is_told(self):
+        self.assertEqual(circles({"a": {"b": "a/1.c"}, "b": {"c": "b/2.c"},
+                                  "c": {"a": "c/3.c"}}),
+                         ["c/3.c needs a, which needs b, which needs c, "
+                          "which needs a"])
+        self.assertEqual(circles({"a": {"b": "", "c": ""}, "b": {"c": ""}}), [])
