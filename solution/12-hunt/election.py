@@ -1,5 +1,5 @@
 """Hunts for elections, which convict every wrong node that students are given.
-Nobody is handed these: grader/selftest/course/test_hunt_reference.py plays them."""
+Nobody is handed these: test_hunt_reference.py plays them."""
 
 import asyncio
 

@@ -8,7 +8,7 @@ with tabs between them:
     kv.h     number    KV_SET      16
     kv.h     macro     KV_MAX_KEYS
 
-grader/selftest/release/test_interface.py has the compiler compare them with today's.
+test_interface.py has the compiler compare them with today's.
 They are found out by gcc, when a release is made (keep.py).
 """
 

@@ -2,7 +2,7 @@
 
 kv.tar.gz and persistence.tar.gz are folders of nodes that were killed, with a
 snapshot and a log behind it; kv.said and persistence.said are requests, and
-the answers that any later kit has to give (grader/selftest/release/test_older.py).
+the answers that any later kit has to give (test_older.py).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What a release promises to those who type: solution/released/KIT/words.
 
 A line for each word: what hears it, and the word.
-grader/selftest/release/test_words.py wants each of them to be heard by every later
+test_words.py wants each of them to be heard by every later
 kit.
 
     make target grade                 make variable SUBMISSION

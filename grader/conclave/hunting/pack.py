@@ -175,8 +175,8 @@ def make(root: pathlib.Path, text: str, stage: str, folder: pathlib.Path
         drawn.shuffle(part)
         for planted_name in part:
             if planted_name not in known:
-                raise GraderError("solution/12-hunt: there is neither a bug nor "
-                                  f"a design {planted_name}")
+                raise GraderError("solution/12-hunt: unknown seeded bug or "
+                                  f"correct variant {planted_name}")
             one = known[planted_name]
             number = f"{len(nodes):02}"
             nodes[number] = _build(root, stage, folder, one,

@@ -19,7 +19,7 @@ class Made(unittest.TestCase):
         with tempfile.TemporaryDirectory(prefix="cv-test-") as name:
             folder = pathlib.Path(name)
             people = folder / "people.csv"
-            subprocess.run([sys.executable, "-B", str(SELFTEST / "make_class.py"),
+            subprocess.run([sys.executable, "-B", SELFTEST / "make_class.py",
                             str(folder / "class"), "--people", str(people),
                             *words], check=True, stdout=subprocess.DEVNULL)
             done = subprocess.run(

@@ -1,7 +1,7 @@
-"""What tools can read of our rules holds in all files that are new since a
-release: flake8 for Python, mypy for what is no test, clang-format for C. Older
-files are left as they are."""
+"""Runs flake8 on Python files, mypy on those that are not tests, and
+clang-format on C files. grader/setup.cfg has the settings and exemptions."""
 
+import configparser
 import os
 import shutil
 import subprocess
@@ -9,42 +9,46 @@ import unittest
 
 from paths import ROOT
 
-SINCE = "f68a14c"
-TESTS = "grader/selftest/", "labs/", "solution/"
+CONFIG = ROOT / "grader" / "setup.cfg"
+TESTS = "grader/selftest/", "labs/", "solution/", "docs/examples/"
 
 
-def new_files(*endings):
-    told = subprocess.run(
-        ["git", "diff", "--name-only", "--diff-filter=A", SINCE], cwd=ROOT,
-        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    if told.returncode:
-        raise unittest.SkipTest(f"git does not know {SINCE} here")
-    return [name for name in told.stdout.splitlines()
-            if name.endswith(endings) and (ROOT / name).exists()]
+def exempt():
+    config = configparser.ConfigParser()
+    config.read(CONFIG, encoding="utf-8")
+    return {os.path.normpath(f"grader/{name.strip()}")
+            for tool in ("flake8", "clang-format")
+            for name in config[tool]["extend-exclude"].split(",") if name}
+
+
+def files(*patterns):
+    found = {path.relative_to(ROOT).as_posix()
+             for top in ("docs", "grader", "handout", "labs", "solution")
+             for pattern in patterns for path in (ROOT / top).rglob(pattern)}
+    return sorted(found - exempt())
 
 
 class Code(unittest.TestCase):
-    def read_by(self, tool, *words, files):
+    def check(self, tool, *arguments, files):
         if not shutil.which(tool):
             self.skipTest(f"{tool} is not installed")
-        if files:
-            ran = subprocess.run(
-                [tool, *words, *files], cwd=ROOT, text=True,
-                env={**os.environ, "MYPYPATH": "grader"},
-                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            self.assertEqual(ran.returncode, 0, ran.stdout)
+        self.assertTrue(files)
+        ran = subprocess.run(
+            [tool, *arguments, *files], cwd=ROOT, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(ran.returncode, 0, "\n" + ran.stdout)
 
-    def test_flake8_has_nothing_to_say_of_new_python(self):
-        self.read_by("flake8", "--extend-ignore=W503,W504",
-                     files=new_files(".py"))
+    def test_flake8(self):
+        self.check("flake8", f"--config={CONFIG}", files=files("*.py"))
 
-    def test_mypy_has_nothing_to_say_of_new_source(self):
-        self.read_by("mypy", "--follow-imports=silent", "--no-error-summary",
-                     "--disallow-untyped-defs", "--explicit-package-bases",
-                     "--cache-dir=build/mypy",
-                     files=[name for name in new_files(".py")
-                            if not name.startswith(TESTS)])
+    def test_mypy(self):
+        self.check("mypy", f"--config-file={CONFIG}", files=[
+            name for name in files("*.py") if not name.startswith(TESTS)])
 
-    def test_new_c_is_laid_out_as_clang_format_says(self):
-        self.read_by("clang-format", "--dry-run", "-Werror",
-                     files=new_files(".c", ".h"))
+    def test_clang_format(self):
+        self.check("clang-format", "--dry-run", "-Werror",
+                   files=files("*.c", "*.h"))
+
+    def test_every_exempt_file_exists(self):
+        self.assertEqual(
+            [name for name in exempt() if not (ROOT / name).is_file()], [])

@@ -2,7 +2,7 @@
 stands there, in a clone with few and short tests (doc_scratch.py). What is not
 run is in NOT_RUN, with its reason.
 
-    DOCS=student grader/selftest/lines.py grader/selftest/project/test_docs_run.py
+    DOCS=student make test ARGS=docs_run
 
 runs those of the pages whose names hold one of these words.
 """

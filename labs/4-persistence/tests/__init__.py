@@ -18,7 +18,8 @@ from . import (log, damage, power, crash,
 LAB = Lab(
     title="Lab 4: Persistence",
     hours="12-16",
-    parts={"A": "the log: durable before anything is said, torn, damaged, full",
+    parts={"A": "the log: durable before anything is said, torn, damaged, "
+                "full",
            "B": "snapshots: taken, passed on, started from"})
 
 # In the order of the parts.
