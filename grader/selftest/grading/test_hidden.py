@@ -194,7 +194,7 @@ async def unseen(c):
         for more, folder, words in (
                 (good.replace("unseen", "public"), "0-fake", "two tests"),
                 (good.replace('"public"', '"nobody"'), "0-fake", "nobody"),
-                ("x = 1\n", "0-fake", "holds no test"),
+                ("x = 1\n", "0-fake", "defines no test"),
                 ("import nothing_like_it\n", "0-fake", "does not load")):
             with self.assertRaises(GraderError) as caught:
                 self.load(more, folder)

@@ -1,0 +1,244 @@
+"""Reads the course file: an instructor's choice of labs, points and deadlines.
+
+The file is course.ini at the top of the kit, or the file that CONCLAVE_COURSE
+names (an empty value means none). docs/teaching.md describes its keys, and
+syllabus.py applies it to the labs' tests.
+"""
+
+from __future__ import annotations
+
+import configparser
+import difflib
+import os
+import pathlib
+import re
+from dataclasses import dataclass, field
+from typing import Any, Dict, Iterable, Mapping, Optional, Tuple
+
+from .official import BadOfficial
+
+NAME = "course.ini"
+VARIABLE = "CONCLAVE_COURSE"
+MAX_BYTES = 1 << 20
+_COURSE_KEYS = ("name", "zone", "secret", "roster", "tests", "hidden", "kit")
+_LATE_KEYS = ("grace_minutes", "percent_a_day", "most_percent",
+              "closed_after_days", "free_days")
+_LAB_KEYS = ("due", "parts", "drop", "drop_hidden", "points", "extensions",
+             "results", "weight")
+_NUMBER = re.compile(r"[0-9]{1,9}(\.[0-9]+)?")
+
+
+class BadCourse(BadOfficial):
+    """The course file cannot be used. The message says why."""
+
+
+@dataclass(frozen=True)
+class Assignment:
+    """One [lab NAME] section."""
+
+    name: str
+    results: pathlib.Path
+    due: str = ""
+    parts: Tuple[str, ...] = ()  # empty: every part
+    drop: Tuple[str, ...] = ()
+    drop_hidden: Tuple[str, ...] = ()
+    points: Mapping[str, int] = field(default_factory=dict)
+    extensions: Mapping[str, str] = field(default_factory=dict)
+    weight: Optional[float] = None
+
+
+@dataclass(frozen=True)
+class CourseFile:
+    """A whole file. The default value changes nothing about the kit."""
+
+    path: Optional[pathlib.Path] = None
+    name: str = ""
+    zone: str = ""
+    kit: Optional[str] = None
+    secret: Optional[pathlib.Path] = None
+    roster: Optional[pathlib.Path] = None
+    tests: Optional[pathlib.Path] = None   # the instructor's public tests
+    hidden: Optional[pathlib.Path] = None  # the instructor's hidden tests
+    late: Mapping[str, float] = field(default_factory=dict)
+    labs: Mapping[str, Assignment] = field(default_factory=dict)
+
+    def late_policy(self, lab: str) -> Optional[Dict[str, Any]]:
+        """A lab's policy in the form of late.json; None without a deadline.
+
+        Free days used in the labs before it count, as far as their results
+        exist."""
+        one = self.labs.get(lab)
+        if one is None or not one.due:
+            return None
+        policy: Dict[str, Any] = {"due": one.due, **self.late,
+                                  "extensions": dict(one.extensions)}
+        if self.zone:
+            policy["zone"] = self.zone
+        if self.late.get("free_days"):
+            before = list(self.labs.values())[:list(self.labs).index(lab)]
+            policy["earlier"] = [str(other.results) for other in before
+                                 if (other.results / "students").is_dir()]
+        return policy
+
+
+def find(root: pathlib.Path) -> CourseFile:
+    """The course file of this kit, or the default. Raises BadCourse."""
+    named = os.environ.get(VARIABLE)
+    if named is None and (root / NAME).exists():
+        return read(root / NAME, root)
+    if not named:
+        return CourseFile()
+    # Commands that we start may run in another directory.
+    os.environ[VARIABLE] = os.path.abspath(named)
+    return read(pathlib.Path(named), root)
+
+
+def read(path: pathlib.Path, root: pathlib.Path) -> CourseFile:
+    """Reads a course file for the kit at `root`. Raises BadCourse."""
+    try:
+        with open(path, "rb") as file:
+            data = file.read(MAX_BYTES + 1)
+    except OSError as error:
+        raise BadCourse(f"cannot read the course file {path}: "
+                        f"{error.strerror}") from None
+    labs = {one.name.partition("-")[2]: one.name
+            for one in sorted((root / "labs").glob("[0-9]*-*"))}
+    try:
+        return _parse(_decode(data), path.absolute(), labs)
+    except ValueError as error:
+        raise BadCourse(f"{path}: {error}") from None
+
+
+def suggest(word: str, known: Iterable[str]) -> str:
+    """The end of an error message about a name that is not in `known`."""
+    known = list(known)
+    near = difflib.get_close_matches(word, known, 1)
+    return f"did you mean '{near[0]}'?" if near else \
+        f"use one of: {', '.join(known)}"
+
+
+def _decode(data: bytes) -> str:
+    if len(data) > MAX_BYTES:
+        raise ValueError(f"the file is larger than {MAX_BYTES} bytes")
+    is_utf16 = data.startswith((b"\xff\xfe", b"\xfe\xff"))
+    try:
+        text = data.decode("utf-16" if is_utf16 else "utf-8-sig")
+    except UnicodeDecodeError:
+        raise ValueError("the file is not UTF-8; save it as UTF-8") from None
+    return "\n".join(text.replace("\xa0", " ").splitlines())
+
+
+def _sections(text: str) -> Dict[str, Dict[str, str]]:
+    parser = configparser.ConfigParser(
+        delimiters=("=",), interpolation=None, default_section="\n",
+        inline_comment_prefixes=("#",))
+    try:
+        parser.read_string(text, NAME)
+    except configparser.MissingSectionHeaderError as error:
+        raise ValueError(f"line {error.lineno}: a section such as [course] "
+                         "must come first") from None
+    except configparser.ParsingError as error:
+        raise ValueError(f"line {error.errors[0][0]}: expected 'key = value' "
+                         "or '[section]'") from None
+    except configparser.Error as error:
+        raise ValueError(str(error).partition(": ")[2]) from None
+    return {name: dict(parser[name]) for name in parser.sections()}
+
+
+def _parse(text: str, path: pathlib.Path, labs: Mapping[str, str]
+           ) -> CourseFile:
+    course: Dict[str, Any] = {}
+    late: Dict[str, float] = {}
+    assignments: Dict[str, Assignment] = {}
+    for title, values in _sections(text).items():
+        kind, _, which = " ".join(title.lower().split()).partition(" ")
+        try:
+            if kind == "course" and not which:
+                course.update(_checked(values, _COURSE_KEYS))
+            elif kind == "late" and not which:
+                late.update({key: _number(key, value) for key, value
+                             in _checked(values, _LATE_KEYS).items()})
+            elif kind == "lab":
+                name = _lab_name(which, labs)
+                if name in assignments:
+                    raise ValueError(f"lab {name} has two sections")
+                assignments[name] = _assignment(
+                    name, _checked(values, _LAB_KEYS), path.parent)
+            else:
+                raise ValueError("unknown section; use [course], [late] or "
+                                 "[lab NAME]")
+        except ValueError as error:
+            raise ValueError(f"[{title}]: {error}") from None
+    for key in {"secret", "roster", "tests", "hidden"} & set(course):
+        course[key] = _path(course[key], path.parent)
+    return CourseFile(path, late=late, labs=assignments, **course)
+
+
+def _checked(values: Mapping[str, str], known: Tuple[str, ...]
+             ) -> Dict[str, str]:
+    """The keys that have a value, without quotes around the values."""
+    for key, value in values.items():
+        if key not in known:
+            raise ValueError(f"unknown key '{key}'; {suggest(key, known)}")
+        if "\n" in value and (key not in _LAB_KEYS or "=" in value):
+            raise ValueError(f"the line after '{key}' is indented, so it "
+                             "would continue that value; remove its "
+                             "indentation")
+    return {key: re.sub(r"""^["“'](.*)["”']$""", r"\1", value.strip())
+            for key, value in values.items() if value.strip()}
+
+
+def _lab_name(word: str, labs: Mapping[str, str]) -> str:
+    for name, directory in labs.items():
+        if word in (name, directory, directory.partition("-")[0]):
+            return name
+    raise ValueError(f"unknown lab '{word}'; {suggest(word, labs)}")
+
+
+def _assignment(name: str, values: Mapping[str, str], base: pathlib.Path
+                ) -> Assignment:
+    def names(key: str) -> Tuple[str, ...]:
+        return tuple(values.get(key, "").replace(",", " ").split())
+
+    points = _pairs("points", values.get("points", "").replace(",", "\n"),
+                    "echo: 3")
+    for test, number in points.items():
+        if not re.fullmatch(r"[1-9][0-9]{0,5}", number):
+            raise ValueError(f"points: '{test}: {number}' needs a whole "
+                             "number above 0; to remove a test, use drop")
+    if "extensions" in values and "due" not in values:
+        raise ValueError("extensions need a due date")
+    return Assignment(
+        name, _path(values.get("results", f"{name}-results"), base),
+        values.get("due", ""), names("parts"), names("drop"),
+        names("drop_hidden"),
+        {test: int(number) for test, number in points.items()},
+        _pairs("extensions", values.get("extensions", ""), "bob: 2027-02-08"),
+        _number("weight", values["weight"]) if "weight" in values else None)
+
+
+def _pairs(key: str, text: str, example: str) -> Dict[str, str]:
+    """Lines of the form "name: value"."""
+    found: Dict[str, str] = {}
+    for line in filter(str.strip, text.splitlines()):
+        name, _, value = map(str.strip, line.partition(":"))
+        if not name or not value:
+            raise ValueError(f"{key}: write '{line.strip()}' in the form "
+                             f"'{example}'")
+        if name in found:
+            raise ValueError(f"{key}: '{name}' is listed twice")
+        found[name] = value
+    return found
+
+
+def _number(key: str, text: str) -> float:
+    bare = text.rstrip("% ") if "percent" in key or key == "weight" else text
+    if not _NUMBER.fullmatch(bare):
+        raise ValueError(f"{key}: expected a number such as 10 or 2.5, not "
+                         f"'{text}'")
+    return float(bare)
+
+
+def _path(text: str, base: pathlib.Path) -> pathlib.Path:
+    """Relative paths start at the directory of the course file."""
+    return base / os.path.expanduser(text)

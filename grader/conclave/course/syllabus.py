@@ -1,0 +1,131 @@
+"""Applies a course file to the labs: which tests count, for how many points.
+
+    courses = syllabus.apply(course_file.find(root), courses)
+"""
+
+from __future__ import annotations
+
+import fnmatch
+import hashlib
+from dataclasses import replace
+from typing import Dict, List, Sequence
+
+from . import discover
+from .course_file import Assignment, BadCourse, CourseFile, suggest
+from .discover import Course
+from .spec import Test
+
+
+def apply(plan: CourseFile, courses: Sequence[Course], hidden: bool = False
+          ) -> List[Course]:
+    """The labs as the course grades them. `hidden` says that hidden tests are
+    in use; `courses` must then hold the kit's. Raises BadCourse."""
+    courses = list(courses)
+    if plan.tests is not None:
+        courses = discover.with_more_tests(plan.tests, courses, hidden=False)
+    if hidden and plan.hidden is not None:
+        courses = discover.with_more_tests(plan.hidden, courses, hidden=True)
+    if not plan.labs:
+        return courses
+    result = []
+    for course in courses:
+        name = course.lab.name
+        tests = course.tests
+        if name in plan.labs:
+            try:
+                tests = tuple(_chosen(plan.labs[name], course, hidden))
+            except ValueError as error:
+                raise BadCourse(f"{plan.path}: [lab {name}]: {error}") \
+                    from None
+        parts = {part: title for part, title in course.lab.parts.items()
+                 if any(test.part == part for test in tests)}
+        result.append(Course(replace(course.lab, parts=parts,
+                                     elective=name not in plan.labs), tests))
+    return result
+
+
+def digest(plan: CourseFile, labs: Sequence[str] = ()) -> str:
+    """Changes whenever the course file could change a score in `labs` (by
+    default, in any lab). Deadlines and the roster do not affect it."""
+    if plan.path is None:
+        return ""
+    found = hashlib.sha256(repr([
+        (one.name, one.parts, one.drop, one.drop_hidden, one.points)
+        for one in plan.labs.values() if not labs or one.name in labs
+    ]).encode())
+    for directory in plan.tests, plan.hidden:
+        for path in sorted(directory.rglob("*.py")) if directory else ():
+            top = path.relative_to(directory or "").parts[0]
+            if not labs or top.partition("-")[2] in labs:
+                found.update(path.read_bytes())
+        found.update(b"\0")
+    return found.hexdigest()
+
+
+def _chosen(wanted: Assignment, course: Course, hidden: bool) -> List[Test]:
+    public = [test for test in course.tests if not test.hidden]
+    secret = [test for test in course.tests if test.hidden]
+    parts = list(dict.fromkeys(test.part for test in public))
+    for part in wanted.parts:
+        if part not in parts:
+            raise ValueError(f"parts: unknown part '{part}'; "
+                             f"{suggest(part, parts)}")
+    dropped = {test.name for test in public
+               if wanted.parts and test.part not in wanted.parts}
+    for pattern in wanted.drop:
+        dropped.update(test.name for test
+                       in _matching("drop", pattern, wanted.name, public))
+    for pattern in wanted.drop_hidden if hidden else ():
+        dropped.update(test.name for test in
+                       _matching("drop_hidden", pattern, wanted.name, secret))
+    kept = [test for test in public if test.name not in dropped]
+    if not kept:
+        raise ValueError("no test is left; remove the section instead")
+    points = _points(wanted, kept)
+    return [replace(
+        test, points=points.get(test.name, test.points),
+        from_course=test.from_course or test.name in points,
+        needs=tuple(name for name in test.needs if name not in dropped),
+        behind=tuple(name for name in test.behind if name not in dropped))
+        for test in course.tests if test.name not in dropped]
+
+
+def _matching(key: str, pattern: str, lab: str, tests: Sequence[Test]
+              ) -> List[Test]:
+    """The tests that a name, a part or a pattern with * and ? selects."""
+    short = pattern.removeprefix(f"{lab}/")
+    found = [test for test in tests if short == test.part
+             or fnmatch.fnmatchcase(test.name, short)]
+    if not found:
+        names = [test.name for test in tests]
+        raise ValueError(f"{key}: '{pattern}' matches no test or part that "
+                         f"is graded; {suggest(short, names)}")
+    return found
+
+
+def _points(wanted: Assignment, tests: Sequence[Test]) -> Dict[str, int]:
+    """The new points of each test that `points` mentions."""
+    points: Dict[str, int] = {}
+    for pattern, number in wanted.points.items():
+        found = _matching("points", pattern, wanted.name, tests)
+        twice = [test.name for test in found if test.name in points]
+        if twice:
+            raise ValueError(f"points: '{twice[0]}' is set twice")
+        if pattern.removeprefix(f"{wanted.name}/") != found[0].part:
+            points.update((test.name, number) for test in found)
+        elif number < len(found):
+            raise ValueError(f"points: part {pattern} has {len(found)} tests, "
+                             f"so it needs at least {len(found)} points")
+        else:
+            points.update(_shares(number, found))
+    return points
+
+
+def _shares(total: int, tests: Sequence[Test]) -> Dict[str, int]:
+    """Divides `total` in proportion to the tests' points, at least 1 each."""
+    shares = {test.name: 1 for test in tests}
+    for _ in range(total - len(tests)):
+        test = max(tests, key=lambda one:
+                   one.points / (2 * shares[one.name] + 1))
+        shares[test.name] += 1
+    return shares
