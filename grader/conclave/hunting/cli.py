@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import argparse
-import os
 import pathlib
 import sys
 import tempfile
 from typing import List, Optional, Sequence
 
+from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
 from ..course.spec import SIM
@@ -46,7 +46,7 @@ def _parser(names: Sequence[str]) -> argparse.ArgumentParser:
     add("--seeds", type=int, default=SEEDS, metavar="N",
         help="from how many seeds right nodes have to be spared (default: "
              "%(default)s; official grading: 20)")
-    add("--jobs", type=int, default=os.cpu_count() or 1, metavar="N",
+    add("--jobs", type=int, default=usable_cpus(), metavar="N",
         help="nodes at a time (default here: %(default)s)")
     add("--file", type=pathlib.Path, help="another file of hunts")
     return parser

@@ -60,7 +60,7 @@ class Explained(unittest.TestCase):
         self.assertEqual(text.count("  replay "), 1)
         self.assertIn("--replay fake/says:1", text)
         self.assertIn("Next: fake/says, explained above", text)
-        self.assertIn("labs/0-fake/README.md", text.splitlines()[-1])
+        self.assertRegex(text, r"\n  task .*labs/0-fake/README.md\n")
 
     def test_a_crash_comes_first_and_what_is_not_begun_last(self):
         to_do = result("to_do", rule="labs/0-fake/more.h, await_more",
@@ -88,8 +88,8 @@ class Explained(unittest.TestCase):
     def test_what_was_not_run_is_one_line(self):
         text = shown(*self.TESTS)
         self.assertNotIn("idle", text)
-        self.assertIn("9 tests were not run: without fake/waits they cannot "
-                      "pass", text)
+        self.assertIn("9 tests were not run, because fake/waits must pass "
+                      "first", text)
 
     def test_who_grades_others_sees_one_of_each_kind(self):
         text = shown(*self.TESTS, official=True)
@@ -100,7 +100,7 @@ class Explained(unittest.TestCase):
         text = shown(*(result(f"t{number}", was_run=False, observed="not run")
                        for number in range(5)), is_begun=False)
         self.assertNotIn("FAILED", text)
-        self.assertRegex(text, r"Lab 0 +0/10 +not begun\n")
+        self.assertRegex(text, r"Lab 0 +0/10 +not started\n")
         self.assertIn("Next: Lab 0. Begin with labs/0-fake/README.md", text)
 
 

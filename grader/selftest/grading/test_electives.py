@@ -9,7 +9,7 @@ import unittest
 from paths import ROOT
 
 
-from conclave import cli
+from conclave.command import names
 from conclave.course import discover
 
 COURSES = discover.load_all(ROOT / "labs")
@@ -55,13 +55,12 @@ class Electives(unittest.TestCase):
     def test_a_pattern_without_it_is_not(self):
         lab = ELECTIVES[0]
         test = next(one.tests[0] for one in COURSES if one.lab is lab)
-        options = cli._parser().parse_args(["--only", test.name])
-        chosen, named = cli._labs(COURSES, options)
+        chosen, named = names.choose(COURSES, [], [test.name])
         self.assertEqual(named, [])
         self.assertNotIn(lab, [one.lab for one in chosen])
 
     def test_a_replay_names_its_lab(self):
         lab = ELECTIVES[0]
-        options = cli._parser().parse_args(["--replay", f"{lab.name}/x:1"])
-        chosen, _ = cli._labs(COURSES, options)
-        self.assertEqual([one.lab for one in chosen], [lab])
+        test = next(one.tests[0] for one in COURSES if one.lab is lab)
+        chosen, _, _ = names.replayed(COURSES, [], f"{lab.name}/{test.name}:1")
+        self.assertEqual(chosen.lab, lab)

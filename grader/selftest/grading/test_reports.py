@@ -70,7 +70,7 @@ class Discovery(Folder):
                 ("peers=[2]", "peers=[7]", "peers must be"),
                 ("async def first", "def first", "must be an async"),
                 ('"""Proves one thing."""', "pass", "needs a docstring"),
-                ("nodes=2", "nodes=2, config={'x': 1}", "knows no x"),
+                ("nodes=2", "nodes=2, config={'x': 1}", "unknown key x"),
                 ("first(c)", "first()", "one parameter"),
                 ("LAB =", "LAP =", "defines no LAB"),
                 ("import Lab", "import Lap", "does not load")):
@@ -198,7 +198,7 @@ class Screen(unittest.TestCase):
             result("a", 2, stack="reference")]))
         self.assertEqual(one.score, 2)
         text = self.shown(one)
-        self.assertIn("so one of yours is to blame", text)
+        self.assertIn("This test passes with the reference solution", text)
         self.assertIn("nobody leads", text)
 
     def test_a_pipe_gets_plain_lines(self):
@@ -219,7 +219,8 @@ class Screen(unittest.TestCase):
         self.assertIn("Total", text)
 
     def test_columns_line_up(self):
-        lines = self.shown(grade(*Files.TESTS)).split("\n\n")[-1].splitlines()
+        lines = self.shown(grade(*Files.TESTS)).split("\n\nLab 0: Fake  ")[-1]
+        lines = f"Lab 0: Fake  {lines}".splitlines()
         ends = {line.index("/") for line in lines[:4]}
         self.assertEqual(len(ends), 1)
 
@@ -296,10 +297,10 @@ class CommandLine(unittest.TestCase):
 
     def test_usage_errors_say_what_to_do(self):
         for words, said in ((["nolab"], "there is no lab 'nolab'"),
-                            (["rpc/echo"], "--only rpc/echo"),
+                            (["rpc/ecoh"], "did you mean rpc/echo?"),
                             (["--replay", "rpc/echo"], "TEST:SEED"),
                             (["--only", "no-such-test"], "see --list"),
-                            (["--submission", "/no/such"], "no folder"),
+                            (["--submission", "/no/such"], "no directory"),
                             (["--seed", "x"], "seed"),
                             (["--jobs", "0"], "from 1 to 64")):
             status, text = self.status(*words)

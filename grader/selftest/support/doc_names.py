@@ -14,6 +14,8 @@ import re
 import shlex
 from typing import Iterator, List, Set
 
+from conclave.command.names import choose
+from conclave.command.options import UsageError
 from conclave.course import discover
 from doc_pages import Text, files
 from paths import ROOT
@@ -29,7 +31,7 @@ _ANY = re.compile(r"\b(?:N-name|NAME|KIT|N)\b"  # to be filled in
                   r"|(?<=released/)\d\.\d+")    # or still to come
 _OUT = re.compile(r"(?:OUT|RESULTS|build|[\w-]+-results)/")  # made
 # Whose options stand elsewhere than in the program that is typed: where.
-PARSERS = {"grader/grade": "grader/conclave/cli",
+PARSERS = {"grader/grade": "grader/conclave/command/options",
            "grader/hunt": "grader/conclave/hunting/cli",
            "grader/grade-class": "grader/classroom/",
            "grader/bake-off": "grader/classroom/bake_off",
@@ -171,5 +173,8 @@ class Names:
         for word in words:
             if word.startswith("-"):
                 return
-            if word.islower() and word not in self._labs:
+            try:
+                if not word.isupper():
+                    choose(self.courses, [word])
+            except UsageError:
                 yield f"there is no lab {word}"

@@ -1,0 +1,1 @@
+"""The parts of grader/grade (cli.py) around the grading engine."""

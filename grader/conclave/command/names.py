@@ -1,0 +1,154 @@
+"""Turns the names on the command line into labs and tests.
+
+    2, lab2, election, 2-election, labs/2-election/     a lab
+    election/A, 2/A                                     a part
+    election/one_vote_a_term, one_vote_a_term           a test
+    warmup, 'vote*'                                     a group of tests
+
+A part or a test narrows its lab: `election one_vote_a_term` is one test.
+"""
+
+from __future__ import annotations
+
+import difflib
+import fnmatch
+import re
+from typing import Dict, Iterable, List, Optional, Sequence, Set, Tuple
+
+from ..course import discover
+from ..course.discover import Course, test_id
+from ..course.spec import Test
+from .options import UsageError
+
+
+def split(name: str, folders: Iterable[str]) -> Tuple[Optional[str], str]:
+    """Returns the directory of the lab that a name starts with, and the rest.
+
+    If the name starts with no lab, returns None and the whole name.
+    """
+    first, _, rest = re.sub(r"^(\./)?labs/", "", name).partition("/")
+    for folder in folders:
+        number, _, lab = folder.partition("-")
+        if first.lower() in (folder, lab, number, f"lab{number}"):
+            return folder, rest
+    return None, name
+
+
+def choose(courses: Sequence[Course], names: Sequence[str],
+           patterns: Sequence[str] = ()) -> Tuple[List[Course], List[str]]:
+    """Returns the named labs with their selected tests, and those labs' names.
+
+    Without names, the result is every core lab, and each elective that one of
+    the --only patterns names. Raises UsageError for an unknown name.
+    """
+    if not courses:
+        raise UsageError("there is no lab in labs/")
+    if not names:
+        return [
+            one for one in courses if not one.lab.elective or any(
+                pattern.startswith(one.lab.name + "/") for pattern in patterns)
+        ], []
+    by_folder = {one.lab.folder: one for one in courses}
+    core = [one for one in courses if not one.lab.elective]
+    parsed = [(name, *split(name, by_folder)) for name in names]
+    named = [
+        by_folder[folder] for _, folder, rest in parsed if folder and not rest
+    ]
+    selected: Dict[str, Set[str]] = {one.lab.folder: set() for one in named}
+    for name, folder, rest in parsed:
+        if folder and not rest:
+            continue
+        scope = [by_folder[folder]] if folder else named
+        found = _find(scope, rest, True) or ([] if folder else (
+            _find(core, rest, False) or _find(courses, rest, False)))
+        if not found:
+            raise UsageError(
+                _unknown(name, scope if folder else courses, courses))
+        for course, test in found:
+            selected.setdefault(course.lab.folder, set()).add(test.name)
+    chosen = [Course(one.lab, tuple(
+        test for test in one.tests if not selected[folder]
+        or test.name in selected[folder]))
+        for folder, one in by_folder.items() if folder in selected]
+    return chosen, [one.lab.name for one in chosen]
+
+
+def _find(courses: Sequence[Course], name: str, with_parts: bool
+          ) -> List[Tuple[Course, Test]]:
+    tests = [(course, test) for course in courses for test in course.tests]
+    return ([one for one in tests if fnmatch.fnmatchcase(one[1].name, name)]
+            or [one for one in tests
+                if with_parts and one[1].part.lower() == name.lower()]
+            or [one for one in tests if one[1].name.startswith(name + "_")])
+
+
+def _unknown(name: str, scope: Sequence[Course],
+             courses: Sequence[Course]) -> str:
+    folder, rest = split(name, [one.lab.folder for one in scope])
+    if folder:
+        lab = scope[0].lab
+        if len(rest) == 1:
+            return (f"lab {lab.name} has no part '{rest}'; its parts are "
+                    + ", ".join(lab.parts))
+        return (
+            f"lab {lab.name} has no test '{rest}'; {suggestion(rest, scope)}"
+            f"see grader/grade {lab.name} --list")
+    labs = ", ".join(one.lab.folder for one in courses)
+    near = "" if name.isdigit() else suggestion(name, courses)
+    return (f"there is no lab '{name}', and no test of that name; "
+            + (near.rstrip() or f"the labs are {labs}"))
+
+
+def suggestion(name: str, courses: Sequence[Course], labs: bool = True) -> str:
+    """Returns "did you mean NAME? ", or "" if no name is similar."""
+    spellings: Dict[str, str] = {}  # what may have been meant -> its full name
+    for course in courses:
+        lab = course.lab
+        if labs:
+            spellings.update({lab.name: lab.name, lab.folder: lab.folder})
+        for part in lab.parts:
+            spellings[f"{lab.name}/{part}".lower()] = f"{lab.name}/{part}"
+        for test in course.tests:
+            spellings.setdefault(test.name, test_id(lab, test))
+            spellings[test_id(lab, test)] = test_id(lab, test)
+    alike = [one for one in spellings if ("/" in one) == ("/" in name)]
+    near = (difflib.get_close_matches(name.lower(), alike, 1, 0.65)
+            or [one for one in alike if len(name) > 2 and name.lower() in one])
+    return f"did you mean {spellings[near[0]]}? " if near else ""
+
+
+def narrow(chosen: Sequence[Course], patterns: Sequence[str]
+           ) -> Tuple[List[Course], List[str]]:
+    """Applies --only. Also returns a warning for each unmatched pattern.
+
+    Raises UsageError if no test is left.
+    """
+    unmatched = [
+        f"no test matches {one}; {suggestion(one, chosen, False)}see --list"
+        for one in patterns if not discover.select(chosen, [one])
+    ]
+    left = discover.select(chosen, patterns)
+    if not left:
+        raise UsageError(unmatched[0])
+    return left, unmatched
+
+
+def replayed(courses: Sequence[Course], names: Sequence[str], what: str
+             ) -> Tuple[Course, int, str]:
+    """Returns a lab with only the test of --replay, its seed and its stack."""
+    # ":isolated" is what earlier kits wrote for ":reference".
+    name, colon, rest = re.sub(r":isolated$", ":reference",
+                               what).partition(":")
+    labs = choose(courses, names)[0] if names else courses
+    found = [(course, test) for course in choose(labs, [name])[0]
+             for test in course.tests]
+    if len(found) > 1:
+        raise UsageError(f"--replay takes one test as TEST:SEED, but '{name}' "
+                         f"selects {len(found)} tests")
+    course, test = found[0]
+    try:
+        _, _, seed, stack = discover.find(
+            [course], f"{test_id(course.lab, test)}{colon}{rest}")
+    except ValueError as error:
+        raise UsageError(f"--replay: {error}") from None
+    return Course(course.lab, (test,)), seed, stack

@@ -1,0 +1,249 @@
+"""The options of grader/grade."""
+
+from __future__ import annotations
+
+import argparse
+import difflib
+import pathlib
+from typing import List, Optional, Sequence
+
+from ..course.results import BOTH
+from ..course.spec import REAL, SIM
+from ..engine.runner import default_jobs
+from ..processes.sandbox import AUTO, LEVELS, NONE
+
+MAX_JOBS = 64
+MAX_REPEAT = 100_000
+_EPILOG = """exit status:
+  0    full points
+  1    points were lost
+  2    invalid command line
+  3    nothing could be built
+  4    the grader failed, or the machine could not run some tests (such tests
+       cost no points)
+  130  interrupted
+
+environment:
+  FLAVOUR=asan   grade a build with sanitizers (FLAVOUR=debug: a build for gdb)
+  NODE_WRAPPER='valgrind -q --exit-on-first-error=yes --error-exitcode=99'
+                 run every real node under another program
+  CONCLAVE_COURSE=FILE
+                 use this course file instead of course.ini (empty: none)
+
+examples:
+  grader/grade 2                        grade lab 2 (or: election, 2-election)
+  grader/grade election/A               grade part A of lab 2
+  grader/grade one_vote_a_term --watch  run one test after each save
+  grader/grade election --repeat 20     look for failures with other seeds
+  grader/grade --failed -x              rerun the failures; stop at the first
+  grader/grade --replay rpc/echo:1      replay one test with its full trace
+  grader/grade --submission ~/mine      grade the labs in another directory
+"""
+
+
+class UsageError(Exception):
+    """The command line is invalid. The message says how to correct it."""
+
+
+def parser() -> argparse.ArgumentParser:
+    """Returns the parser, which also drives completion and docs/cli.md."""
+    made = argparse.ArgumentParser(
+        prog="grader/grade", epilog=_EPILOG,
+        usage="%(prog)s [NAME ...] [options]",
+        description="Builds your labs, tests them in a simulator and as real "
+                    "processes while\ninjecting faults, and prints the score.",
+        formatter_class=argparse.RawDescriptionHelpFormatter)
+    made.add_argument("--version", action="store_true",
+                      help="print the version of the kit")
+    for add_group in (_add_selection, _add_edit_loop, _add_running,
+                      _add_output, _add_staff):
+        add_group(made)
+    return made
+
+
+def parse(args: Optional[Sequence[str]]) -> argparse.Namespace:
+    """Parses a command line, in which names and options may be mixed."""
+    made = parser()
+    options, rest = made.parse_known_args(args)
+    for arg in rest:
+        if arg.startswith("-"):
+            near = difflib.get_close_matches(arg.partition("=")[0],
+                                             flags(made), 1)
+            raise UsageError(f"unknown option {arg}; " + (
+                f"did you mean {near[0]}?" if near else "see --help"))
+    options.labs += rest
+    options.has_seed = options.seed is not None
+    if not options.has_seed:
+        options.seed = 1
+    _check_conflicts(options)
+    return options
+
+
+def flags(made: argparse.ArgumentParser) -> List[str]:
+    """All documented options."""
+    return [flag for action in made._actions
+            if action.help != argparse.SUPPRESS
+            for flag in action.option_strings]
+
+
+def _check_conflicts(options: argparse.Namespace) -> None:
+    given = {"--repeat": options.repeat > 1, "--failed": options.failed,
+             "-x": options.fail_fast, "--watch": options.watch,
+             "--replay": options.replay, "--bug": options.bug,
+             "--official": options.official, "--list": options.list}
+    for flag, others in (("--repeat", ("--replay", "--bug", "--official")),
+                         ("--failed", ("--replay", "--bug", "--official")),
+                         ("-x", ("--bug", "--official")),
+                         ("--watch", ("--bug", "--official", "--list"))):
+        for other in others:
+            if given[flag] and given[other]:
+                raise UsageError(f"{flag} cannot be combined with {other}")
+
+
+def _add_selection(made: argparse.ArgumentParser) -> None:
+    group = made.add_argument_group("what to grade")
+    add = group.add_argument
+    add("labs", nargs="*", metavar="NAME",
+        help="a lab (2, election, 2-election), a part (election/A) or a test "
+             "(one_vote_a_term); default: all labs except electives")
+    add("--only", metavar="PATTERN", action="append", default=[],
+        help="run only matching tests: any substring of a name, a part "
+             "(rpc/A), or a pattern with * and ?; may be repeated")
+    add("--list", action="store_true",
+        help="list the tests with their points, kind and modes, and run "
+             "nothing; without NAME, electives are included")
+    whose = group.add_mutually_exclusive_group()
+    whose.add_argument("--submission", metavar="DIR", type=pathlib.Path,
+                       help="the directory that contains 1-rpc/, 2-election/, "
+                            "... (default: labs/)")
+    whose.add_argument("--solution", action="store_true",
+                       help="grade the reference solution in solution/")
+    add("--kit", metavar="VERSION",
+        help="the kit that the labs were started with, such as 1.0; its "
+             "headers and tests apply (default: read from the file KIT, or "
+             "detected by compiling)")
+
+
+def _add_edit_loop(made: argparse.ArgumentParser) -> None:
+    add = made.add_argument_group("while you work").add_argument
+    add("--failed", action="store_true",
+        help="run only the tests that failed when they last ran, with the "
+             "seeds that failed")
+    add("-x", "--fail-fast", action="store_true",
+        help="stop at the first failure")
+    add("--watch", action="store_true",
+        help="grade again whenever a source file is saved; Ctrl-C stops")
+    add("--no-watch", dest="watch", action="store_false",
+        help=argparse.SUPPRESS)
+    add("--repeat", metavar="N", type=_repeats, default=1,
+        help="run each test N times with different seeds, and list the seeds "
+             "that fail")
+    add("--replay", metavar="TEST:SEED",
+        help="run one test with the faults of that seed, and print its full "
+             "trace: steps, frames and node output")
+
+
+def _add_running(made: argparse.ArgumentParser) -> None:
+    group = made.add_argument_group("how tests run")
+    add = group.add_argument
+    seeds = group.add_mutually_exclusive_group()
+    seeds.add_argument(
+        "--seed", metavar="N", type=_seed,
+        help="the first seed for the grader's random choices (default: 1)")
+    seeds.add_argument(
+        "--published-seeds", metavar="FILE", type=pathlib.Path,
+        help="use the seeds that the course published after official grading")
+    seeds.add_argument(
+        "--secret", metavar="FILE", type=pathlib.Path,
+        help="for instructors: derive each test's first seed from the course "
+             "secret, so that every submission gets the same seeds")
+    add("--seeds", metavar="N|N%", type=_count,
+        help="how many seeds each randomized test runs, starting at --seed, "
+             "or a percentage of its default, such as 10%% (--list shows the "
+             "defaults); for other tests, use --repeat")
+    add("--world", choices=(SIM, REAL, BOTH),
+        help="run tests in the simulator, with real processes, or both; with "
+             "both, a test uses real processes only after it passes in the "
+             "simulator (default: the simulator, and both for one test per "
+             "part; with --official, --replay and --bug: both)")
+    add("--processes", "--isolate", action="store_true",
+        help="run each simulated node in a separate process, so that it "
+             "cannot corrupt the others; nodes behave the same")
+    add("--no-memory-checks", dest="memory_checks", action="store_false",
+        help="skip the extra runs that look for memory bugs; they never "
+             "affect points")
+    add("--jobs", metavar="N", type=_positive, default=default_jobs(),
+        help="how many tests run in parallel (default: depends on the number "
+             "of CPUs)")
+
+
+def _add_output(made: argparse.ArgumentParser) -> None:
+    add = made.add_argument_group("output").add_argument
+    add("-v", "--verbose", action="store_true",
+        help="on a terminal, also print passing tests; with --list, describe "
+             "each test and the fault that it injects")
+    add("--html", metavar="DIR", type=pathlib.Path,
+        help="write index.html and a timeline page for each failed or "
+             "replayed test to DIR (default: timeline pages only, in "
+             "build/timelines)")
+    add("--json", metavar="FILE", type=pathlib.Path,
+        help="write the results as JSON, updated as tests finish; "
+             "grader/convert turns it into other formats")
+    add("--junit", metavar="FILE", type=pathlib.Path,
+        help="write the results as JUnit XML")
+    add("--gradescope", metavar="FILE", type=pathlib.Path,
+        help="write the results as Gradescope's results.json")
+    add("--trace-hash", action="store_true",
+        help="add a hash of each simulated test's events to the JSON")
+
+
+def _add_staff(made: argparse.ArgumentParser) -> None:
+    add = made.add_argument_group("for instructors").add_argument
+    add("--official", action="store_true",
+        help="grade for credit: a sandbox, a process per simulated node, "
+             "hidden tests, and seeds from --secret or --published-seeds")
+    add("--hidden", metavar="DIR", type=pathlib.Path,
+        help="also run the hidden tests in DIR (default with --official: "
+             "solution/hidden/)")
+    add("--sandbox", choices=(AUTO, *LEVELS, NONE),
+        help="the sandbox in which the submission is compiled and run; auto "
+             "is the strongest available (default: none; with --official: "
+             "auto)")
+    add("--allow-weak-sandbox", action="store_true",
+        help="with --official: accept the sandbox levels `limits` and `none`")
+    add("--bug", metavar="NAME|all",
+        help="mutation testing: check that the tests catch a seeded bug (a "
+             "name or number in solution/bugs) or pass a correct variant (a "
+             "name in solution/right, or `right` for all of them); `all` "
+             "checks both kinds and writes their tables")
+    add("--first-seeds", metavar="N", type=_positive, default=1,
+        help="with --bug: repeat with N consecutive starting seeds")
+
+
+def _number(text: str, least: int, most: int) -> int:
+    try:
+        if least <= int(text) <= most:
+            return int(text)
+    except ValueError:
+        pass
+    raise argparse.ArgumentTypeError(
+        f"expected a number from {least} to {most}, not '{text}'")
+
+
+def _seed(text: str) -> int:
+    return _number(text, 0, (1 << 63) - 1)
+
+
+def _positive(text: str) -> int:
+    return _number(text, 1, MAX_JOBS)
+
+
+def _repeats(text: str) -> int:
+    return _number(text, 1, MAX_REPEAT)
+
+
+def _count(text: str) -> float:
+    """A number of seeds, or a fraction (below 1) of the default number."""
+    if text.endswith("%"):
+        return _number(text[:-1], 1, 99) / 100
+    return _number(text, 1, 10**9)

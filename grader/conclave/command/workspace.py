@@ -1,0 +1,35 @@
+"""Finds out what a report should say about the student's earlier labs."""
+
+from __future__ import annotations
+
+from typing import Dict, List
+
+from ..course.spec import Lab
+from ..engine.grading import Order
+from ..reports.explanation import Workspace
+from ..submissions import begun, reference
+from ..submissions.submission import Submission
+
+
+def describe(order: Order) -> Workspace:
+    """Raises BadSubmission."""
+    unwritten: Dict[str, List[Lab]] = {}
+    skeletons: Dict[str, List[str]] = {}
+    submission = Submission(order.folder, order.root, order.all_labs,
+                            order.asked, order.kit)
+    for lab in () if order.reference or order.official else order.all_labs:
+        users = [one.lab.name for one in order.courses
+                 if lab.name in one.lab.stages[:-1]]
+        if not users or reference.folder(order.root, lab) is not None:
+            continue
+        is_started = submission.stage(lab) is not None and \
+            begun.is_begun(order.root, submission, lab)
+        files = begun.untouched(order.root, submission, lab)
+        for name in users:
+            if is_started:
+                skeletons.setdefault(name, []).extend(
+                    f"{lab.folder}/{file}" for file in files)
+            else:
+                unwritten.setdefault(name, []).append(lab)
+    return Workspace(order.folder, order.html or order.pages, unwritten,
+                     skeletons)

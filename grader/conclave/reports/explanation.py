@@ -1,0 +1,215 @@
+"""The explanation of one failure, as labelled fields that fit on a screen.
+
+    FAILED election/one_vote_a_term (0/4): A node votes once per term
+      expected  node 1 grants at most one vote in term 5
+      actual    it voted for node 2 (frame 2) and node 3 (frame 4)
+      ...
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+import shlex
+import textwrap
+from dataclasses import dataclass, field
+from typing import Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+
+from ..course import tasks
+from ..course.results import ON_REFERENCE, LabResult, TestResult
+from ..course.spec import HUNTING, SIM, Lab
+from .telling import ROOT, assignment
+
+LABEL_WIDTH = 12  # columns before the text of a field
+MAX_SEEDS = 20    # listed for one test
+_NOTE = "note: "  # starts a step that must be shown even if others are not
+_SHORTENED = "... (the full text is above)"
+_LARGE_TERM = 1 << 31
+
+Fields = Dict[str, List[str]]  # label -> lines
+
+
+@dataclass
+class Workspace:
+    """What a report knows about the student's files."""
+
+    submission: Optional[pathlib.Path] = None
+    pages: Optional[pathlib.Path] = None  # where timeline pages were written
+    # Lab name -> the earlier labs that it needs and that are not started.
+    unwritten: Mapping[str, Sequence[Lab]] = field(default_factory=dict)
+    # Lab name -> the files of earlier labs that are still skeletons.
+    skeletons: Mapping[str, Sequence[str]] = field(default_factory=dict)
+
+
+def initial_term_note(logs: Iterable[str]) -> List[str]:
+    """A first step for a test that starts its nodes in a very large term.
+
+    Each log is a list of terms, such as "1,1,2".
+    """
+    term = max((int(one) for log in logs for one in log.split(",")), default=0)
+    if term < _LARGE_TERM:
+        return []
+    return [f"{_NOTE}The test chose to start at term {term}, to check that "
+            "terms have 64 bits."]
+
+
+def notes_of(test: TestResult) -> List[str]:
+    """What a reader must know in order to understand the failure."""
+    return [step[len(_NOTE):] for step in test.story if step.startswith(_NOTE)]
+
+
+def printable(text: str) -> str:
+    """Replaces control characters, because a node may print anything."""
+    return "".join(one if one.isprintable() else " " if one == "\t" else "?"
+                   for one in text)
+
+
+def wrap(text: str, width: int) -> List[str]:
+    """Wraps prose. Indented lines, such as backtraces, stay as they are."""
+    return [part for line in text.splitlines() for part in (
+        [line] if line.startswith(" ") else textwrap.wrap(
+            line, width, break_on_hyphens=False, break_long_words=False))]
+
+
+def short_path(path: pathlib.Path) -> str:
+    """A path relative to the working directory, if it is inside it."""
+    relative = os.path.relpath(path)
+    return str(path) if relative.startswith("..") else relative
+
+
+def failed_seeds(test: TestResult) -> str:
+    """What --repeat found: "2 of 20 runs failed (seeds 4, 17)"."""
+    seeds = test.failed_seeds
+    listed = ", ".join(map(str, seeds[:MAX_SEEDS]))
+    more = f" and {len(seeds) - MAX_SEEDS} more" * (len(seeds) > MAX_SEEDS)
+    return (f"{len(seeds)} of {test.runs} runs failed "
+            f"(seed{'s' * (len(seeds) > 1)} {listed}{more})")
+
+
+def evidence(test: TestResult) -> Fields:
+    """The last frames and log lines. A replay's trace already has them."""
+    if test.trace:
+        return {}
+    return {"frames": test.frames,
+            **{f"node {node}": lines or ["(no output)"]
+               for node, lines in test.logs.items()}}
+
+
+def fields(test: TestResult, lab: Optional[LabResult], workspace: Workspace,
+           columns: int) -> Fields:
+    """Everything but the evidence, in the order in which it is printed."""
+    width = columns - LABEL_WIDTH
+    notes = notes_of(test)
+    if lab is not None:
+        notes += _skeleton_note(lab, workspace)
+    task, code = _task(test, lab, workspace) if lab else ("", [])
+    found = {
+        "rule": wrap(test.rule, width),
+        "expected": wrap(test.expected, width),
+        "actual": wrap(test.observed, width),
+        "cause": list(test.diagnosis),
+        "location": [test.location] if test.location else [],
+        "seeds": wrap(failed_seeds(test), width) if test.failed_seeds else [],
+        "note": wrap("\n".join(notes), width),
+        "steps": [] if test.trace else _steps(test, width),
+        "hint": wrap(test.hint, width),
+        "task": wrap(task, width),
+        "code": [] if test.location else code,
+        "replay": [test.replay] if test.replay else [],
+        "debug": _debug_command(test, workspace),
+        "timeline": [short_path(workspace.pages / test.page)]
+        if workspace.pages and test.page else []}
+    return {label: lines for label, lines in found.items() if lines}
+
+
+def _steps(test: TestResult, width: int) -> List[str]:
+    if test.kind == HUNTING:  # a matrix
+        return list(test.story)
+    return [line for step in test.story if not step.startswith(_NOTE)
+            for line in textwrap.wrap(step, width, subsequent_indent=" " * 4,
+                                      break_on_hyphens=False)]
+
+
+def _skeleton_note(lab: LabResult, workspace: Workspace) -> List[str]:
+    """If nothing passes, an earlier lab's unwritten files may be the cause."""
+    files = workspace.skeletons.get(lab.name, ())
+    run = lab.counted
+    if not files or run.stack == ON_REFERENCE or run.score:
+        return []
+    return ["This lab runs on your code from earlier labs, where these files "
+            f"are not written yet: {', '.join(files)}."]
+
+
+def _task(test: TestResult, lab: LabResult, workspace: Workspace
+          ) -> Tuple[str, List[str]]:
+    """The test's task, and where the student's code for that task is."""
+    if not lab.folder:
+        return "", []
+    readme = assignment(lab)
+    section = tasks.section_of(readme, test.name, test.part)
+    if section is None or test.hidden:
+        return short_path(readme), []
+    task = f"{section.title} ({short_path(readme)}:{section.line})"
+    if workspace.submission is None:
+        return task, []
+    directory = workspace.submission / lab.folder
+    if not directory.is_dir():
+        directory = workspace.submission
+    return task, [f"{short_path(directory)}/{place}"
+                  for place in tasks.places(section, directory)]
+
+
+def _debug_command(test: TestResult, workspace: Workspace) -> List[str]:
+    """Only the simulator can be stopped in gdb, and only in a public test."""
+    folder = workspace.submission
+    if folder is None or test.world != SIM or test.hidden or \
+            test.kind == HUNTING:
+        return []
+    stack = f":{ON_REFERENCE}" * (test.stack == ON_REFERENCE)
+    command = f"make debug TEST={test.name} SEED={test.seed}{stack}"
+    default = ROOT / ("solution" if (ROOT / "solution").is_dir() else "labs")
+    if folder.resolve() != default:
+        path = folder.resolve()
+        if ROOT in path.parents:
+            path = path.relative_to(ROOT)
+        command += f" SUBMISSION={shlex.quote(str(path))}"
+    return [command]
+
+
+def rows(lines: Iterable[str], columns: int) -> int:
+    """How many rows of a terminal these lines fill."""
+    return sum(max(1, -(-len(re.sub(r"\x1b\[\d+m", "", line)) // columns))
+               for line in lines)
+
+
+def fit(full: Fields, height: int, columns: int) -> Tuple[Fields, Fields]:
+    """Shortens fields until they fill at most `height` rows, if possible.
+
+    Returns the result, and the full text of each field that was shortened.
+    Steps lose their first lines; other fields lose their last lines.
+    """
+    kept = {label: len(lines) for label, lines in full.items()}
+
+    def shown() -> Fields:
+        return {label: lines if kept[label] == len(lines) else
+                [_SHORTENED, *lines[len(lines) - kept[label] + 1:]]
+                if label == "steps" else [*lines[:kept[label] - 1], _SHORTENED]
+                for label, lines in full.items()}
+
+    def is_too_long() -> bool:
+        return height < rows((" " * LABEL_WIDTH + line for lines in
+                              shown().values() for line in lines), columns)
+
+    prose = ("rule", "hint", "actual", "expected", "note")
+    for labels, least in ((("steps",), 6), (prose, 5), (("steps",), 1),
+                          (prose, 2), (("cause",), 4)):
+        for label in set(labels) & set(kept):
+            kept[label] = min(kept[label], max(height, least))
+        while is_too_long():
+            longest = max(labels, key=lambda label: kept.get(label, 0))
+            if kept.get(longest, 0) <= least:
+                break
+            kept[longest] -= 1
+    return shown(), {label: lines for label, lines in full.items()
+                     if kept[label] < len(lines)}

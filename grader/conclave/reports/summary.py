@@ -1,0 +1,143 @@
+"""The score table, the remarks below it, and the summary of other failures."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections import Counter
+from typing import Dict, List, Sequence, Tuple
+
+from ..common.failure import GRADER_ERROR, NOT_RUN
+from ..course.results import (ON_REFERENCE, OWN, Grade, LabResult, TestResult,
+                              anonymous)
+from .explanation import failed_seeds, notes_of, printable, wrap
+
+MAX_ADVICE = 4  # remarks of the simulator
+MAX_LINES = 4   # of the expected or actual value of a summarized failure
+STACK_NAMES = {OWN: "with your earlier labs",
+               ON_REFERENCE: "with the reference's earlier labs"}
+_NEEDS = re.compile(r"not run: it needs (\S+), which failed")
+
+Row = Tuple[str, str, str]  # title, points, time
+
+
+def plural(count: int, noun: str) -> str:
+    return f"{count} {noun}{'s' * (count != 1)}"
+
+
+def table(grade: Grade) -> List[str]:
+    """One line for each lab and part, and the total."""
+    rows = [row for lab in grade.labs for row in _lab_rows(lab)]
+    rows.append(("Total (wall-clock time)", f"{grade.score}/{grade.max_score}",
+                 f"{grade.seconds:.1f} s"))
+    widths = [max(len(row[column]) for row in rows) for column in range(3)]
+    return [f"{title:<{widths[0]}}  {points:>{widths[1]}}  {time:>{widths[2]}}"
+            for title, points, time in rows]
+
+
+def _lab_rows(lab: LabResult) -> List[Row]:
+    run = lab.counted
+    if not lab.is_begun:
+        return [(lab.title, f"{run.score}/{run.max_score}", "not started")]
+    rows = [_row(lab.title, run.tests)]
+    for part, about in lab.parts.items():
+        tests = [test for test in run.tests if test.part == part]
+        if tests:
+            short = textwrap.shorten(about, 60, placeholder=" ...")
+            rows.append(_row(f"  {part}: {short}", tests))
+    if len(lab.runs) > 1:
+        rows += [
+            _row(f"  {STACK_NAMES[one.stack]}{' (counts)' * (one is run)}",
+                 one.tests) for one in lab.runs
+        ]
+    return rows
+
+
+def _row(title: str, tests: Sequence[TestResult]) -> Row:
+    most = sum(test.max_score for test in tests if test.counts)
+    return (title, f"{sum(test.score for test in tests)}/{most}",
+            f"{sum(test.seconds for test in tests):.1f} s")
+
+
+def remarks(grade: Grade) -> List[str]:
+    """The sentences below the table."""
+    found = [f"{lab.title}: {lab.note}" for lab in grade.labs
+             if lab.note and lab.is_begun]
+    lacked = Counter(test.lacked for test in grade.tests() if test.lacked)
+    found += [
+        f"{_tests_were(count)} not run and cost no points, because {cause}."
+        for cause, count in lacked.items()
+    ]
+    errors = [test.name for test in grade.tests()
+              if test.status == GRADER_ERROR and not test.lacked]
+    if errors:
+        found.append(
+            f"The grader itself failed in {plural(len(errors), 'test')} "
+            f"({', '.join(errors[:4])}{', ...' * (len(errors) > 4)}). "
+            "Such tests cost no points.")
+    advice: Dict[str, str] = {}
+    for test in grade.tests():
+        for text in test.advice:
+            advice.setdefault(anonymous(text), f"Note on {test.name}: {text}.")
+    found += list(advice.values())[:MAX_ADVICE]
+    waiting = plural(sum(test.status == NOT_RUN for test in grade.tests()),
+                     "test")
+    if grade.interrupted:
+        found.append(f"Interrupted: {waiting} did not run. The score leaves "
+                     "them out.")
+    elif grade.stopped:
+        found.append(
+            f"Stopped at the first failure (-x): {waiting} did not run.")
+    return found + _repeats(grade)
+
+
+def _repeats(grade: Grade) -> List[str]:
+    runs = max((test.runs for test in grade.tests()), default=1)
+    if runs == 1:
+        return []
+    if all(test.passed and test.runs == runs for test in grade.tests()):
+        return [
+            f"Every test passed all {runs} runs, each with different seeds."
+        ]
+    return [f"{test.name}: {failed_seeds(test)}"
+            for test in grade.tests() if test.failed_seeds]
+
+
+def other_failures(tests: Sequence[TestResult], columns: int) -> List[str]:
+    """The expected and actual values of each; similar ones are grouped."""
+    groups: Dict[Tuple[str, str], List[TestResult]] = {}
+    for test in tests:
+        if test.was_run:
+            groups.setdefault(
+                (anonymous(test.expected), anonymous(test.observed)),
+                []).append(test)
+    lines = []
+    for first, *similar in groups.values():
+        names = first.name + (" (similar: " + ", ".join(
+            one.name for one in similar) + ")" if similar else "")
+        lines += [f"  {line}" for line in wrap(names, columns - 2)]
+        for label, text in (("expected:", first.expected),
+                            ("actual:", first.observed),
+                            ("note:", " ".join(notes_of(first)))):
+            lines += textwrap.wrap(
+                " ".join(printable(line) for line in text.split()), columns,
+                initial_indent=f"      {label:<10}",
+                subsequent_indent=" " * 16, max_lines=MAX_LINES,
+                placeholder=" ...", break_on_hyphens=False)
+    skipped = Counter(test.observed for test in tests if not test.was_run)
+    for cause, count in skipped.items():
+        text = printable(_why_not_run(cause, count))
+        lines += [f"  {line}" for line in wrap(text, columns - 2)]
+    return lines
+
+
+def _why_not_run(observed: str, count: int) -> str:
+    found = _NEEDS.fullmatch(observed)
+    if found:
+        return (f"{_tests_were(count)} not run, because {found[1]} must pass "
+                "first")
+    return f"{_tests_were(count)} {observed}"
+
+
+def _tests_were(count: int) -> str:
+    return "1 test was" if count == 1 else f"{count} tests were"
