@@ -1,18 +1,20 @@
-"""Grades a class: what stands behind grader/grade-class.
+"""Class grading: the code behind grader/grade-class and grader/bake-off.
 
-    entries.py   what lies in the folder of submissions, and whose it is
-    unpack.py    copies or unpacks one of them, trusting nothing
-    content.py   where its stages are; its hash
-    key.py       by what it is known that a grade is done
-    one.py       grades one submission into its folder of results
-    crew.py      many of them, side by side
-    store.py     reads a folder of results
-    marks.py     results, overrides and lateness -> marks
-    items.py     statistics of tests; again.py compares two grades
-    closing.py   writes all that a class gets, from the folder of results alone
-    cli.py       the command
+Each package imports only the packages listed before it:
 
-Grading one submission shares nothing with any other, so that a class can be
-spread over processes or machines; everything that looks at the class as a
-whole reads the folder of results afterwards.
+    common/       errors, spreadsheets, dates, progress output
+    results/      the results directory
+    intake/       finds and unpacks submissions
+    roster/       the list of students, and who submitted what
+    grading/      runs the grader
+    marks/        overrides, partners and late penalties
+    reports/      pages, tables and feedback archives
+    gradebooks/   files for Canvas and Moodle
+    bake_off/     clusters with the nodes of several students
+
+cli.py is the command. drive.py grades one submission for a hosted autograder.
+
+Grading one submission shares nothing with any other, so a class can be spread
+over processes or machines. Everything about the whole class is computed from
+the results directory afterwards.
 """

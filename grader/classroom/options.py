@@ -8,7 +8,8 @@ import pathlib
 import re
 from typing import Tuple
 
-from . import export, times
+from .common import times
+from .reports import similarity
 
 EXIT_DONE, EXIT_LOOK, EXIT_USAGE, EXIT_INTERRUPTED = 0, 1, 2, 130
 _EPILOG = """exit status:
@@ -54,7 +55,7 @@ def parser() -> argparse.ArgumentParser:
         help="grade just this one into RESULTS/students/")
     add("--report", metavar="RESULTS", type=pathlib.Path,
         help="grade nothing; write the class page, marks, and statistics anew")
-    add("--export", choices=export.KINDS,
+    add("--export", choices=similarity.KINDS,
         help="the sources of RESULTS (instead of SUBMISSIONS) for a search "
              "for copies, with anonymous names, into --out")
     add("--loads", metavar="SUBMISSION", type=pathlib.Path,

@@ -10,8 +10,9 @@ import time
 import unittest
 from unittest import mock
 
-from classroom.adapters import autolab, drive, gradescope
-from classroom.shown import look
+from adapters import autolab, gradescope
+from adapters.shown import look
+from classroom import drive
 from test_adapters import RESULT
 
 

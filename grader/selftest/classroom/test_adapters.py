@@ -10,10 +10,9 @@ import tempfile
 import unittest
 from unittest import mock
 
-from classroom.adapters import (autolab, classroom50, common,
-                                convert, github, gradescope, markdown,
-                                prairielearn, tap)
-from classroom.shown import STAFF, Shown, look
+from adapters import (autolab, classroom50, common, convert, github, gradescope,
+                      markdown, prairielearn, tap)
+from adapters.shown import STAFF, Shown, look
 from paths import ROOT
 
 NUMBERS = (int, float)

@@ -7,11 +7,11 @@ import pathlib
 import tempfile
 import unittest
 
-from classroom import bake_off, bake_off_matrix as matrix
-from classroom.bake_off_blame import judge, pair_of
-from classroom.bake_off_meet import Meeting
-from classroom.bake_off_quarrels import Quarrel, in_names
-from classroom.trouble import Trouble
+from classroom.bake_off import cli, matrix
+from classroom.bake_off.blame import judge, pair_of
+from classroom.bake_off.meet import Meeting
+from classroom.bake_off.quarrels import Quarrel, in_names
+from classroom.common.trouble import Trouble
 from conclave.engine.explore import Found
 
 NAMES = ["ada", "bob", "cyd", "ref"]
@@ -123,8 +123,8 @@ class Command(unittest.TestCase):
         known = ["ada", "a+b"]
         for text, asked in (("ada+ref:7", ("ada", "ref", 7)),
                             ("a+b+ada:1", ("a+b", "ada", 1))):
-            self.assertEqual(bake_off._asked(text, known), asked)
-        self.assertIsNone(bake_off._asked(None, known))
+            self.assertEqual(cli._asked(text, known), asked)
+        self.assertIsNone(cli._asked(None, known))
         for text in "ada:7", "ada+tom:7", "ada+ref", "ref:x":
             with self.assertRaisesRegex(Trouble, "A.B:SEED.*ada"):
-                bake_off._asked(text, known)
+                cli._asked(text, known)

@@ -11,12 +11,11 @@ import tempfile
 import unittest
 from itertools import combinations_with_replacement
 
-from classroom.bake_off_authors import (REFERENCE, Bench,
-                                        LeftOut)
-from classroom.bake_off_blame import judge, pair_of
-from classroom.bake_off_meet import meet, trial_of
-from classroom.entries import entry_of
-from classroom.key import Options
+from classroom.bake_off.authors import REFERENCE, Bench, LeftOut
+from classroom.bake_off.blame import judge, pair_of
+from classroom.bake_off.meet import meet, trial_of
+from classroom.grading.cache import Options
+from classroom.intake.entries import entry_of
 from conclave.bugs import planted
 from paths import ROOT
 

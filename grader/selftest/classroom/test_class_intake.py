@@ -11,7 +11,7 @@ import unittest
 import zipfile
 from unittest import mock
 
-from classroom import content, entries, unpack
+from classroom.intake import content, entries, unpack
 from paths import ROOT
 
 STAGES = ("1-rpc", "2-election")

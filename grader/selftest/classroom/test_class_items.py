@@ -6,8 +6,9 @@ import io
 import pathlib
 
 from class_results import Results, one_lab, one_test
-from classroom import changes, closing, export, items, store
-from classroom.trouble import Trouble
+from classroom.common.trouble import Trouble
+from classroom.reports import closing, grade_changes, items, similarity
+from classroom.results import store
 
 
 class Items(Results):
@@ -57,11 +58,11 @@ class Compared(Results):
         self.put("ada", [one_lab("rpc", [one_test("rpc/a", 4, 4),
                                          one_test("rpc/b", 6, 6)])],
                  store.EARLIER)
-        (change,) = changes.find(self.folder)
+        (change,) = grade_changes.find(self.folder)
         self.assertEqual((change.student, change.before, change.after,
                           change.why), ("bob", 0, 4, "another kit"))
         self.assertIn("failed in the simulated world, then passed",
-                      changes.text([change]))
+                      grade_changes.text([change]))
 
     def test_a_second_grade_that_differs_is_told(self):
         self.usual()
@@ -94,12 +95,12 @@ class Exported(Results):
         for name in ("ada", "bob"):
             path = results / "students" / name / "submission" / "1-rpc"
             (path / "rpc.c").write_text(f"int of_{name};\n")
-            given = pathlib.Path(export.grading.ROOT, "labs", "1-rpc")
+            given = pathlib.Path(similarity.grading.ROOT, "labs", "1-rpc")
             (path / "warmup.c").write_bytes(
                 (given / "warmup.c").read_bytes())
-        for kind in export.KINDS:
+        for kind in similarity.KINDS:
             with contextlib.redirect_stdout(io.StringIO()):
-                self.assertEqual(export.run(results, kind, out / kind), 0)
+                self.assertEqual(similarity.export(results, kind, out / kind), 0)
         key = (results / "anonymous.csv").read_text()
         moss = {path.parent.name: path.read_text() for path in
                 (out / "moss").glob("1-rpc/submissions/*/*.c")}
@@ -112,6 +113,6 @@ class Exported(Results):
         self.assertEqual(sorted(moss), sorted(
             path.stem for path in (out / "dolos" / "1-rpc").glob("s-*.c")))
         with self.assertRaisesRegex(Trouble, "not empty"):
-            export.run(results, "jplag", out / "jplag")
+            similarity.export(results, "jplag", out / "jplag")
         with self.assertRaisesRegex(Trouble, "where the names are"):
-            export.run(results, "jplag", results / "x")
+            similarity.export(results, "jplag", results / "x")

@@ -3,7 +3,7 @@ refused is said in one sentence."""
 
 from unittest import mock
 
-from classroom import unpack
+from classroom.intake import unpack
 from test_class_intake import Folder
 
 

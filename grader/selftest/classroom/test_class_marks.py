@@ -4,9 +4,11 @@ Canvas gets its own file back with one column filled."""
 import json
 
 from class_results import Results, one_lab, one_test
-from classroom import (canvas, closing, marks, policy,
-                       sheet)
-from classroom.trouble import Trouble
+from classroom.common import sheet
+from classroom.common.trouble import Trouble
+from classroom.gradebooks import canvas
+from classroom.marks import lateness, marks, overrides
+from classroom.reports import closing
 
 
 class Marks(Results):
@@ -110,7 +112,7 @@ class Marks(Results):
 class Rules(Results):
     def refused(self, name, value):
         path = self.write(name, value)
-        reader = policy.read_late if "late" in name else policy.read_overrides
+        reader = lateness.read_late if "late" in name else overrides.read_overrides
         with self.assertRaises(Trouble) as caught:
             reader(path)
         self.assertNotIn("\n", str(caught.exception))
@@ -147,12 +149,12 @@ class Rules(Results):
     def test_what_is_named_is_kept_with_the_results(self):
         self.usual()
         path = self.write("mine.json", {"due": "2026-10-01T10:00:00Z"})
-        policy.take_over(self.folder / "r", path, None)
+        marks.take_over(self.folder / "r", path, None)
         self.assertEqual((self.folder / "r" / "late.json").read_text(),
                          path.read_text())
         bad = self.write("bad.json", "[1]")
         with self.assertRaises(Trouble):
-            policy.take_over(self.folder / "r", None, bad)
+            marks.take_over(self.folder / "r", None, bad)
         self.assertFalse((self.folder / "r" / "overrides.json").exists())
 
 

@@ -7,8 +7,10 @@ import subprocess
 import sys
 
 from class_results import Results, one_lab, one_test
-from classroom import closing, enrolled, people, posting, term
-from classroom.trouble import Trouble
+from classroom.common.trouble import Trouble
+from classroom.gradebooks import canvas, moodle
+from classroom.reports import closing, term
+from classroom.roster import matching, people
 from paths import ROOT
 
 COMMAND = ROOT / "grader" / "grade-class"
@@ -141,7 +143,7 @@ class InClass(Results):
 
     def enrol(self, path=None):
         roster = people.read(path or self.sheet)
-        enrolled.take_over(self.folder, roster)
+        matching.take_over(self.folder, roster)
         return roster
 
     def test_nobody_is_late_by_mistake_and_who_is_missing_has_a_row(self):
@@ -153,7 +155,7 @@ class InClass(Results):
         self.assertEqual({name: mark.final for name, mark in marks.items()}, {
             "Jane_Doe-4711": 8, "Li_Wu-4712": 8, "Max_Muster-4713": 6.4,
             "Nora_Null-4714": 0})
-        self.assertEqual(marks["Nora_Null-4714"].why, enrolled.ABSENT)
+        self.assertEqual(marks["Nora_Null-4714"].why, matching.ABSENT)
         said, _ = closing.write(self.folder)
         self.assertIn("1 of the course handed in nothing", said)
         self.assertTrue((self.folder / "marks.csv").read_bytes().startswith(
@@ -161,7 +163,7 @@ class InClass(Results):
         closing.write(self.folder)  # its folder is no result
 
     def test_the_worksheet_is_filled_where_it_is_empty(self):
-        said = posting.to_moodle(self.folder, self.enrol(), None, False)
+        said = moodle.to_moodle(self.folder, self.enrol(), None, False)
         text = (self.folder / "moodle.csv").read_text()
         self.assertIn('grading",8,100.00,Yes', text)
         self.assertIn("-,8 of 10 points.", text)
@@ -170,21 +172,21 @@ class InClass(Results):
                          [rest[0], *rest[3:]])  # Max has a mark, Nora nothing
         self.assertIn("1 had another mark there, which was left as it is: "
                       "Max Muster ('55.00', here 6.4)", str(said))
-        posting.to_moodle(self.folder, people.read(self.sheet), "0", True)
+        moodle.to_moodle(self.folder, people.read(self.sheet), "0", True)
         text = (self.folder / "moodle.csv").read_text()
         self.assertIn('grading",80,100.00', text)
         self.assertIn('"No submission",0,100.00', text)
 
     def test_beside_a_mark_by_hand_nothing_is_written(self):
         text = WORKSHEET.replace('"by hand"', "")
-        posting.to_moodle(self.folder, self.enrol(self.write("a.csv", text)),
+        moodle.to_moodle(self.folder, self.enrol(self.write("a.csv", text)),
                           None, False)
         by_hand = next(one for one in text.splitlines() if "Max" in one)
         self.assertIn(by_hand, (self.folder / "moodle.csv").read_text())
 
     def test_what_many_have_is_told_once(self):
         text = WORKSHEET.replace("100.00", "5.00").replace("55.00", "")
-        said = posting.to_moodle(
+        said = moodle.to_moodle(
             self.folder, self.enrol(self.write("a.csv", text)), None, False)
         self.assertEqual(len(said), 4, said)
         self.assertIn("3 have more than the 5 points that Moodle takes: "
@@ -207,14 +209,14 @@ class InClass(Results):
         self.assertNotIn("Nora_Null-4714", self.marks())
         self.assertIn("Nora_Null-4714: no results yet",
                       str(closing.read(self.folder).notices))
-        posting.to_moodle(self.folder, roster, "0", False)
+        moodle.to_moodle(self.folder, roster, "0", False)
         line, = (one for one in (self.folder / "moodle.csv").read_text()
                  .splitlines() if "Nora" in one)
         self.assertIn(',,100.00,Yes,', line)
         gradebook = self.folder / "gradebook.csv"
         gradebook.write_text("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
                              '"Null, Nora",6,nn,A,\n"Gone, Al",7,al,A,\n')
-        posting.to_canvas(self.folder, gradebook, "Lab 1", "0", False)
+        canvas.to_canvas(self.folder, gradebook, "Lab 1", "0", False)
         text = (self.folder / "canvas.csv").read_text()
         self.assertIn('6,nn,A,\n', text)
         self.assertIn('7,al,A,0\n', text)

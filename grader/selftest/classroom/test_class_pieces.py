@@ -10,7 +10,7 @@ import tempfile
 import unittest
 import zipfile
 
-from classroom import content, entries, pieces, unpack
+from classroom.intake import content, entries, lab_of_file, unpack
 from paths import ROOT
 
 STAGES = tuple(sorted(path.parent.name for path in
@@ -135,10 +135,10 @@ class Pieces(unittest.TestCase):
         unpack.unpack(entries.entry_of(self.folder / name), into)
         top, notes = content.gather(into, STAGES, labs, ROOT)
         self.assertFalse([note for note in notes if "\n" in note])
-        given = {pieces.digest(text) for text in KITS.values()}
+        given = {lab_of_file.digest(text) for text in KITS.values()}
         return {f"{path.parent.name}/{path.name}": path.read_bytes()
                 for stage in STAGES for path in (top / stage).glob("*.[ch]")
-                if pieces.digest(path.read_bytes()) not in given}
+                if lab_of_file.digest(path.read_bytes()) not in given}
 
     def test_any_arrangement_gives_the_same_stages(self):
         for seed in range(ROUNDS):

@@ -13,7 +13,7 @@ from paths import ROOT
 
 SLOW = "grader/classroom/", "grader/conclave/"
 
-from classroom import store
+from classroom.results import store
 
 COMMAND = ROOT / "grader" / "grade-class"
 LIMIT_S = 1000

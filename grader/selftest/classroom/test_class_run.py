@@ -17,7 +17,8 @@ from paths import ROOT, SUPPORT
 
 SLOW = "grader/classroom/", "grader/conclave/"
 
-from classroom import grading, store
+from classroom.grading import grading
+from classroom.results import store
 
 COMMAND = ROOT / "grader" / "grade-class"
 FAKE = SUPPORT / "fake_grade.py"

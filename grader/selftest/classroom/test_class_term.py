@@ -8,9 +8,12 @@ import shutil
 import zipfile
 
 from class_results import Results, one_lab, one_test
-from classroom import closing, content, rerun, store, terms, twins
-from classroom.key import Options
-from classroom.trouble import Trouble
+from classroom.common.trouble import Trouble
+from classroom.grading import retries
+from classroom.grading.cache import Options
+from classroom.intake import content
+from classroom.reports import closing, similarity, terms
+from classroom.results import store
 from paths import SUPPORT
 
 DUE = "2026-10-01T12:00:00Z"
@@ -161,7 +164,7 @@ class Term(Results):
         given = self.folder / "given.c"
         given.write_text(code)
         graded = store.read_all(self.folder)
-        self.assertEqual(twins.find(graded, [given]), [])
+        self.assertEqual(similarity.find(graded, [given]), [])
 
     def test_the_page_of_where_people_are_names_nobody(self):
         self.put("zacharias", [one_lab("rpc", [
@@ -225,11 +228,11 @@ class Term(Results):
         place = self.folder / "students" / "bob"
         (place / "submission/1-rpc/b.c").write_text("int good;\n")
         fake = SUPPORT / "fake_grade.py"
-        said = rerun.run(self.folder, Options(), "bob", "rpc/b", fake)
+        said = retries.rerun(self.folder, Options(), "bob", "rpc/b", fake)
         self.assertIn("rpc/b was run again: passed (1 points), before failed",
                       said)
         self.assertEqual(self.finals()["bob"], 5)
         self.assertIn("rpc/b was run again",
                       self.read("students/bob/for-student/grade.txt"))
         with self.assertRaisesRegex(Trouble, "not graded on a test rpc/x"):
-            rerun.run(self.folder, Options(), "bob", "rpc/x", fake)
+            retries.rerun(self.folder, Options(), "bob", "rpc/x", fake)

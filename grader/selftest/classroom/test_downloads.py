@@ -10,7 +10,7 @@ import tempfile
 import unittest
 import zipfile
 
-from classroom import content, entries, unpack
+from classroom.intake import content, entries, unpack
 
 import downloads
 from paths import ROOT

@@ -6,8 +6,9 @@ import json
 import unittest
 
 from class_results import Results, one_lab, one_test
-from classroom import closing, for_student, shown
-from classroom.adapters import convert
+from adapters import convert, shown
+from classroom.reports import closing
+from classroom.results import for_student
 from conclave.reports import timeline
 
 SEED = 201_234_567_890_123

@@ -6,8 +6,9 @@ import tempfile
 import unittest
 
 import update
-from classroom import grading, written
-from classroom.unpack import Refused
+from classroom.grading import grading
+from classroom.intake import written
+from classroom.intake.unpack import Refused
 from conclave.course import discover, kit
 from conclave.hunting import pack, told
 from conclave.hunting.player import Bench

@@ -66,10 +66,10 @@ def _headers(*tops: str) -> Dict[str, pathlib.Path]:
             if not {"uv", "selftest", "sim"} & set(path.parts)}
 
 
-def python_needs() -> Needs:
-    """By import between the packages of grader/conclave. What is imported for
+def python_needs(name: str = "conclave") -> Needs:
+    """By import between the packages of grader/NAME. What is imported for
     type hints alone does not count."""
-    top = ROOT / "grader" / "conclave"
+    top = ROOT / "grader" / name
     needs: Needs = {}
     for path in top.glob("*/*.py"):
         for node in _imports(ast.parse(path.read_text())):
@@ -128,6 +128,23 @@ class Structure(unittest.TestCase):
         needs = python_needs()
         self.assertGreater(len(needs), 8)
         self.assertEqual(circles(needs), [])
+
+    def test_classroom_packages_import_only_earlier_ones(self):
+        order = ("common results intake roster grading marks reports "
+                 "gradebooks bake_off").split()
+        needs = python_needs("classroom")
+        self.assertEqual(sorted(needs), sorted(order[1:]))
+        self.assertEqual([file for package, others in needs.items()
+                          for other, file in others.items()
+                          if order.index(other) > order.index(package)], [])
+
+    def test_students_packages_do_not_import_staff_packages(self):
+        staff = re.compile(r"(?m)^ *(from|import) (classroom|packing)\b")
+        files = [path for name in ("adapters", "conclave")
+                 for path in (ROOT / "grader" / name).rglob("*.py")]
+        self.assertGreater(len(files), 50)
+        self.assertEqual([_shown(path) for path in files
+                          if staff.search(path.read_text())], [])
 
     def test_a_circle_is_told(self):
         self.assertEqual(circles({"a": {"b": "a/1.c"}, "b": {"c": "b/2.c"},

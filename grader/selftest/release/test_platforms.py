@@ -24,7 +24,7 @@ import unittest
 import standin
 from standin import ROOT, USER
 
-SLOW = "grader/packing/", "grader/classroom/adapters/"
+SLOW = "grader/packing/", "grader/adapters/", "grader/classroom/drive.py"
 ALL = os.environ.get("CONCLAVE_PLATFORMS") == "all"
 SECRET = "a secret that is long enough\n"
 QUICK = ["--only", "rpc/warmup_all", "--only", "rpc/echo",

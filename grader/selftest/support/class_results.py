@@ -5,7 +5,8 @@ import pathlib
 import tempfile
 import unittest
 
-from classroom import closing, store
+from classroom.reports import closing
+from classroom.results import store
 
 
 def one_test(name, score, most, status=None, **more):

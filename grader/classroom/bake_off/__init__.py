@@ -1,0 +1,1 @@
+"""Runs the nodes of different students in the same cluster."""

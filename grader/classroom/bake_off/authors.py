@@ -1,0 +1,141 @@
+"""Who takes part in a bake-off: what people handed in, and the reference, each
+built behind the barrier that class grading has."""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import dataclass
+from typing import Dict, Optional, Sequence
+
+from conclave.common.failure import GraderError
+from conclave.course import discover
+from conclave.course.results import ON_REFERENCE, OWN
+from conclave.course.spec import EXPLORATION, SIM, Lab, Test
+from conclave.engine.explore import CRASHES
+from conclave.processes import sandbox_net, sandbox_probe
+from conclave.processes.sandbox import OPEN, Sandbox
+from conclave.submissions import begun, sealed
+from conclave.submissions.build import CONFINE, Builder, NotBuilt
+from conclave.submissions.submission import BadSubmission, Submission
+
+from ..common.trouble import Trouble
+from ..grading import grading
+from ..grading.cache import Options
+from ..intake import content
+from ..intake.entries import Entry
+from ..intake.unpack import Refused, unpack
+
+REFERENCE = "ref"  # as the matrix calls it
+
+
+@dataclass(frozen=True)
+class Author:
+    """One of them, and the node as the simulator takes it."""
+
+    name: str
+    node: pathlib.Path
+
+
+class LeftOut(Exception):
+    """One sentence on why somebody does not take part."""
+
+
+class Bench:
+    """Builds nodes of one lab. Trouble, GraderError."""
+
+    def __init__(self, run: pathlib.Path, lab: str, options: Options):
+        self.run = run
+        courses = discover.load_all(grading.ROOT / "labs")
+        self.labs: Dict[str, Lab] = {one.lab.name: one.lab for one in courses}
+        grading.check_labs([lab])
+        self.lab = self.labs[lab]
+        self.test = _exploration(
+            next(one for one in courses if one.lab is self.lab))
+        self._options = options
+        print("building the kit and the reference", flush=True)
+        builder = Builder(grading.ROOT, run)
+        self.tool = builder.tools([SIM], sealed.BEFORE)[SIM]
+        self.sandbox: Sandbox = OPEN
+        try:
+            self.sandbox = sandbox_probe.choose(
+                options.sandbox, run / CONFINE, grading.ROOT)
+        except sandbox_probe.Unavailable as error:
+            raise Trouble(str(error)) from None
+        grading.accept(self.sandbox.name, self.sandbox.sentence, options)
+        sandbox_net.enter()
+        self.sandbox.show(run)
+
+    def reference(self) -> Author:
+        """The reference. GraderError."""
+        solution = grading.ROOT / "solution"
+        if not solution.is_dir():
+            raise Trouble("there is no solution/ here, and a bake-off needs "
+                          "the reference: whoever gets on with it, and with "
+                          "somebody else not, is not to blame")
+        try:
+            return self._build(REFERENCE, solution, OPEN, None)
+        except LeftOut as error:
+            raise GraderError(f"the reference: {error}") from error
+
+    def author(self, entry: Entry) -> Author:
+        """Somebody who handed in. LeftOut."""
+        folder = self.run / "handed-in" / entry.student
+        try:
+            unpack(entry, folder)
+            top, _ = content.gather(folder, grading.stages(), [self.lab.name],
+                                    grading.ROOT)
+        except Refused as error:
+            raise LeftOut(str(error)) from None
+        return self._build(entry.student, top, self.sandbox, self._options.kit)
+
+    def _build(self, name: str, top: pathlib.Path, sandbox: Sandbox,
+               kit: Optional[str]) -> Author:
+        """Each has a Builder: that keeps one program for each name."""
+        run = self.run / "authors" / name
+        run.mkdir(parents=True)
+        self.sandbox.show(run.parent, run)
+        builder = Builder(grading.ROOT, run)
+        builder.sandbox = sandbox
+        try:
+            submission = Submission(
+                top, grading.ROOT, list(self.labs.values()), [self.lab.name],
+                kit)
+            if not self._is_begun(submission, self.lab.name):
+                raise LeftOut(f"{self.lab.folder} is as it was handed out")
+            own = all(self._is_begun(submission, one)
+                      for one in self.lab.stages)
+            node = builder.node(self.lab, self.labs, submission,
+                                OWN if own else ON_REFERENCE, [SIM])[SIM]
+        except BadSubmission as error:
+            raise LeftOut(str(error)) from None
+        except NotBuilt as error:
+            raise LeftOut("it does not build: " + error.sentence.replace(
+                f"{top}/", "")) from None
+        if builder.salvage.log:
+            raise LeftOut("it does not build: " + _first_error(
+                builder.salvage.log).replace(f"{top}/", ""))
+        return Author(name, node)
+
+    def _is_begun(self, submission: Submission, name: str) -> bool:
+        lab = self.labs[name]
+        return submission.stage(lab) is not None and (
+            submission.folder == grading.ROOT / "solution"
+            or begun.is_begun(grading.ROOT, submission, lab))
+
+
+def _first_error(log: str) -> str:
+    """The line with which a compiler refuses a file."""
+    lines = log.splitlines()
+    return next((one for one in lines if "error:" in one), lines[0])
+
+
+def _exploration(course: discover.Course) -> Test:
+    """What all clusters go through: the lab's first exploration. Trouble."""
+    found: Sequence[Test] = [one for one in course.tests if
+                             one.kind == EXPLORATION
+                             and one.plan not in CRASHES]
+    if not found:
+        raise Trouble(f"{course.lab.title} has no exploration, so there is "
+                      "nothing for a cluster of several authors to go "
+                      "through: take a later lab")
+    return found[0]

@@ -1,0 +1,261 @@
+"""grader/bake-off: everybody's nodes in one cluster, pair by pair.
+
+    1  each author's node is built (bake_off_authors.py)
+    2  each is tried alone, and beside the reference
+    3  every pair meets in a number of seeds (bake_off_meet.py)
+    4  whose fault each failure is (bake_off_blame.py), and why
+       (bake_off_quarrels.py)
+    5  the matrix (bake_off_matrix.py)
+"""
+
+from __future__ import annotations
+
+import argparse
+import itertools
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from dataclasses import replace
+from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
+
+from conclave.common.failure import GraderError
+from conclave.engine import explore
+from conclave.engine.trial import Trial
+from conclave.reports.report import Report
+
+from ..common.progress import Progress, span
+from ..common.trouble import Trouble
+from ..grading.cache import Options
+from ..intake import entries
+from ..intake.entries import Entry
+from ..options import EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, _count
+from . import matrix
+from .authors import REFERENCE, Author, Bench, LeftOut
+from .blame import judge, pair_of
+from .meet import Meeting, Pair, meet, trial_of
+from .quarrels import all_of
+
+SEEDS = 20          # of every pair
+SECOND_LOOK = 3     # times as many, for those whom the first seeds acquit
+EXIT_FAILED = 4     # the grader itself went wrong
+_EPILOG = """A bake-off gives no points. docs/bake-off.md says how blame is
+decided.
+
+examples:
+  grader/bake-off SUBMISSIONS --lab replication
+  grader/bake-off SUBMISSIONS --lab replication --out MATRIX
+  grader/bake-off SUBMISSIONS --lab replication --replay ada+bob:7
+"""
+
+
+def parser() -> argparse.ArgumentParser:
+    found = argparse.ArgumentParser(
+        prog="grader/bake-off", epilog=_EPILOG,
+        description="Puts the nodes of a class into common clusters, each "
+                    "author's with each other's, and shows who gets on.",
+        formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = found.add_argument
+    add("submissions", type=pathlib.Path, metavar="SUBMISSIONS",
+        help="as for grader/grade-class")
+    add("--lab", required=True,
+        help="whose node is tried, with those below it")
+    add("--out", metavar="DIR", type=pathlib.Path,
+        help="the matrix as a page, index.html, and as matrix.json")
+    add("--replay", metavar="A+B:SEED",
+        help="one seed of two authors again, with all that it shows")
+    add("--seeds", metavar="N", type=_count, default=SEEDS,
+        help="of each pair (default: %(default)s)")
+    add("--seed", metavar="N", type=_count, default=1, help="the first")
+    add("--kit", metavar="VERSION", help="the kit that the class was given")
+    add("--jobs", metavar="N", type=_count, default=os.cpu_count() or 1,
+        help="pairs side by side (default here: %(default)s)")
+    add("--sandbox", metavar="LEVEL", default="auto",
+        help="the barrier around submissions (default: the strongest here)")
+    add("--allow-weak-sandbox", action="store_true",
+        help="go on even if there is no barrier worth the name")
+    return found
+
+
+def main(words: Optional[Sequence[str]] = None) -> int:
+    """Runs the command; its exit status."""
+    options = parser().parse_args(words)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        with tempfile.TemporaryDirectory(prefix="cv-bake-") as folder:
+            _run(options, pathlib.Path(folder))
+        return EXIT_DONE
+    except Trouble as error:
+        print(f"bake-off: {error}", file=sys.stderr)
+        return EXIT_USAGE
+    except GraderError as error:
+        print(f"bake-off: {error}", file=sys.stderr)
+        return EXIT_FAILED
+    except KeyboardInterrupt:
+        print("bake-off: interrupted", file=sys.stderr)
+        return EXIT_INTERRUPTED
+
+
+def _run(options: argparse.Namespace, run: pathlib.Path) -> None:
+    found, refused = entries.find(
+        entries.opened(options.submissions, run / "download"))
+    if not found:
+        raise Trouble(f"{options.submissions} holds no submission: put a "
+                      "folder or an archive of each student there")
+    if options.out is not None and options.submissions.resolve() in \
+            (options.out.resolve(), *options.out.resolve().parents):
+        raise Trouble(f"{options.out} lies among the submissions: name a "
+                      "folder elsewhere")
+    found = [replace(one, student=f"{REFERENCE}-1")  # a name that is taken
+             if one.student == REFERENCE else one for one in found]
+    again = _asked(options.replay, [one.student for one in found])
+    for sentence in refused:
+        print(f"note: {sentence}")
+    run.chmod(0o711)  # what the sandbox lets in must be where others can pass
+    bench = Bench(run, options.lab, Options(
+        kit=options.kit, sandbox=options.sandbox,
+        allow_weak=options.allow_weak_sandbox))
+    if again is not None:
+        _replay(options, bench, found, *again)
+        return
+    authors, left_out = _build(bench, found)
+    if not authors:
+        raise Trouble("nobody's node builds, so nobody can meet: "
+                      + "; ".join(f"{name}: {why}" for name, why
+                                  in left_out.items()))
+    result = BakeOff(bench, [*authors, bench.reference()],
+                     options).run(left_out)
+    for line in matrix.text(result, shutil.get_terminal_size().columns):
+        print(line)
+    if options.out is not None:
+        matrix.write(result, options.out)
+        print(f"\nThe page: {options.out / matrix.PAGE}")
+
+
+def _build(bench: Bench, found: Sequence[Entry]
+           ) -> Tuple[List[Author], Dict[str, str]]:
+    """Those whose nodes build, and why the others' do not."""
+    authors: List[Author] = []
+    left_out: Dict[str, str] = {}
+    progress = Progress(len(found), 1)
+    for entry in found:
+        progress.started(entry.student)
+        try:
+            authors.append(bench.author(entry))
+            progress.ended(entry.student, f"{entry.student}: built", False)
+        except LeftOut as error:
+            left_out[entry.student] = str(error)
+            progress.ended(entry.student,
+                           f"{entry.student}: left out: {error}", False)
+    progress.close()
+    return authors, left_out
+
+
+class BakeOff:
+    """All authors, the reference last."""
+
+    def __init__(self, bench: Bench, authors: Sequence[Author],
+                 options: argparse.Namespace):
+        self._bench = bench
+        self._authors = {one.name: one for one in authors}
+        self._names = [one.name for one in authors]  # as the matrix has them
+        self._options = options
+        self._met: Dict[Pair, Meeting] = {}
+
+    def run(self, left_out: Dict[str, str]) -> matrix.Matrix:
+        """Lets all meet; what came of it."""
+        seeds = self._options.seeds
+        self._meet("alone, and beside the reference", [
+            pair for name in self._names
+            for pair in sorted({(name, name), (name, REFERENCE)})])
+        # Who loops for ever has shown it, and would take seconds in each seed.
+        self._meet("everybody with everybody", [
+            pair_of(*pair) for pair in itertools.combinations(
+                [name for name in self._names if name != REFERENCE
+                 and not self._met[name, name].loops], 2)])
+        blame = judge(self._met, self._names, self._look_again)
+        command = " ".join(["grader/bake-off", shlex.quote(
+            str(self._options.submissions)), "--lab", self._options.lab,
+            *["--allow-weak-sandbox"] * self._options.allow_weak_sandbox])
+        test = self._bench.test
+        size = test.size or ("2 to 5" if test.plan == "election" else "3 or 5")
+        about = (f"{len(self._names)} authors; every pair meets in {seeds} "
+                 f"seeds, from {self._options.seed} on, in clusters of {size} "
+                 "nodes")
+        return matrix.made(
+            self._options.lab, about, self._names, self._met, blame, left_out,
+            all_of(self._met, blame, self._names, command))
+
+    def _meet(self, title: str, pairs: Sequence[Pair]) -> None:
+        """Tells how far it is: on a terminal always, elsewhere ten times."""
+        began, report = time.monotonic(), Report()
+        met = meet(((pair, self._trial(pair, self._options.seed,
+                                       self._options.seeds))
+                    for pair in pairs), self._options.jobs)
+        for count, one in enumerate(met, 1):
+            self._met[one.pair] = one
+            spent_s = time.monotonic() - began
+            text = f"{title}: {count} of {len(pairs)} pairs; about " \
+                f"{span(spent_s / count * (len(pairs) - count))} left"
+            if count * 10 // len(pairs) > (count - 1) * 10 // len(pairs):
+                report.line(text)
+            else:
+                report.live(text)
+
+    def _trial(self, pair: Pair, seed: int, seeds: int) -> Trial:
+        one, other = (self._authors[name] for name in pair)
+        return trial_of(self._bench, one, other, seed, seeds)
+
+    def _look_again(self, unclear: List[str]) -> FrozenSet[str]:
+        """Who of these fails after all, alone or beside the reference."""
+        first = self._options.seed + self._options.seeds
+        seeds = self._options.seeds * SECOND_LOOK
+        pairs = [(name, other) for name in unclear if name != REFERENCE
+                 for other in (name, REFERENCE)]
+        return frozenset(one.pair[0] for one in meet(
+            ((pair, self._trial(pair, first, seeds)) for pair in pairs),
+            self._options.jobs) if one.failures)
+
+
+# One seed again
+
+def _asked(text: Optional[str], known: Sequence[str]
+           ) -> Optional[Tuple[str, str, int]]:
+    """The two authors and the seed of A+B:SEED. Trouble."""
+    if text is None:
+        return None
+    found = re.fullmatch(r"(.+):(\d+)", text)
+    if found is not None:
+        for one in (*known, REFERENCE):  # a name may hold a +
+            other = found[1][len(one) + 1:]
+            if found[1].startswith(one + "+") and other in (*known, REFERENCE):
+                return one, other, int(found[2])
+    raise Trouble(f"--replay takes A+B:SEED, as the matrix says it, and not "
+                  f"'{text}'; the authors are {', '.join(known)} and "
+                  f"{REFERENCE}")
+
+
+def _replay(options: argparse.Namespace, bench: Bench, found: Sequence[Entry],
+            one: str, other: str, seed: int) -> None:
+    """Builds the two, runs the seed, and tells all."""
+    built: Dict[str, Author] = {}
+    for name in {one, other}:
+        try:
+            built[name] = bench.reference() if name == REFERENCE else \
+                bench.author(next(entry for entry in found
+                                  if entry.student == name))
+        except LeftOut as error:
+            raise Trouble(f"{name}: {error}") from None
+    trial = trial_of(bench, built[one], built[other], seed, 1)
+    meeting, = meet([((one, other), trial)], 1)
+    result = explore.run(replace(meeting.trial, trace=True))
+    result.title = f"{one} and {other}, seed {seed}" if one != other else \
+        f"{one} alone, seed {seed}"
+    report = Report()
+    report.trace(result)
+    report.failure(result)

@@ -1,0 +1,102 @@
+"""Lets nodes of two authors meet in simulated clusters, many pairs at once.
+
+A node can spoil the memory of another author's in the same process. So a pair
+that fails is tried again with a process for each node; if that does otherwise,
+it is what counts.
+"""
+
+from __future__ import annotations
+
+import subprocess
+from collections import deque
+from dataclasses import dataclass, replace
+from typing import Deque, Iterable, Iterator, List, Set, Tuple
+
+from conclave.common.failure import GraderError
+from conclave.course.results import OWN
+from conclave.course.spec import SIM
+from conclave.engine.explore import Explorer, Found
+from conclave.engine.trial import Trial
+
+from .authors import Author, Bench
+
+LOOP = "endless loop"  # takes seconds each time
+
+Pair = Tuple[str, str]
+
+
+@dataclass(frozen=True)
+class Meeting:
+    """What came of all seeds of a pair."""
+
+    trial: Trial
+    pair: Pair
+    failures: Tuple[Found, ...]
+
+    @property
+    def loops(self) -> bool:
+        return any(LOOP in one.observed for one in self.failures)
+
+    def author(self, failure: Found) -> str:
+        """Whose node a rule names; "": nobody's."""
+        if failure.node < 1:
+            return ""
+        return self.pair[failure.authors[failure.node - 1]
+                         if failure.authors else 0]
+
+    def named(self) -> Set[str]:
+        """Whose nodes rules name in all failures; "" among them: some name
+        nobody."""
+        return {self.author(one) for one in self.failures}
+
+
+def trial_of(bench: Bench, one: Author, other: Author, seed: int, seeds: int
+             ) -> Trial:
+    """Clusters of these two, by turns; alone if they are the same."""
+    return Trial(
+        spec=replace(bench.test, rule=""), name=f"{one.name}+{other.name}",
+        stack=OWN, binary=one.node, proxy=bench.tool, seed=seed, replay="",
+        raft=True, sanitized=False, trace=False, world=SIM, seeds=seeds,
+        replaced=bench.lab.replaces, sandbox=bench.sandbox,
+        guests=() if one is other else (other.node,), guests_of=other.name)
+
+
+def meet(trials: Iterable[Tuple[Pair, Trial]], jobs: int) -> Iterator[Meeting]:
+    """Runs them, so many at a time, and gives them back in their order."""
+    running: Deque[Tuple[Pair, Explorer, "subprocess.Popen[bytes]"]] = deque()
+    try:
+        for pair, trial in trials:
+            if len(running) == jobs:
+                yield _ended(*running.popleft())
+            explorer = Explorer(trial)
+            running.append((pair, explorer, explorer.begin()))
+        while running:
+            yield _ended(*running.popleft())
+    finally:
+        for _, _, child in running:
+            child.kill()
+            child.communicate()
+
+
+def _ended(pair: Pair, explorer: Explorer, child: "subprocess.Popen[bytes]"
+           ) -> Meeting:
+    trial = explorer.what
+    try:
+        failures = explorer.end(child)
+    except GraderError:  # a node has harmed the simulator itself
+        return _apart(pair, trial)
+    if failures and trial.guests:
+        first = failures[0]
+        alone = replace(trial, seed=first.seed, seeds=1)
+        again = _apart(pair, alone).failures
+        if [one.rule for one in again] != [first.rule]:
+            return _apart(pair, trial)
+    return Meeting(trial, pair, tuple(failures))
+
+
+def _apart(pair: Pair, trial: Trial) -> Meeting:
+    """The same with a process for each node. GraderError."""
+    trial = replace(trial, processes=True)
+    explorer = Explorer(trial)
+    found: List[Found] = explorer.end(explorer.begin())
+    return Meeting(trial, pair, tuple(found))

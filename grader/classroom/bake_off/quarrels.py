@@ -1,0 +1,120 @@
+"""Explains what the matrix shows: each quarrel with the rule that was broken,
+its frames, and the words that show it again."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field, replace
+from typing import List, Mapping, Sequence
+
+from conclave.common.failure import GraderError
+from conclave.engine import explore, sim_replay
+from conclave.engine.trial import blank
+from conclave.observed.frames import Frame
+from conclave.observed.listing import describe
+
+from .authors import REFERENCE
+from .blame import Blame
+from .meet import Meeting, Pair
+
+MOST_TOLD = 20     # quarrels that are explained
+_MOST_FRAMES = 3   # of one
+_ENDS = re.compile(r"\b(\d+) -> (\d+)\b")
+
+
+@dataclass
+class Quarrel:
+    """One author's mistake, or two authors who are both right."""
+
+    culprit: str          # "": the protocol leaves it open
+    others: List[str]     # with whom
+    pair: Pair            # that shows it
+    seed: int             # in which
+    failed: int           # of the pair's seeds
+    seeds: int
+    rule: str = ""
+    expected: str = ""
+    observed: str = ""
+    frames: List[str] = field(default_factory=list)
+    refusal: str = ""     # the first between the two, where it is open
+    replay: str = ""
+
+
+def all_of(met: Mapping[Pair, Meeting], blame: Blame, names: Sequence[str],
+           command: str) -> List[Quarrel]:
+    """One for each culprit, and one for each pair without. Those that concern
+    most people come first."""
+    found: List[Quarrel] = []
+    for culprit in names:
+        pairs = [pair for pair, who in blame.items() if culprit in who]
+        if pairs:
+            others = sorted({one for pair in pairs for one in pair
+                             if one != culprit} or {culprit})
+            found.append(_quarrel(culprit, others, _telling(
+                [met[pair] for pair in pairs], culprit), command))
+    open_ones = [_quarrel("", list(pair), met[pair], command)
+                 for pair, who in blame.items() if not who]
+    found.sort(key=lambda one: -len(one.others))
+    for one in (found + open_ones)[:MOST_TOLD]:
+        _explain(one, met[one.pair])
+    return found + open_ones
+
+
+def _telling(meetings: Sequence[Meeting], culprit: str) -> Meeting:
+    """The one that shows a mistake best: a rule names the culprit in it, and
+    the other nodes are the reference's."""
+    return max(meetings, key=lambda one: (
+        culprit in one.named(), REFERENCE in one.pair, len(one.failures)))
+
+
+def _quarrel(culprit: str, others: List[str], meeting: Meeting, command: str
+             ) -> Quarrel:
+    shown = max(meeting.failures, key=lambda one: (
+        meeting.author(one) == culprit, "frame" in one.observed))
+    pair = "+".join(meeting.pair)
+    return Quarrel(culprit, others, meeting.pair, shown.seed,
+                   len(meeting.failures), meeting.trial.seeds,
+                   replay=f"{command} --replay {pair}:{shown.seed}")
+
+
+def _explain(quarrel: Quarrel, meeting: Meeting) -> None:
+    """Plays the seed once more, up to the first wrong event."""
+    found = next(one for one in meeting.failures if one.seed == quarrel.seed)
+    trial = replace(meeting.trial, seed=found.seed, seeds=1)
+    result = blank(trial)
+    explore.judge(trial, result, found)
+    quarrel.rule = result.rule
+    quarrel.expected, quarrel.observed = result.expected, result.observed
+    whose = {node: meeting.pair[author]
+             for node, author in enumerate(found.authors, 1)}
+    try:
+        seen = sim_replay.play(trial, found.seed, explore.Explorer(
+            trial).schedule(found.seed), found.at_us)
+    except GraderError:
+        return  # what is known without it is enough
+    frames = seen.frames(found.expected, found.observed)
+    proof = [one for one in frames if one.startswith(">")] or frames
+    quarrel.frames = [in_names(one.lstrip("> "), whose)
+                      for one in proof[-_MOST_FRAMES:]]
+    if not quarrel.culprit:
+        quarrel.refusal = _refusal(seen.world.record.frames, whose)
+
+
+def in_names(line: str, whose: Mapping[int, str]) -> str:
+    """A frame's line with its nodes' authors."""
+    def named(found: "re.Match[str]") -> str:
+        return " -> ".join(f"{whose[int(node)]}'s node {node}"
+                           if int(node) in whose else f"node {node}"
+                           for node in found.groups())
+
+    return _ENDS.sub(named, line, 1)
+
+
+def _refusal(frames: Sequence[Frame], whose: Mapping[int, str]) -> str:
+    """The first answer between two authors that is an error, or a no."""
+    between = [(one, one.msg) for one in frames if one.type == "REPLY"
+               and one.msg and whose.get(one.frm) != whose.get(one.to)]
+    shown = next((one for one, msg in between if msg["outcome"]), None) or \
+        next((one for one, msg in between if msg.get("success") == 0), None)
+    return in_names(f"frame {shown.n}  {describe(shown)}", whose) \
+        if shown else ""

@@ -1,0 +1,1 @@
+"""Errors, spreadsheets, dates and progress output that all of class grading uses."""

@@ -1,0 +1,1 @@
+"""Fills in the gradebook files of Canvas and Moodle."""

@@ -1,0 +1,1 @@
+"""Runs the grader on submissions, and reuses results that are up to date."""

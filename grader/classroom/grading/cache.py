@@ -1,0 +1,173 @@
+"""By what it is known that a grade is done: the submission's content, the kit
+that graded it, and the options that it was graded with.
+
+The kit is hashed where it can move a grade: labs, reference, handout, and the
+grader without the parts that only look at results.
+
+Equal work is graded once for the class: that of partners who both hand in,
+and of all who have not begun.
+
+    there = find(results, work)      somebody's result for the very same files
+    take(there, made, place, top)    the same for another student
+
+Work is known by its files, the kit and the options. A second grade of a sample
+never takes anybody's result: it is there to see whether it comes out the same.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import pathlib
+import shutil
+from dataclasses import dataclass
+from typing import List, Optional, Tuple
+
+from conclave.course.results import replace_file
+
+from ..common.trouble import Trouble
+from ..results import store
+from ..results.store import Graded
+
+_GRADES = ("Makefile", "labs", "handout", "grader/grade", "grader/conclave",
+           "grader/net", "grader/rules", "grader/linear", "grader/proxy",
+           "grader/sim", "grader/confine", "grader/classroom/grading/retries.py",
+           "grader/VERSION")
+_OPTIONAL = ("solution",)  # a kit without the reference solution can grade, too
+_ENDS = (".pyc", ".swp", "~", ".md")
+
+
+def kit_digest(root: pathlib.Path) -> str:
+    """Of all that may change a grade. Trouble if a part of the kit is missing."""
+    names: List[str] = []
+    for one in (*_GRADES, *_OPTIONAL):
+        path = root / one
+        if one in _GRADES and not path.exists():
+            raise Trouble(f"the kit is incomplete: {path} does not exist")
+        if path.is_file():
+            names.append(one)
+        for where, folders, files in os.walk(path):
+            folders[:] = [name for name in folders if name != "__pycache__"]
+            names += [str((pathlib.Path(where) / name).relative_to(root))
+                      for name in files if not name.endswith(_ENDS)]
+    digest = hashlib.sha256()
+    for name in sorted(names):
+        content = (root / name).read_bytes()
+        digest.update(f"{name}\0{len(content)}\0".encode() + content)
+    return digest.hexdigest()
+
+
+@dataclass(frozen=True)
+class Options:
+    """What of a command line may change a grade."""
+
+    labs: Tuple[str, ...] = ()        # none: all
+    only: Tuple[str, ...] = ()
+    kit: Optional[str] = None         # another than this one
+    world: str = "both"
+    seeds: Optional[int] = None
+    seed: Optional[int] = None
+    secret: Optional[pathlib.Path] = None
+    published: Optional[pathlib.Path] = None  # seeds
+    hidden: Optional[pathlib.Path] = None
+    sandbox: str = "auto"
+    allow_weak: bool = False
+    jobs: int = 4                     # of one grade; changes no grade
+    pages: bool = True                # timelines
+    limit_minutes: int = 60           # of one grade
+
+    def words(self) -> List[str]:
+        """For `grader/grade-class --one`."""
+        words: List[str] = []
+        for name in self.labs:
+            words += ["--lab", name]
+        for pattern in self.only:
+            words += ["--only", pattern]
+        for flag, value in (("--kit", self.kit),
+                            ("--world", self.world), ("--seeds", self.seeds),
+                            ("--seed", self.seed), ("--secret", self.secret),
+                            ("--published-seeds", self.published),
+                            ("--hidden", self.hidden),
+                            ("--sandbox", self.sandbox),
+                            ("--grade-jobs", self.jobs),
+                            ("--limit-minutes", self.limit_minutes)):
+            if value is not None:
+                words += [flag, str(value)]
+        words += ["--allow-weak-sandbox"] * self.allow_weak
+        return words + ["--no-pages"] * (not self.pages)
+
+    def told(self) -> str:
+        """In one line, without what changes no grade: for keys and people."""
+        parts = [" ".join(self.labs) or "all labs", f"world {self.world}"]
+        if self.kit is not None:
+            parts.append(f"kit {self.kit}")
+        if self.only:
+            parts.append("only " + " ".join(self.only))
+        if self.seeds is not None:
+            parts.append(f"{self.seeds} seeds")
+        if self.seed is not None:
+            parts.append(f"from seed {self.seed}")
+        for name, path in (("secret", self.secret),
+                           ("published seeds", self.published)):
+            if path is not None:
+                digest = hashlib.sha256(path.read_bytes()).hexdigest()
+                parts.append(f"{name} {digest[:8]}")
+        if self.hidden is not None:
+            parts.append(f"hidden tests {_folder_digest(self.hidden)}")
+        return ", ".join(parts)
+
+
+def _folder_digest(folder: pathlib.Path) -> str:
+    digest = hashlib.sha256()
+    for path in sorted(folder.rglob("*")):
+        if path.is_file() and not path.name.endswith(_ENDS):
+            digest.update(f"{path.relative_to(folder)}\0".encode()
+                          + path.read_bytes())
+    return digest.hexdigest()[:8]
+
+
+def key(content: str, kit: str, options: str, sandbox: str) -> str:
+    """Of one grade."""
+    text = "\n".join((content, kit, options, sandbox))
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+_FOLDER = ".equal"  # work -> the student who has a result for it
+
+
+def find(results: pathlib.Path, work: str) -> Optional[Graded]:
+    """None: nobody has one on which nothing is open."""
+    path = results / _FOLDER / work
+    if not path.is_file():
+        return None
+    there = store.read(results / store.STUDENTS / path.read_text("utf-8"))
+    if there is None or there.meta.get("work") != work or \
+            any(there.meta.get(name) for name in
+                ("trouble", "refused", "look", "tried_twice")):
+        return None
+    return there
+
+
+def remember(results: pathlib.Path, work: str, student: str) -> None:
+    """That there is a result now."""
+    (results / _FOLDER).mkdir(exist_ok=True)
+    replace_file(results / _FOLDER / work, student)
+
+
+def take(there: Graded, made: pathlib.Path, place: pathlib.Path,
+         top: str) -> None:
+    """Copies a result; its paths are those of the other student's files."""
+    moves = [(there.folder / store.SUBMISSION / str(there.meta["top"]),
+              place / store.SUBMISSION / top), (there.folder, place)]
+    if (there.folder / store.PAGES).is_dir():
+        shutil.copytree(there.folder / store.PAGES, made / store.PAGES)
+    for name in (store.RESULT, store.TEXT):
+        shutil.copyfile(there.folder / name, made / name)
+    for path in (made / store.RESULT, made / store.TEXT,
+                 *(made / store.PAGES).glob("*.html")):
+        text = path.read_bytes().decode("utf-8", "surrogateescape")
+        for ours, theirs in moves:
+            text = text.replace(str(ours), str(theirs)).replace(
+                json.dumps(str(ours))[1:-1], json.dumps(str(theirs))[1:-1])
+        path.write_bytes(text.encode("utf-8", "surrogateescape"))

@@ -1,0 +1,1 @@
+"""Finds the submissions in a download, and unpacks them safely."""

@@ -1,0 +1,241 @@
+"""What an unpacked submission holds: where its stages are, and its hash.
+
+    top, notes = gather(folder, stages, labs, kit)
+
+People hand in more than they are asked for, and in other folders. Each C file is
+looked at for itself (pieces.py), and of several versions one is chosen or asked
+for (versions.py). So neither the order nor the company of the pieces matters. The
+notes say what was taken for what, and what was left out.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import pathlib
+import shutil
+from typing import Callable, Dict, List, Optional, Sequence, Tuple
+
+from conclave.submissions.stage_files import (bare, is_source, newest_first,
+                                               show)
+
+from . import archives, lab_of_file
+from .entries import printable
+from .lab_of_file import Found, Kit, Piece
+from .unpack import Refused
+from .versions import choose, shown
+
+MAX_LISTED = 5      # of files that are left out
+AS_HANDED_OUT = "is as it was handed out: nothing in it is the student's own"
+Chosen = Dict[str, List[Piece]]  # stage -> its files
+
+
+def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
+           kit: pathlib.Path) -> Tuple[pathlib.Path, List[str]]:
+    """The folder that holds 1-rpc/, ... Refused."""
+    kits = Kit(kit, stages)
+    found = lab_of_file.find(folder, kits)
+    if not found.pieces and not found.loose:
+        raise Refused(f"it holds no C file{_what_else(folder)}: hand in the "
+                      f"labs' folders, such as {stages[0]}/, in a tar.gz or a "
+                      "zip (`make submission` makes one)")
+    asked = [one for one in stages if one.partition("-")[2] in labs]
+    lab_of_file.tell(found)
+    _claim(found, asked, folder)
+    held = [one for one in stages
+            if any(piece.stage == one for piece in found.pieces)]
+    if not held:
+        raise Refused(f"it holds C files, but none in a folder such as "
+                      f"{stages[0]}/: hand in the labs' folders")
+    if asked and not set(asked) & set(held):  # none asked for: all
+        raise Refused(f"it holds {' and '.join(held)}, and nothing of what is "
+                      f"graded: hand in {' and '.join(asked)}")
+    chosen, notes = _choose(found, held, asked, kits, folder)
+    notes += _untouched(chosen, asked, kits)
+    told = _left_out(found, chosen, kits, folder)
+    top, moved = _put_together(chosen, folder)
+    return top, moved + notes + told + _name_plainly(chosen, top)
+
+
+def _claim(found: Found, asked: Sequence[str], folder: pathlib.Path) -> None:
+    """Files that nothing says more of are of the one lab that is graded, if
+    there is nothing else of it."""
+    if len(asked) != 1 or any(one.stage == asked[0] for one in found.pieces):
+        return
+    places = sorted({one.folder for one in found.loose})
+    if len(places) > 1:
+        names = " and in ".join(shown(one, folder) for one in places[:3])
+        raise Refused(f"it holds C files in {names}: put them into one folder, "
+                      f"{asked[0]}/")
+    found.pieces += [Piece(one.path, asked[0], one.name, one.code)
+                     for one in found.loose]
+    found.loose.clear()
+
+
+def _choose(found: Found, held: Sequence[str], asked: Sequence[str], kits: Kit,
+            folder: pathlib.Path) -> Tuple[Chosen, List[str]]:
+    """Each stage's files. What contradicts itself in a lab that has no say in
+    the grade is left out. Refused."""
+    last = max((kits.stages.index(one) for one in asked),
+               default=len(kits.stages))
+    chosen: Chosen = {}
+    notes: List[str] = []
+    for stage in held:
+        mine = [one for one in found.pieces if one.stage == stage]
+        try:
+            chosen[stage] = choose(stage, mine, kits, folder)
+        except Refused as error:
+            if kits.stages.index(stage) <= last:
+                raise
+            notes.append(f"{stage}/ was left out: {error}")
+    return chosen, notes
+
+
+def _listed(found: Sequence[Piece], folder: pathlib.Path) -> str:
+    return ", ".join(printable(one.path.relative_to(folder).as_posix())
+                     for one in found[:MAX_LISTED])
+
+
+def _what_else(folder: pathlib.Path) -> str:
+    """What there is instead of C files: ", but work.rar, a RAR archive"."""
+    files = sorted(path for path in folder.rglob("*") if path.is_file())
+    if not files:
+        return ", nor any other"
+    with archives.opened(files[0]) as file:
+        kind = archives.what_else(file.read(archives.HEAD_BYTES),
+                                  files[0].name)
+    more = f" and {len(files) - 1} more" * (len(files) > 1)
+    return f", but {printable(files[0].name)} ({kind}){more}"
+
+
+def _untouched(chosen: Chosen, asked: Sequence[str], kits: Kit) -> List[str]:
+    """Those of the labs that are graded in which nobody has worked."""
+    return [f"{stage}/ {AS_HANDED_OUT}" for stage, mine in chosen.items()
+            if stage in asked and all(one.code in kits.given for one in mine)]
+
+
+def _left_out(found: Found, chosen: Chosen, kits: Kit, folder: pathlib.Path
+              ) -> List[str]:
+    """What nobody will look at, but for copies of what counts, and of what
+    labs came with."""
+    taken = {one.path for mine in chosen.values() for one in mine}
+    codes = {one.code for mine in chosen.values() for one in mine}
+    notes: Dict[str, None] = {}
+    for one in found.pieces:
+        if one.path in taken or one.stage not in chosen or \
+                one.code in codes | kits.given:
+            continue
+        whose = {mine.name: mine for mine in chosen[one.stage]}[one.name]
+        if whose.folder != one.folder:
+            notes.setdefault(
+                f"{shown(one.folder, folder)} was left out: "
+                f"{shown(whose.folder, folder)} was taken for {one.stage}"
+                if not {piece.folder for piece in chosen[one.stage]}
+                & {one.folder} else f"{_listed([one], folder)} was left out: "
+                f"{_listed([whose], folder)} was taken")
+    places = [place for place in map(_place, chosen.values())
+              if place is not None and place != folder]
+    for one in found.loose:
+        if one.path not in taken and one.code not in kits.given | codes and \
+                not any(place in one.path.parents for place in places):
+            notes.setdefault(f"{_listed([one], folder)} was left out: it is in "
+                             "no lab's folder")
+    for name in _edited(found, kits):
+        notes.setdefault(f"{printable(name.relative_to(folder).as_posix())} was "
+                         "replaced by the kit's own")
+    told = sorted(notes)
+    more = len(told) - MAX_LISTED
+    return told if more <= 0 else \
+        [*told[:MAX_LISTED], f"and {more} more files beside the labs' folders"]
+
+
+def _edited(found: Found, kits: Kit) -> List[pathlib.Path]:
+    """C files in copies of the kit that are not as they came."""
+    edited = []
+    for copy in found.copies:
+        for path in sorted(copy.rglob("*")):
+            if is_source(path.name) and path.is_file():
+                own = kits.root / path.relative_to(copy.parent)
+                if not own.is_file() or bare(own.read_bytes()) != \
+                        bare(path.read_bytes()):
+                    edited.append(path)
+    return edited
+
+
+def _put_together(chosen: Chosen, folder: pathlib.Path
+                  ) -> Tuple[pathlib.Path, List[str]]:
+    """The folder with all stages: where they lie, if they lie there alone and
+    under their names; else a new one. Refused if there are none."""
+    places = {stage: _place(mine) for stage, mine in chosen.items()}
+    tops = {path.parent if path is not None and path.name == stage else None
+            for stage, path in places.items()}
+    if len(tops) == 1 and None not in tops:
+        (here,) = tops
+        assert here is not None
+        return here, []
+    top = folder / "labs"
+    while top.exists():
+        top = top.with_name(f"{top.name}-")
+    top.mkdir()
+    notes = []
+    for stage, mine in chosen.items():
+        place = places[stage]
+        if place is None or any(place in one.path.parents
+                                for other, theirs in chosen.items()
+                                for one in theirs if other != stage) or \
+                place in top.parents:
+            (top / stage).mkdir()
+            for one in mine:
+                shutil.copy2(one.path, top / stage)
+            where = sorted({shown(one.folder, folder) for one in mine})
+            if len(where) > 1:
+                notes.append(f"{stage}/ was put together from "
+                             f"{' and '.join(where[:MAX_LISTED])}")
+        else:
+            if place.name != stage:
+                notes.append(f"{shown(place, folder)} was taken for {stage}/")
+            os.replace(place, top / stage)
+    return top, notes
+
+
+def _name_plainly(chosen: Chosen, top: pathlib.Path) -> List[str]:
+    """Calls files as the grader takes them, so that equal work is equal under
+    whichever names it came."""
+    notes = []
+    for stage, mine in chosen.items():
+        for one in mine:
+            new = top / stage / one.name
+            if one.path.name != one.name and not new.exists():
+                os.replace(new.with_name(one.path.name), new)
+                notes.append(f"{stage}/{show(one.path.name)} was taken as "
+                             f"{one.name}")
+    return notes[:MAX_LISTED]
+
+
+def _place(mine: Sequence[Piece]) -> Optional[pathlib.Path]:
+    """The one folder whose files would be taken as they were chosen."""
+    folders = {one.folder for one in mine}
+    if len(folders) != 1:
+        return None
+    (folder,) = folders
+    first: Dict[str, pathlib.Path] = {}
+    for name in sorted(filter(is_source, os.listdir(folder)),
+                       key=newest_first):
+        first.setdefault(lab_of_file.plain(name), folder / name)
+    return folder if set(first.values()) == {one.path for one in mine} else None
+
+
+def content_hash(top: pathlib.Path, counts: Callable[[str], bool] =
+                 lambda _: True) -> str:
+    """Of the names and contents of files below a folder, however it came here;
+    of those alone whose names count."""
+    digest = hashlib.sha256()
+    names: List[str] = []
+    for where, _, files in os.walk(top):
+        names += [(pathlib.Path(where) / name).relative_to(top).as_posix()
+                  for name in files if counts(name)]
+    for name in sorted(names):
+        content = (top / name).read_bytes()
+        digest.update(f"{len(name.encode())} {len(content)}\n".encode())
+        digest.update(name.encode() + content)
+    return digest.hexdigest()

@@ -1,0 +1,255 @@
+"""Which lab each C file of a submission is of.
+
+    found = find(folder, kits)
+    found.pieces    every file of a lab, with the lab that it is of
+    found.loose     C files of which only those beside them, or those that
+                    need them, can tell (needs.py)
+
+A folder says it: "1-rpc/", "Lab 1/", "rpc (2)/", with all that lies in it.
+Where none does, a file that is called like one of the kit's is that file, and
+what lies beside it belongs to it. Each file is looked at for itself, so what a
+student has handed in besides changes nothing.
+
+Which lab a helper file is of that lies in no lab's folder.
+
+    tell(found)      gives stages to what is loose, as far as that can be known
+
+The lab whose files include it, or call what it defines, needs it. If none
+does, it is of the lab of those beside it.
+"""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import os
+import pathlib
+import re
+from dataclasses import dataclass, field, replace
+from typing import (Dict, FrozenSet, Iterator, List, NamedTuple, Optional,
+                    Sequence, Set)
+
+from conclave.course import kit
+from conclave.submissions.stage_files import bare, is_source, plain
+
+MAX_LEVELS = 24     # of folders around a file, archives' own included
+_GIVEN = "reference"  # the course's stages, if handed out: nobody's work
+_ORIGINALS = ".original"  # labs/.original.tar.gz, unpacked: how labs came
+_KITS = ("handout", "grader")  # folders in them are called like labs
+_COPY = re.compile(r"( \(\d+\)| ?-? ?copy( \d+)?)\Z", re.IGNORECASE)
+_BACKUP = re.compile(r"\..*|(.*[\W_])?(backups?|bak)([\W_].*)?", re.IGNORECASE)
+_NOISE = re.compile(rb"//[^\n]*|/\*.*?\*/|\s+", re.DOTALL)
+
+
+@dataclass(frozen=True)
+class Piece:
+    """One C file."""
+
+    path: pathlib.Path
+    stage: str        # "1-rpc", or "" where nothing says it
+    name: str         # as the grader takes it: "rpc.c" for "rpc (1).c"
+    code: str         # of what a compiler reads of it; "" for an empty file
+    is_spare: bool = False  # in a backup, or below a lab's folder
+    beside: str = ""  # of loose ones: the one stage of those that lie there
+
+    @property
+    def folder(self) -> pathlib.Path:
+        return self.path.parent
+
+
+class Kit:
+    """What the kit says of names and contents."""
+
+    def __init__(self, root: pathlib.Path, stages: Sequence[str]):
+        self.root = root
+        self.stages = tuple(sorted(stages, key=lambda name: int(
+            re.sub(r"\D.*", "", name) or 0)))
+        self._originals = kit.originals(root)
+        self._owners: Dict[str, Set[str]] = {}  # "rpc.c" -> its stages
+        for name in self._originals:
+            stage, _, file = name.partition("/")
+            if stage in stages and file.endswith(".c"):
+                self._owners.setdefault(file, set()).add(stage)
+        self.headers = {name for name in self._originals
+                        if name.endswith(".h")}
+        self.given = {digest(content) for content in self._originals.values()}
+
+    def owners(self, name: str) -> Set[str]:
+        """The stages that have a C file of this name."""
+        return self._owners.get(name, set())
+
+    def meant(self, name: str) -> Optional[str]:
+        """The stage that a folder's name means: "1-RPC (1)", "lab1", "rpc"."""
+        if name in self.stages:
+            return name
+        letters = re.sub(r"[^a-z0-9]", "", _COPY.sub("", name.lower()))
+        for stage in self.stages:
+            number, _, lab = stage.partition("-")
+            if letters in (f"{number}{lab}", lab, f"lab{number}",
+                           f"0{number}{lab}", f"lab0{number}",
+                           f"lab{number}{lab}", f"lab{lab}"):
+                return stage
+        return None
+
+    def has_folder(self, path: pathlib.Path) -> bool:
+        """Whether it is handout/ or grader/ of a copy of the kit."""
+        return path.name in _KITS and any(
+            (path / one.name).is_dir() for one in
+            (self.root / path.name).iterdir() if one.is_dir())
+
+
+@dataclass
+class Found:
+    """All C files of a submission."""
+
+    pieces: List[Piece] = field(default_factory=list)
+    loose: List[Piece] = field(default_factory=list)
+    copies: List[pathlib.Path] = field(default_factory=list)  # kits' folders
+
+
+def digest(content: bytes) -> str:
+    """Of a source without blanks and comments."""
+    code = _NOISE.sub(b"", bare(content))
+    return hashlib.sha256(code).hexdigest() if code else ""
+
+
+def find(folder: pathlib.Path, kits: Kit) -> Found:
+    """Looks at all files. kits.given learns how a student's own kit came."""
+    found = Found()
+    for here, names in _folders(folder, kits, found):
+        pieces = [Piece(here / name, "", plain(name),
+                        digest((here / name).read_bytes())) for name in names]
+        if _ORIGINALS in here.relative_to(folder).parts:
+            kits.given |= {piece.code for piece in pieces}
+        else:
+            _tell(found, pieces, here.relative_to(folder).parts, kits)
+    return found
+
+
+def _folders(folder: pathlib.Path, kits: Kit, found: Found
+             ) -> Iterator["tuple[pathlib.Path, List[str]]"]:
+    """Each folder with its C files, but for the kit's own."""
+    for where, folders, files in os.walk(folder):
+        here = pathlib.Path(where)
+        own = [one for one in folders if kits.has_folder(here / one)]
+        found.copies += [here / one for one in own]
+        folders[:] = sorted(one for one in folders
+                            if one != _GIVEN and one not in own) \
+            if len(here.relative_to(folder).parts) < MAX_LEVELS else []
+        names = [name for name in sorted(files) if is_source(name)
+                 and (here / name).is_file()]
+        if names:
+            yield here, names
+
+
+def _tell(found: Found, pieces: List[Piece], parts: Sequence[str], kits: Kit
+          ) -> None:
+    """Which stage a folder's files are of."""
+    spare = any(map(_BACKUP.fullmatch, parts))
+    at = next((at for at in range(len(parts) - 1, -1, -1)
+               if kits.meant(parts[at])), None)
+    if at is not None:
+        stage = str(kits.meant(parts[at]))
+        voted = _votes(pieces, kits)
+        # "Lab 2" may be somebody's second week with lab 1.
+        if parts[at] == stage or stage in voted or not voted:
+            deep = at < len(parts) - 1  # make does not look there
+            for piece in pieces:
+                if deep and stage not in kits.owners(piece.name):
+                    found.loose.append(_of(piece, "", spare))
+                else:
+                    found.pieces.append(_of(piece, stage, spare or deep))
+            return
+    voted = _votes(pieces, kits)
+    for piece in pieces:
+        mine = kits.owners(piece.name) & voted
+        if len(mine) == 1:
+            found.pieces.append(_of(piece, min(mine), spare))
+        else:
+            found.loose.append(replace(
+                piece, is_spare=spare,
+                beside=min(voted) if len(voted) == 1 else ""))
+
+
+def _votes(pieces: Sequence[Piece], kits: Kit) -> FrozenSet[str]:
+    """The stages that files are of by their names. Some names are of two:
+    those beside them tell."""
+    owners = [kits.owners(piece.name) for piece in pieces]
+    sure = {min(one) for one in owners if len(one) == 1}
+    for one in owners:
+        if len(one) > 1 and not one & sure:
+            sure |= one
+    return frozenset(sure)
+
+
+def _of(piece: Piece, stage: str, is_spare: bool) -> Piece:
+    return replace(piece, stage=stage, is_spare=is_spare)
+
+
+_DEFINED = re.compile(
+    r"^(?!static\b|return\b|else\b|typedef\b)[A-Za-z_][\w \t*]*?"
+    r"\b(\w+)\s*\((?:[^;{}()]|\([^;{}()]*\))*\)\s*\{", re.MULTILINE)
+_INCLUDED = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"(?:[^"\n]*/)?([^"\n/]+)"',
+                       re.MULTILINE)
+_CALLED = re.compile(r"\b(\w+)\s*\(")
+_COMMENTS = re.compile(r"//[^\n]*|/\*.*?\*/", re.DOTALL)
+
+
+class _Words(NamedTuple):
+    """What a source says to others."""
+
+    defined: FrozenSet[str]
+    included: FrozenSet[str]
+    called: FrozenSet[str]
+
+
+@functools.lru_cache(maxsize=4096)
+def _words(piece: Piece) -> _Words:
+    text = _COMMENTS.sub(" ", piece.path.read_bytes().decode("utf-8", "replace"))
+    return _Words(*(frozenset(one.findall(text))
+                    for one in (_DEFINED, _INCLUDED, _CALLED)))
+
+
+def defined(piece: Piece) -> FrozenSet[str]:
+    """The functions that a source defines for others."""
+    return _words(piece).defined
+
+
+def tell(found: Found) -> None:
+    """Moves loose files to the pieces of the stage that they are of."""
+    stages = sorted({one.stage for one in found.pieces})
+    needed = {stage: _needed([one for one in found.pieces
+                              if one.stage == stage], found.loose)
+              for stage in stages}
+    left: List[Piece] = []
+    for one in found.loose:
+        mine = [stage for stage in stages if one in needed[stage]]
+        if not one.name.endswith(".h"):  # one definition does for all
+            mine = [one.beside] if one.beside in mine else mine[:1]
+        mine = mine or [one.beside] * bool(one.beside)
+        found.pieces += [replace(one, stage=stage) for stage in mine]
+        left += [one] * (not mine)
+    found.loose[:] = left
+
+
+def _needed(pieces: Sequence[Piece], loose: Sequence[Piece]) -> Set[Piece]:
+    """Those of the loose files that a stage's files need, or those that they
+    need."""
+    taken: Set[Piece] = set()
+    homes: Dict[str, str] = {}  # function -> the file that defines it
+    new = list(pieces)
+    included: Set[str] = set()
+    called: Set[str] = set()
+    while new:
+        for one in new:
+            words = _words(one)
+            included |= words.included
+            called |= words.called
+            homes.update(dict.fromkeys(words.defined, one.name))
+        new = [one for one in loose
+               if one not in taken and not one.is_spare and (
+                   one.name in included or any(
+                       homes.get(name, one.name) == one.name
+                       for name in defined(one) & called))]
+        taken.update(new)
+    return taken

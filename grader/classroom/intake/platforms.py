@@ -1,0 +1,219 @@
+"""What the names in a platform's download say of who handed in, and when.
+
+    Canvas             doejane_LATE_123_456789_lab3.zip        name, user, file
+                       anon_Xy12z_456789_lab3.zip, doejane_123_text.html
+    Moodle             Jane Doe_4711_assignsubmission_file_/   a folder, or the
+                       Jane Doe_4711_assignsubmission_file_lab3.zip      file
+    Blackboard         Lab 3_jdoe_attempt_2026-10-01-23-59-12_lab3.zip
+    Gradescope         submission_987/, and submission_metadata.yml beside it
+    GitHub Classroom   lab3-jdoe/, a clone; classroom_roster.csv may lie beside
+
+All of it follows from a path and what lies beside it, so that a submission
+that is graded alone gets the name that it has in its class.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import pathlib
+import re
+from dataclasses import dataclass
+from typing import Dict, List, Optional, Tuple
+
+from ..common.sheet import Sheet
+
+METADATA = "submission_metadata.yml"  # Gradescope's
+ROSTER = "classroom_roster.csv"       # GitHub Classroom's
+_CANVAS = re.compile(
+    r"(?:(?P<name>.+?)_)??(?P<late>LATE_)?(?P<id>\d+|anon_[^_]+)"
+    r"(?:_(?P<attempt>\d+)_(?P<file>.+)|_(?P<typed>text|link)\.html)")
+_MOODLE = re.compile(r"(?P<name>.+?)(?:_(?P<id>\d+))?"
+                     r"_assignsubmission_(?P<kind>[a-z]+)(?:_(?P<file>.*))?")
+_BLACKBOARD = re.compile(
+    r"(?P<who>.+)_attempt_(?P<when>\d{4}(?:-\d\d){5})(?:_(?P<file>.+)|\.txt)")
+_COPY = re.compile(r"-\d+(?=(\.tar)?\.[^.]*$)")  # Canvas: handed in again
+_YAML = re.compile(r"(?P<indent> *)(?P<item>- )?:?(?P<key>[^\s:]+):"
+                   r"(?: +(?P<value>.*))?")
+
+
+@dataclass(frozen=True)
+class Said:
+    """What a platform says of one thing that was handed in."""
+
+    student: str
+    id: str = ""           # that the platform gave the student
+    file: str = ""         # what the student had called it
+    late: bool = False     # it is marked as late
+    when: str = ""         # handed in at: ISO, as far as it is known
+    partners: Tuple[str, ...] = ()  # who handed it in as well
+
+
+def said_by_name(path: pathlib.Path) -> Optional[Said]:
+    """None: the name is nobody's but the student's."""
+    for read in (_moodle, _blackboard, _gradescope, _github, _canvas):
+        found = read(path)
+        if found is not None:
+            return found
+    return None
+
+
+def lasting(student: str, handed_in: str) -> str:
+    """A student's name without what is of one assignment alone: Moodle numbers
+    people anew for each. handed_in: what the download called it."""
+    found = _MOODLE.match(handed_in)
+    return student.partition(f"-{found['id']}")[0] if found and found["id"] \
+        else student
+
+
+def is_moodles(handed_in: str) -> bool:
+    """Whether something of that name came from Moodle."""
+    return _MOODLE.match(handed_in) is not None
+
+
+def canvas_file(name: str) -> str:
+    """What a file from Canvas was called by its student; "" if it is none, or a
+    text that was typed there."""
+    found = _CANVAS.fullmatch(name)
+    return (found["file"] or "") if found else ""
+
+
+def numbers_itself(handed_in: str) -> bool:
+    """Whether the student's id is a number that means nothing elsewhere."""
+    return is_moodles(handed_in) or _CANVAS.fullmatch(handed_in) is not None
+
+
+def _canvas(path: pathlib.Path) -> Optional[Said]:
+    found = _CANVAS.fullmatch(path.name)
+    if found is None or path.is_dir():
+        return None
+    number = found["id"]
+    name = f"{found['name']}-{number}" if found["name"] else number
+    return Said(name, number,
+                _COPY.sub("", found["file"] or f"{found['typed']}.html"),
+                late=bool(found["late"]))
+
+
+def _moodle(path: pathlib.Path) -> Optional[Said]:
+    found = _MOODLE.fullmatch(path.name)
+    if found is None:
+        return None
+    number = found["id"] or ""
+    name = f"{found['name']}-{number}" if number else found["name"]
+    return Said(name, number, found["file"] or "")
+
+
+def _blackboard(path: pathlib.Path) -> Optional[Said]:
+    found = _BLACKBOARD.fullmatch(path.name)
+    if found is None:
+        return None
+    # The assignment's name may hold what separates it from the student's.
+    task = _common(path.parent, _BLACKBOARD.pattern)
+    who = found["who"]
+    name = who[len(task):] if task and who.startswith(task) \
+        else who.rpartition("_")[2]
+    day, clock = found["when"][:10], found["when"][11:].replace("-", ":")
+    return Said(name, name, found["file"] or "", when=f"{day}T{clock}")
+
+
+@functools.lru_cache(maxsize=None)
+def _common(folder: pathlib.Path, pattern: str) -> str:
+    """How all names of a kind in a folder begin, up to the last "_" or "-"."""
+    found = (re.fullmatch(pattern, name) for name in os.listdir(folder))
+    names = {one["who"] for one in found if one}
+    start = os.path.commonprefix(sorted(names)) if len(names) > 1 else ""
+    return start[:max(start.rfind("_"), start.rfind("-")) + 1]
+
+
+# ---- Gradescope -------------------------------------------------------------
+
+def _gradescope(path: pathlib.Path) -> Optional[Said]:
+    return _metadata(path.parent / METADATA).get(path.name) \
+        if path.name.startswith("submission_") else None
+
+
+@functools.lru_cache(maxsize=None)
+def _metadata(path: pathlib.Path) -> Dict[str, Said]:
+    """Folder -> who handed it in, and when. (A small part of YAML is enough.)"""
+    if not path.is_file():
+        return {}
+    people: Dict[str, List[Dict[str, str]]] = {}
+    times: Dict[str, str] = {}
+    folder, inside = "", ""
+    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
+        found = _YAML.fullmatch(line.rstrip())
+        if found is None:
+            continue
+        depth, key = len(found["indent"]), found["key"]
+        value = (found["value"] or "").strip().strip("'\"")
+        if depth == 0 and not found["item"]:
+            folder = key
+        elif depth == 2 and not found["item"]:
+            inside = key
+            if key == "created_at":
+                times[folder] = _iso(value)
+        elif inside == "submitters":
+            if found["item"]:
+                people.setdefault(folder, []).append({})
+            if people.get(folder):
+                people[folder][-1][key] = value
+    return {folder: _submitted(found, times.get(folder, ""))
+            for folder, found in people.items()}
+
+
+def _submitted(people: List[Dict[str, str]], when: str) -> Said:
+    names = []
+    for one in people:
+        number = one.get("sid") or one.get("email") or ""
+        names.append(("-".join(filter(None, (one.get("name"), number))),
+                      number))
+    return Said(names[0][0], names[0][1], when=when,
+                partners=tuple(name for name, _ in names[1:]))
+
+
+def _iso(text: str) -> str:
+    """"2026-10-01 21:59:12.123456789 Z", as Python reads it."""
+    found = re.match(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d+)? ?"
+                     r"(Z|UTC|[+-]\d\d:?\d\d)?", text)
+    if found is None:
+        return ""
+    zone = found[3] or "Z"
+    if zone in ("Z", "UTC"):
+        zone = "+00:00"
+    return f"{found[1]}T{found[2]}{zone[:3]}:{zone[-2:]}"
+
+
+# ---- GitHub Classroom -------------------------------------------------------
+
+def _github(path: pathlib.Path) -> Optional[Said]:
+    """A clone, named after the assignment and the student."""
+    if not (path / ".git").exists():
+        return None
+    roster = _roster(path.parent / ROSTER)
+    # All logins of a course may begin alike: only the roster knows where.
+    known = [one for one in roster if path.name.lower().endswith(f"-{one}")]
+    login = max(known, key=len) if known else \
+        path.name[len(_common_clones(path.parent)):]
+    return Said(roster.get(login.lower(), login), login)
+
+
+@functools.lru_cache(maxsize=None)
+def _common_clones(folder: pathlib.Path) -> str:
+    names = sorted(one.name for one in folder.iterdir()
+                   if (one / ".git").exists())
+    start = os.path.commonprefix(names) if len(names) > 1 else ""
+    return start[:start.rfind("-") + 1]
+
+
+@functools.lru_cache(maxsize=None)
+def _roster(path: pathlib.Path) -> Dict[str, str]:
+    """Login -> the name that the course has for its owner."""
+    if not path.is_file():
+        return {}
+    rows = Sheet(path).rows
+    header = [rows[0].value(at) for at in range(len(rows[0].cells))]
+    if not {"identifier", "github_username"} <= set(header):
+        return {}
+    login, name = header.index("github_username"), header.index("identifier")
+    return {row.value(login).lower(): row.value(name) for row in rows[1:]
+            if row.value(login) and row.value(name)}

@@ -1,0 +1,239 @@
+"""Copies a submission into a folder of ours, trusting nothing that it says.
+
+Only regular files arrive, inside the folder; archives in archives become
+folders. What is a link, a device, or leads elsewhere is left out and told; what
+is beyond a limit is refused as a whole, and so is what is left without any C
+file. Nothing is ever written through a link, for none is ever made.
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+import shutil
+import stat
+from typing import IO, List, Sequence
+
+from conclave.submissions.stage_files import decoded, is_source
+
+from ..common.trouble import Trouble
+from . import archives
+from .archives import LINK, Broken
+from .entries import ENDS, Entry, own_name
+
+MAX_ARCHIVE_BYTES = 64 << 20   # as it was handed in
+MAX_BYTES = 64 << 20           # of all files kept
+MAX_FILE_BYTES = 8 << 20       # of one
+MAX_FILES = 10_000
+MAX_MEMBERS = 100_000          # looked at, those left out included
+MAX_READ_BYTES = 1 << 30       # decompressed, to find what is kept
+MAX_DEPTH = 16
+MAX_NESTED = 4                 # archives in archives
+MAX_NAME_BYTES = 200           # of one part of a path
+MAX_TOLD = 20                  # findings of one submission
+# Of no use here, and at times huge. Nobody is told of these.
+_DROPPED = (".git", ".svn", ".hg", "build", "node_modules", "__MACOSX",
+            "__pycache__", ".vscode", ".idea", ".cache")
+_ODD = re.compile(r"[\x00-\x1f\x7f]")
+_ROOT = re.compile(r"\A([A-Za-z]:)?[\\/]+")
+
+
+class Refused(Trouble):
+    """The whole submission cannot be taken; one sentence."""
+
+
+class _Into:
+    """The folder that is filled, and what was left out on the way."""
+
+    def __init__(self, folder: pathlib.Path):
+        self.folder = folder
+        self.findings: List[str] = []
+        self.broken: List[str] = []  # archives that gave nothing
+        self._files = self._bytes = self._members = self._read = 0
+
+    def tell(self, sentence: str) -> None:
+        if len(self.findings) < MAX_TOLD:
+            self.findings.append(sentence)
+
+    def look_at(self) -> None:
+        """Counts everything, so that an archive of empty names ends too."""
+        self._members += 1
+        if self._members > MAX_MEMBERS:
+            raise Refused(f"it holds more than {MAX_MEMBERS} entries: hand in "
+                          "the labs' folders alone")
+
+    def gauge(self, count: int) -> None:
+        """Counts what is decompressed."""
+        self._read += count
+        if self._read > MAX_READ_BYTES:
+            raise Refused("it unpacks to more than "
+                          f"{MAX_READ_BYTES >> 30} GiB")
+
+    def place(self, name: str) -> List[str]:
+        """The parts of a file's path; [] if it is left out, and told so. Names
+        from the root lose what is before it, as tar does it."""
+        name = _ROOT.sub("", _ODD.sub("?", decoded(name)))
+        parts = [one for one in name.replace("\\", "/").split("/")
+                 if one not in ("", ".")]
+        shown = ascii(name[:80])
+        if ".." in parts:
+            self.tell(f"its archive holds {shown}, which leads out of its "
+                      "folder: left out")
+        elif len(parts) > MAX_DEPTH or any(
+                len(os.fsencode(one)) > MAX_NAME_BYTES for one in parts):
+            self.tell(f"the name {shown} is too long or too deep: left out")
+        elif not any(one in _DROPPED or one.startswith("._")
+                     or one == ".DS_Store" for one in parts):
+            return parts
+        return []
+
+    def put(self, parts: Sequence[str], source: IO[bytes], depth: int = 0
+            ) -> None:
+        """Writes one file, counting what really comes; of an archive, its
+        files."""
+        self._files += 1
+        if self._files > MAX_FILES:
+            raise Refused(f"it holds more than {MAX_FILES} files: hand in the "
+                          "labs' folders alone")
+        path = self.folder.joinpath(*parts)
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            if path.exists():
+                path.unlink()  # named twice: the last one counts
+            file = open(path, "xb")
+        except OSError:
+            self.tell(f"{ascii('/'.join(parts))} is a file and a folder at "
+                      "once: left out")
+            return
+        with file:
+            head = self._copy(parts, source, file)
+        if not is_source(path.name) and archives.is_archive(head, path.name):
+            self._open(parts, path, depth + 1)
+
+    def _copy(self, parts: Sequence[str], source: IO[bytes], file: IO[bytes]
+              ) -> bytes:
+        """Returns how it begins."""
+        head, size = b"", 0
+        for chunk in iter(lambda: source.read(archives.CHUNK), b""):
+            head = head or chunk[:archives.HEAD_BYTES]
+            size += len(chunk)
+            self._bytes += len(chunk)
+            if size > MAX_FILE_BYTES and not archives.is_archive(
+                    head, parts[-1]):
+                long = (f"{ascii('/'.join(parts))} is longer than "
+                        f"{MAX_FILE_BYTES >> 20} MiB")
+                if is_source(parts[-1]):
+                    raise Refused(f"{long}: hand in sources alone")
+                self.tell(f"{long}, and no C file: left out")
+                file.truncate(len(head))  # it shows what it was
+                self._bytes -= size
+                break
+            if self._bytes > MAX_BYTES:
+                raise Refused(f"it comes to more than {MAX_BYTES >> 20} MiB: "
+                              "hand in sources alone")
+            file.write(chunk)
+        return head
+
+    def _open(self, parts: Sequence[str], path: pathlib.Path, depth: int
+              ) -> None:
+        """Puts an archive's files where it lay, into a folder of its name."""
+        shown = ascii("/".join(parts))
+        if depth > MAX_NESTED:
+            self.give_up(f"{shown} lies in more than {MAX_NESTED} archives: "
+                         "hand in the labs' folders in one")
+            return
+        name = parts[-1]
+        end = next((one for one in ENDS if name.lower().endswith(one)), "")
+        folder = [*parts[:-1], name[:-len(end)] if end else name]
+        if self.folder.joinpath(*folder).exists():
+            folder[-1] = f"{name} unpacked"
+        try:
+            with archives.opened(path) as file:
+                self.take(file, name, folder, depth)
+        except Broken as error:  # nothing of it, rather than its first half
+            shutil.rmtree(self.folder.joinpath(*folder), ignore_errors=True)
+            self.give_up(str(error))
+            return
+        path.unlink()
+
+    def give_up(self, sentence: str) -> None:
+        """An archive is left out."""
+        self.broken.append(sentence)
+        self.tell(f"{sentence}; it was left out")
+
+    def take(self, file: IO[bytes], name: str, folder: Sequence[str],
+             depth: int = 0) -> None:
+        """Puts an archive's files into a folder. Broken."""
+        with archives.reading(ascii(name)[1:-1]):
+            for inner, source in archives.members(file, self.gauge):
+                self.look_at()
+                parts = self.place(inner)
+                if parts and source is None:
+                    self.tell(f"its archive holds {ascii(inner[:80])}, {LINK}:"
+                              " left out")
+                elif parts:
+                    assert source is not None
+                    self.put([*folder, *parts], source, depth)
+
+
+def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
+    """Fills a new folder; returns a sentence for each thing left out.
+    Refused."""
+    folder.mkdir(parents=True)
+    into = _Into(folder)
+    for path in entry.paths:
+        try:
+            if path.is_dir():
+                _copy_folder(path, into, len(entry.paths) > 1)
+            else:
+                _take_file(path, into, len(entry.paths) > 1)
+        except Broken as error:
+            if len(entry.paths) == 1:
+                raise Refused(str(error)) from None
+            into.give_up(str(error))
+    if into.broken and not any(map(is_source, _names(folder))):
+        raise Refused(into.broken[0])
+    return into.findings
+
+
+def _names(folder: pathlib.Path) -> List[str]:
+    return [name for _, _, names in os.walk(folder) for name in names]
+
+
+def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
+    for where, folders, names in os.walk(top):
+        here = pathlib.Path(where)
+        folders.sort()
+        for name in sorted(names) + [one for one in folders
+                                     if (here / one).is_symlink()]:
+            into.look_at()
+            path = here / name
+            parts = into.place(str(path.relative_to(top)))
+            if not parts:
+                continue
+            if not stat.S_ISREG(os.lstat(path).st_mode):
+                into.tell(f"{ascii('/'.join(parts))} is {LINK}: left out")
+                continue
+            with archives.opened(path) as source:
+                into.put([top.name] * apart + parts, source)
+
+
+def _take_file(path: pathlib.Path, into: _Into, apart: bool) -> None:
+    """One file: an archive, or something without anything around it."""
+    if path.stat().st_size > MAX_ARCHIVE_BYTES:
+        raise Refused(f"{ascii(path.name)} is longer than "
+                      f"{MAX_ARCHIVE_BYTES >> 20} MiB: hand in sources alone")
+    name = own_name(path)
+    with archives.opened(path) as file:
+        head = file.read(archives.HEAD_BYTES)
+        file.seek(0)
+        if not is_source(name) and not apart and (
+                archives.is_archive(head, name)
+                or name.lower().endswith(ENDS)
+                and not archives.is_closed(head)):
+            into.take(file, name, [])
+            return
+        parts = into.place(name)
+        if parts:
+            into.put(parts, file)

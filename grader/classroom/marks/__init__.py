@@ -1,0 +1,1 @@
+"""Turns results into grades: overrides, partners and late penalties."""

@@ -1,0 +1,1 @@
+"""Pages, tables and feedback archives that are made from the results."""

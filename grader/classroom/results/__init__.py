@@ -1,0 +1,1 @@
+"""The results directory: reading it, and writing each student's files."""

@@ -1,0 +1,62 @@
+"""One line for each lost point that shows the loss again: to the instructor,
+with that student's files, behind the barrier of the grade.
+
+    students/NAME/lost.txt      all of a student's
+
+A result's own lines come from the grader, which knows of no other barrier than
+the one it was told of: guard() puts it into each.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import List
+
+from adapters.shown import NOT_BUILT, NOT_RUN, PASSED
+from . import store
+from .store import Graded
+
+NAME = "lost.txt"
+_WEAK = ("none", "limits", "")
+_LINE = re.compile(r"grader/grade (?=[^\n\"<]*--replay )")
+_GUARD = re.compile(r"(?<=grader/grade )--sandbox \w+ ")
+
+
+def guard(text: str, sandbox: str) -> str:
+    """Text, JSON or a page whose replay lines run behind a barrier."""
+    level = "auto" if sandbox in _WEAK else sandbox
+    return _LINE.sub(f"grader/grade --sandbox {level} ", bare(text))
+
+
+def bare(text: str) -> str:
+    """The same for students, at whose home their own code runs."""
+    return _GUARD.sub("", text)
+
+
+def text(one: Graded) -> str:
+    """lost.txt; "" if nothing was lost."""
+    here = one.folder / store.SUBMISSION / str(one.meta.get("top", ""))
+    there = str(one.result.get("submission", ""))
+    lines: List[str] = []
+    points = 0.0
+    for _, test in one.tests():
+        less = float(test["max_score"]) - float(test["score"])
+        if test["status"] == PASSED or less <= 0:
+            continue
+        points += less
+        line = str(test.get("replay", ""))
+        if there:  # results may have moved since
+            line = line.replace(shlex.quote(there), shlex.quote(str(here)))
+        if test["status"] in (NOT_BUILT, NOT_RUN) or not line:
+            said = str(test["observed"] or test["status"])
+            line = f"({said.splitlines()[0]})"
+        lines += ["", f"{less:g} points: {test['name']}, {test['title']}",
+                  f"  {guard(line, str(one.meta.get('sandbox', '')))}"]
+    if not lines:
+        return ""
+    return "\n".join([
+        f"{one.student} lost {points:g} points. Each line, typed in the kit's "
+        "folder, runs that test", "again with the files that were graded, "
+                                  "behind a "
+        "sandbox.", *lines]) + "\n"

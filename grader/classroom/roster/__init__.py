@@ -1,0 +1,1 @@
+"""Reads the list of students, and matches it with the submissions."""
