@@ -7,7 +7,7 @@
 function paintWrong(ctx) {
   if (!wrongEvent) return;
   const x = xOf(wrongEvent.time);
-  if (x < GUTTER - 2 || x > view.width + 2) return;
+  if (x < GUTTER - 2) return;
   ctx.fillStyle = ctx.strokeStyle = colour.bad;
   ctx.lineWidth = 2;
   ctx.beginPath();
@@ -21,7 +21,9 @@ function paintWrong(ctx) {
   }
   ctx.lineWidth = 1;
   ctx.font = `600 ${SMALL}`;
-  const text = DATA.wrong.is_event ? "first wrong event" : "failed here";
+  const text = x > view.width
+    ? `test failed ${spanText(wrongEvent.time - view.to)} later →`
+    : DATA.wrong.is_event ? "first wrong event" : "failed here";
   const width = ctx.measureText(text).width + 14;
   const left = Math.min(x - 1, view.width - width);
   ctx.beginPath();

@@ -19,8 +19,8 @@ function showLogs() {
   const last = Math.max(0, ...DATA.tails.map(({ entries }) =>
     entries.length ? entries[entries.length - 1][0] : 0));
   const first = Math.max(1, last - LOG_ROOM + 1);
-  parent.replaceChildren(make("p", "", "logs: the end, by terms"),
-    make("p", "", "full: committed"));
+  parent.replaceChildren(make("p", "", "latest log entries, by term"),
+    make("p", "", "solid: committed"));
   for (const { id, commit, entries } of DATA.tails) {
     const row = make("div", "");
     row.dataset.node = id;
@@ -69,7 +69,7 @@ function showKeys() {
 function showStories() {
   const parent = document.getElementById("stories");
   if (!DATA.stories.length) return;
-  parent.replaceChildren(make("h2", "", "Stories, which play by themselves:"),
+  parent.replaceChildren(make("h2", "", "Guided scenarios:"),
     ...DATA.stories.map((name, at) => {
       const element = make("button", "", name);
       element.type = "button";
@@ -169,7 +169,7 @@ function paintStrips() {
     ctx.fillText(most.toLocaleString("en") + unit, left + 6, top + 10);
   };
   strip(0, "writes/s", "", [["writes", "leader", 2.5, "entries committed"]]);
-  strip(half, "answer", " ms", [["took", "accent", 2.5, "a read"],
-    ["median", "side1", 2, "the load's writes: half"],
-    ["slowest", "bad", 1.5, "... and 99 %"]]);
+  strip(half, "latency", " ms", [["took", "accent", 2.5, "reads"],
+    ["median", "side1", 2, "writes: median"],
+    ["slowest", "bad", 1.5, "writes: 99th percentile"]]);
 }

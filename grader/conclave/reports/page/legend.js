@@ -42,27 +42,27 @@ function makeLegend(keys) {
   legend.append(
     make("h2", "", "Nodes"),
     items([bar("leader", 12), "leader"], [bar("candidate", 12), "candidate"],
-      [bar("follower", 6), "follower, or up"],
+      [bar("follower", 6), "follower, or running with no known role"],
       [picture(["M4 14l10-12M14 14l10-12M24 14l10-12", "down", 2]),
         "not running"],
       [picture(["M4 14l10-12M14 14l10-12M24 14l10-12", "pause", 2]), "paused"],
-      [picture(["M12 2l12 12M24 2l-12 12", "bad", 2.5]), "killed or ended"],
+      [picture(["M12 2l12 12M24 2l-12 12", "bad", 2.5]), "killed or exited"],
       [picture(["M14 2l10 6l-10 6z", "good", 0, "", true]), "started"],
-      [bar("side1", 4), "its side of a cut"]),
+      [bar("side1", 4), "its side of a partition"]),
     make("h2", "", "Messages"),
-    items([arrow(1.8), "request"], [arrow(0.9), "reply, thinner"],
-      [arrow(1.6, "4 3"), "delivered again"],
+    items([arrow(1.8), "request"], [arrow(0.9), "reply (thin line)"],
+      [arrow(1.6, "4 3"), "duplicate"],
       [picture(["M4 2L20 9", "bad", 1.6], ["M17 6l6 6M23 6l-6 6", "bad", 2]),
-        "lost on its way"],
+        "lost"],
       [picture(["M4 2L20 9", "append", 1.6, "1 3"],
         ["M20 10m-3 0a3 3 0 1 0 6 0a3 3 0 1 0 -6 0", "dim", 1.3]),
-      "still on its way at the end"],
+      "still in flight at the end"],
       [bar("client", 10), "a client's command"],
       [picture(["M18 4v8M22 4v8M30 4v8", "dim", 1.5]), "a line of output"],
-      [picture(["M19 1v14", "bad", 2.5]), "where it went wrong"]),
+      [picture(["M19 1v14", "bad", 2.5]), "the failure"]),
     make("h2", "", "Keys"),
     items(...keys.map(([names, text]) => [key(names), text]),
-      [key("?"), "this"]),
-    make("p", "quiet", "Roles and terms are told from the frames that a node "
-      + "sent, not from what it says of itself."));
+      [key("?"), "show or hide this legend"]),
+    make("p", "quiet", "Roles and terms are inferred from the frames that a "
+      + "node sent, not from the status that it reports."));
 }

@@ -92,13 +92,13 @@ function readOthers(data) {
   for (const [time, node, does, text] of data.lives || [])
     add("life", LIFE, time, [node], `node ${node} ${text}`, { does });
   for (const [time, node, text] of data.logs || [])
-    add("log", OUTPUT, time, [node], `node ${node} says ${text}`);
+    add("log", OUTPUT, time, [node], `node ${node} logs: ${text}`);
   for (const [time, from, to, does] of data.streams || [])
     add("stream", STREAM, time, [from, to], `stream ${from} → ${to} ${does}`,
       { from, to, does });
   for (const [time, from, to, size] of data.garbage || [])
     add("stream", STREAM, time, [from, to],
-      `${from} → ${to}  ${size} bytes that are no frame`,
+      `${from} → ${to}  ${size} bytes that are not a valid frame`,
       { from, to, does: "garbage" });
   if (data.wrong)
     add("wrong", WRONG, data.wrong.time,

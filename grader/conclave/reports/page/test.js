@@ -4,7 +4,6 @@
  */
 "use strict";
 
-const TYPICAL_FRAMES = 60; /* in sight at first, of a long record */
 const scroll = document.getElementById("scroll");
 const map = document.getElementById("map");
 const search = document.getElementById("search");
@@ -32,17 +31,10 @@ function resize() {
 
 /* The neighbourhood of where it went wrong: some frames before, few after. */
 function goWrong() {
-  const centre = wrongFrame || wrongEvent;
-  if (!centre) return fit();
-  const time = wrongEvent.time;
-  const at = firstFrom(FRAMES, time);
-  const before = FRAMES[Math.max(0, at - Math.round(TYPICAL_FRAMES * 0.7))];
-  const after = FRAMES[Math.min(FRAMES.length - 1,
-    at + Math.round(TYPICAL_FRAMES * 0.3))];
-  const from = Math.min(before ? before.time : 0, centre.time);
-  const to = Math.max(after ? after.time : time, time);
-  const span = Math.max(to - from, LEAST_US * 5);
-  setView(from - span * 0.04, Math.max(to, time + span * 0.12) + span * 0.04);
+  const span = wrongEvent && spanAroundFailure();
+  if (!span) return fit();
+  const [from, to] = span, spare = Math.max(to - from, LEAST_US * 5) * 0.06;
+  setView(from - spare, to + spare);
   select(wrongEvent, false);
 }
 
@@ -97,7 +89,8 @@ function makeFilters() {
   for (const node of NODES) {
     const element = chip(`node ${node.id}`, false, "", 0,
       () => toggleIn(FILTER.nodes, node.id));
-    element.title = "One: all that touches it; several: what passes among them";
+    element.title = "Select one node for all of its events, or several for "
+      + "the messages between them";
     nodes.append(element);
   }
   const counts = new Map();
@@ -207,20 +200,15 @@ function listenToKeys() {
 
 /* ---- The beginning ------------------------------------------------------ */
 
-/* Whether messages fill only a small part of the whole time. */
-function isLateToBegin() {
-  return FRAMES.length > 0 && endUs - FRAMES[0].time < endUs * 0.45;
-}
-
 function start() {
   learn(JSON.parse(document.getElementById("data").textContent));
   placeBands();
   showFailure();
   readColours();
   makeFilters();
-  makeLegend([["+ -", "zoom (also the wheel)"], ["← →", "pan (also dragging)"],
-    ["0", "show all"], ["w", "where it went wrong"], ["n p", "next, previous"],
-    ["/", "search"], ["Esc", "clear"]]);
+  makeLegend([["+ -", "zoom (or use the wheel)"], ["← →", "pan (or drag)"],
+    ["0", "show all"], ["w", "go to the failure"], ["n p", "next or previous event"],
+    ["/", "search"], ["Esc", "clear the selection"]]);
   applyFilter();
   resize();
   fit();
@@ -228,7 +216,7 @@ function start() {
   const drawn = paint();
   filtersChanged();
   select(wrongEvent, false);
-  if (FRAMES.length > 2 * TYPICAL_FRAMES || isLateToBegin()) goWrong();
+  goWrong();
 
   document.getElementById("zoom-in").onclick = () => zoom(0.7);
   document.getElementById("zoom-out").onclick = () => zoom(1 / 0.7);

@@ -51,7 +51,7 @@ const when = (time) => timeText(time, 1);
 function fate(frame) {
   if (!frame.arrivals.length)
     return [frame.lost !== null ? `lost: ${frame.lost}`
-      : "not delivered before the end", frame.lost !== null];
+      : "still in flight when the test ended", frame.lost !== null];
   const late = frame.arrivals.map((time) => spanText(time - frame.time));
   return [`arrives after ${late[0]}` + (late.length > 1
     ? `; again after ${late.slice(1).join(", ")}` : ""), false];
@@ -73,7 +73,7 @@ function describe(event, isLong) {
   } else if (event.what === "operation") {
     what.append(make("h2", "", `client → node ${event.nodes[0]}`),
       make("p", "mono", event.command));
-    what.append(table([["asked", when(event.time)],
+    what.append(table([["sent", when(event.time)],
       ["answered", event.ended === null ? "never"
         : `${when(event.ended)}, after ${spanText(event.ended - event.time)}`],
       ...(event.reply ? [["reply", event.reply]] : [])]));
@@ -88,7 +88,7 @@ function describe(event, isLong) {
       + (term === null || role === "down" ? "" : `, term ${term}`)));
     what.append(make("p", "quiet", `${when(from)} to ${when(to)}`));
     if (frame !== null)
-      what.append(make("p", "quiet", `shown by its frame ${frame}`));
+      what.append(make("p", "quiet", `inferred from frame ${frame}`));
   } else {
     const titles = { step: `step ${event.number}`, log: "output",
       life: "node", stream: "stream",
@@ -100,7 +100,7 @@ function describe(event, isLong) {
     make("p", "quiet", when(event.time)));
     if (isLong && event === wrongEvent && wrongFrame)
       what.append(make("div", "more",
-        button("Its frame", () => select(wrongFrame, true))));
+        button("Show the frame", () => select(wrongFrame, true))));
   }
   return what;
 }
