@@ -13,18 +13,21 @@ import pathlib
 import sys
 import tarfile
 import tempfile
+import textwrap
 import time
-from typing import Dict, List
+from typing import Dict, List, Tuple
 
 from ..common.failure import GraderError, not_ours
-from ..course import discover, results
+from ..course import discover, hand_in_warnings, results
 from ..course.spec import SIM, Lab
-from . import hunts, older
+from . import begun, hunts, older
 from .build import Builder, NotBuilt, build_word
+from .stage_files import BadFile, read_regular
 from .submission import BadSubmission, Submission
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 NAME = "submission.tar.gz"
+ANSWERS = "answers.md"
 
 
 def main() -> int:
@@ -33,12 +36,16 @@ def main() -> int:
     try:
         submission = Submission(folder, ROOT, labs, [])
         mine = [lab for lab in labs if submission.stage(lab) is not None]
-        said = submission.notes(mine) + _build(submission, labs, mine)
+        started = [lab for lab in mine if begun.is_begun(ROOT, submission, lab)]
+        said = submission.notes(mine) + _build(submission, labs, started)
+        said += hand_in_warnings.edited_kit(ROOT, {
+            f"{lab.folder}/{name}": content for lab in started
+            for name, content in submission.files(lab).items()
+            if name not in begun.untouched(ROOT, submission, lab)})
+        written, unanswered = _written(folder, mine, started)
+        said += unanswered
         path = ROOT / build_word() / NAME
-        _pack(submission, mine, path, {
-            f"{hunt.lab.folder}/{name}": content
-            for hunt in discover.load_hunt(folder) for name, content in
-            hunts.take(folder, [one.name for one in hunt.tests]).items()})
+        _pack(submission, mine, path, written)
     except (BadSubmission, GraderError) as error:
         print(f"make submission: {error}", file=sys.stderr)
         return 2
@@ -46,11 +53,41 @@ def main() -> int:
         print(f"make submission: {not_ours(error)}", file=sys.stderr)
         return 2
     for sentence in said:
-        print(f"- {sentence}")
+        print(textwrap.fill(sentence, 79, initial_indent="Warning: ",
+                            subsequent_indent="  ", break_on_hyphens=False,
+                            break_long_words=False))
     if said:
-        print("It was packed all the same; put that right, and pack it again:")
+        print("The submission was packed anyway. Fix the problems above, then "
+              "run make submission again.")
     print(path)
     return 0
+
+
+def _written(folder: pathlib.Path, mine: List[Lab], started: List[Lab]
+             ) -> Tuple[Dict[str, bytes], List[str]]:
+    """The hunts and the written answers, and warnings about the answers."""
+    files: Dict[str, bytes] = {}
+    for hunt in discover.load_hunt(folder):
+        taken = hunts.take(folder, [one.name for one in hunt.tests])
+        files.update({f"{hunt.lab.folder}/{name}": content
+                      for name, content in taken.items()})
+        mine = [*mine, hunt.lab]
+        # Each file comes with one hunt.
+        if any(content.count(b"@hunt") > 1 for content in taken.values()):
+            started = [*started, hunt.lab]
+    warnings: List[str] = []
+    for lab in mine:
+        name = f"{lab.folder}/{ANSWERS}"
+        try:
+            content = read_regular(folder / name)
+        except BadFile as error:
+            warnings.append(f"{error}, so it was not packed.")
+            continue
+        if content is not None:
+            files[name] = content
+            if lab in started:
+                warnings += hand_in_warnings.unanswered(name, content)
+    return files, warnings
 
 
 def _build(submission: Submission, labs: List[Lab], mine: List[Lab]
