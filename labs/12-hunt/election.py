@@ -1,4 +1,4 @@
-"""Hunts for elections: nodes/00 is right, which of 01 to 17 are not?
+"""Hunts for elections: node 00 is correct. Which of 01 to 17 are not?
 
     grader/hunt election
 """
@@ -8,7 +8,7 @@ from conclave import CALM, hunt, sit
 
 @hunt(peers=[2, 3], config=CALM)
 async def votes_once(c):
-    """Two candidates ask node 1 in one term."""
+    """Two candidates ask node 1 for its vote in the same term."""
     two, three = await sit(c, 2, 3)
     first = await two.ask_vote(5)
     second = await three.ask_vote(5)

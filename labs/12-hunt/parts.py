@@ -11,19 +11,19 @@ LAB = Lab(
     elective=True)
 
 
-@part("Tests for elections convict 14 wrong nodes, and spare all right ones",
+@part("Election tests catch 14 buggy nodes and pass all correct ones",
       part="A", points=14, node="election", before=2)
 def election():
     """Votes, terms, candidates and timeouts."""
 
 
-@part("Tests for logs and disks convict 14 wrong nodes, and spare all right "
-      "ones", part="B", points=18, node="persistence", before=3)
+@part("Log and disk tests catch 14 buggy nodes and pass all correct ones",
+      part="B", points=18, node="persistence", before=3)
 def disks():
-    """AppendEntries, what is committed, what a loss of power leaves."""
+    """AppendEntries, commitment, and recovery after a power failure."""
 
 
-@part("Tests for the store convict 14 wrong nodes, and spare all right ones",
+@part("Store tests catch 14 buggy nodes and pass all correct ones",
       part="C", points=18, node="kv", before=5)
 def store():
-    """Commands, sessions, reads, and time."""
+    """Commands, sessions, reads and key expiry."""

@@ -20,35 +20,36 @@ from .player import Bench, Found, Player
 from .round import SEEDS, NoHunts, Round, count
 
 _EPILOG = """examples:
-  grader/hunt election                     all hunts of election.py, all nodes
-  grader/hunt election votes_once          one of them
-  grader/hunt election --show votes_once:07    what it saw of node 07
+  grader/hunt election                     run all hunts in election.py
+  grader/hunt election votes_once          run one of them
+  grader/hunt election --show votes_once:07    show its run on node 07
 
-In the matrix X is an accusation, . none, and ? a mistake of the hunt's own.
-labs/12-hunt/README.md says what counts.
+In the matrix, X means that the hunt flags the node, x that it does so with too
+few seeds, . that the node passes, and ? that the hunt did something forbidden.
+labs/12-hunt/README.md explains the scoring.
 """
 
 
 def _parser(names: Sequence[str]) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="grader/hunt", epilog=_EPILOG,
-        description="Plays the hunts that you wrote against right and wrong "
-                    "nodes.",
+        description="Runs the tests that you wrote (hunts) against correct "
+                    "and buggy nodes.",
         formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("part", choices=names, help="which part: its hunts are in "
+    add("part", choices=names, help="the part to run; its hunts are in "
                                     "labs/12-hunt/PART.py")
-    add("hunts", nargs="*", metavar="HUNT", help="only these")
-    add("--show", metavar="HUNT:NODE", help="one run: its steps, what it "
-        "printed, and a timeline page")
+    add("hunts", nargs="*", metavar="HUNT", help="run only these hunts")
+    add("--show", metavar="HUNT:NODE", help="show one run: its steps, its "
+        "output, and the path of a timeline page")
     add("--seed", type=int, default=1, metavar="N",
         help="the first seed (default: 1)")
     add("--seeds", type=int, default=SEEDS, metavar="N",
-        help="from how many seeds right nodes have to be spared (default: "
+        help="with how many seeds each correct node must pass (default: "
              "%(default)s; official grading: 20)")
     add("--jobs", type=int, default=usable_cpus(), metavar="N",
-        help="nodes at a time (default here: %(default)s)")
-    add("--file", type=pathlib.Path, help="another file of hunts")
+        help="nodes tested in parallel (default: the number of CPUs)")
+    add("--file", type=pathlib.Path, help="read the hunts from this file")
     return parser
 
 
@@ -75,7 +76,7 @@ def main(words: Optional[Sequence[str]] = None) -> int:
             report.line(line)
         return 0
     except FileNotFoundError as error:
-        print(f"hunt: there is no {error.filename}", file=sys.stderr)
+        print(f"hunt: {error.filename} does not exist", file=sys.stderr)
     except (NoHunts, GraderError) as error:
         said = f"{file.name}: {error}" if isinstance(error, NoHunts) else error
         print(f"hunt: {said}", file=sys.stderr)
@@ -110,7 +111,8 @@ def _show(what: str, nodes: pack.Pack, bench: Bench,
         known = player.ask()
         if name not in known.get("hunts", ()):
             raise NoHunts(str(known.get("trouble")
-                              or f"it has no hunt {name}"))
+                              or f"there is no hunt named {name}"))
+        (pages / told.page_name(name)).unlink(missing_ok=True)
         for seed in range(options.seed, options.seed + SEEDS):
             found = player.ask(nodes.node(number), hunt=name, seed=seed,
                                pages=str(pages))

@@ -21,19 +21,19 @@ _GRACE_S = 3              # over its time, until a hunt is killed
 _MOST_BYTES = 1 << 30     # of memory
 MAX_PRINTED = 1 << 16     # characters of one run
 _OURS = str(pathlib.Path(__file__).resolve().parents[1])
-_FILES = "opens files: a hunt sees the cluster alone"
-_PROCESSES = "starts a process: a hunt has no use for one"
+_FILES = "opens files, but a hunt may use only its cluster"
+_PROCESSES = "starts a process, which a hunt may not do"
 _REFUSED = {
     "open": _FILES, "os.listdir": _FILES, "os.scandir": _FILES,
     "os.remove": _FILES, "os.rename": _FILES, "os.mkdir": _FILES,
     "os.chdir": _FILES, "os.fork": _PROCESSES, "os.forkpty": _PROCESSES,
     "os.exec": _PROCESSES, "os.system": _PROCESSES,
     "os.posix_spawn": _PROCESSES, "subprocess.Popen": _PROCESSES,
-    "os.kill": "signals a process: nodes are killed with c.kill(node)",
-    "socket.__new__": "opens a socket: nodes are asked with c.cmd or a seat",
-    "_thread.start_new_thread": "starts a thread: asyncio.gather does two "
-                                "things at once",
-    "ctypes.dlopen": "loads machine code: a hunt has no use for it",
+    "os.kill": "signals a process; to kill a node, use c.kill(node)",
+    "socket.__new__": "opens a socket; use c.cmd or a scripted peer instead",
+    "_thread.start_new_thread": "starts a thread; for concurrency, use "
+                                "asyncio.gather",
+    "ctypes.dlopen": "loads machine code, which a hunt may not do",
 }
 
 
@@ -86,12 +86,13 @@ class Guard:
                 self.refuse(line, what)
 
     def _sleep(self, _: float) -> None:
-        self.refuse(self.line(sys._getframe(1)), "waits by time.sleep: the "
-                    "cluster's time passes with `await c.sleep(ms)`")
+        self.refuse(self.line(sys._getframe(1)), "calls time.sleep; to "
+                    "advance simulated time, use `await c.sleep(ms)`")
 
     def _too_long(self, _: int, frame: Any) -> None:
-        self.refuse(self.line(frame, False), f"is at work after {self.limit_s}"
-                    " s of processor time: a loop without an `await`?")
+        self.refuse(self.line(frame, False), "is still running after "
+                    f"{self.limit_s} s of CPU time; check for a loop without "
+                    "`await`")
 
 
 class _Printed(io.TextIOBase):
@@ -107,7 +108,7 @@ class _Printed(io.TextIOBase):
         if len(text) > room:
             self._guard.refuse(
                 self._guard.line(sys._getframe(1)), "prints more than "
-                f"{MAX_PRINTED} characters: print what you look for")
+                f"{MAX_PRINTED} characters; print only what you need")
         return len(text)
 
 

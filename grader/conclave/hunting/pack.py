@@ -217,5 +217,5 @@ def _build(root: pathlib.Path, stage: str, folder: pathlib.Path,
              str(plain), str(out / f"node-{stage}.so")],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode:
-        raise GraderError(f"the nodes of the hunt do not build: {done.stdout}")
+        raise GraderError(f"the nodes of lab 12 do not build: {done.stdout}")
     return plain.read_bytes()

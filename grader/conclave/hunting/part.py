@@ -10,9 +10,10 @@ one test, which plays a round and gives a share of its points.
 from __future__ import annotations
 
 import pathlib
+import re
 import time
 from dataclasses import dataclass
-from typing import Callable
+from typing import Callable, Container
 
 from ..common.failure import FAILED, PASSED
 from ..course.results import TestResult
@@ -53,10 +54,16 @@ def part(title: str, *, part: str, points: int, node: str, before: int
             points=points, ids=(1,), peers=(), kind=HUNTING, start=True,
             needs=(), doc=tidy(function.__doc__), worlds=(SIM,),
             seeds=MOST_HUNTS * OFFICIAL_SEEDS, node=node, before=before,
-            rule="labs/12-hunt/README.md, What counts")
+            rule="labs/12-hunt/README.md, Grading")
         return function
 
     return mark
+
+
+def only_parts(text: str, parts: Container[str]) -> str:
+    """Removes the `## Part X` sections of other parts from a Markdown page."""
+    return re.sub(r"(?ms)^## Part (\w)\b.*?(?=^## |\Z)",
+                  lambda found: found[0] if found[1] in parts else "", text)
 
 
 def play(trial: Trial) -> TestResult:
@@ -64,31 +71,38 @@ def play(trial: Trial) -> TestResult:
     student's hunts."""
     spec, result, began = trial.spec, blank(trial), time.monotonic()
     assert isinstance(spec, Part)
+    nodes = spec.find_nodes()
     played = Round(
-        spec.find_nodes(),
+        nodes,
         Bench(trial.binary / f"{spec.name}.py", trial.proxy, trial.sandbox),
         trial.seed, max(1, trial.seeds // MOST_HUNTS) if trial.samples
         else SEEDS,
-        has_hidden=trial.samples)
-    result.expected = f"{ENOUGH} wrong nodes are convicted"
+        # An instructor's copy has the hidden nodes; full points need them.
+        has_hidden=trial.samples or bool(nodes.having(True, True)))
+    result.expected = f"your hunts catch {ENOUGH} buggy nodes"
     try:
         given = ROOT / pack.FOLDER / f"{spec.name}.py"
         if trial.samples and \
                 given.read_bytes() == played.bench.file.read_bytes():
-            raise NoHunts("it is as it was handed out")
+            raise NoHunts("the file has not been changed")
         played.play()
         counted = count(played)
         mine = counted.convicted.intersection(played.pack.having(True))
         result.earned = counted.points(spec.points)
-        result.observed = f"{len(mine)} of those that were given are"
+        result.observed = (f"they catch {len(mine)} of the "
+                           f"{len(nodes.having(True))} public ones")
         if played.has_hidden:
             more = len(counted.convicted) - len(mine)
-            result.observed += f", and {more} of the others"
+            result.observed += f" and {more} of the hidden ones"
+        else:
+            result.hint = ("Full points need some of the hidden nodes, which "
+                           "only official grading has. For details, run: "
+                           f"grader/hunt {spec.name}")
         result.story = told.matrix(played) + told.remarks(played)
     except NoHunts as error:
         result.observed = f"{spec.name}.py: {error}"
     except FileNotFoundError:
-        result.observed = f"there is no {spec.name}.py"
+        result.observed = f"{spec.name}.py is missing"
     result.status = PASSED if result.earned == spec.points else FAILED
     result.seconds = time.monotonic() - began
     return result

@@ -96,10 +96,18 @@ def _live(order: Dict[str, Any], source: str, files: List[int]) -> None:
     try:
         answer, *pipes = files
         guard = Guard(order["file"], order["limit_s"])
-        found = _obey(order, source, guard, pipes)
+        try:
+            found = _obey(order, source, guard, pipes)
+        except MemoryError:
+            raise
+        except (Exception, SystemExit) as error:
+            found = {}
+            line = _line_of(error, guard.file)
+            guard.fouls.append(f"{f'line {line}' if line else 'it'} caused "
+                               f"{error!r}")
         found["fouls"] = guard.fouls
         found["printed"] = guard.printed.text
-        os.write(answer, json.dumps(found).encode())
+        os.write(answer, json.dumps(found, default=repr).encode())
         status = 0
     finally:
         os._exit(status)
@@ -142,7 +150,7 @@ def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
     found = {"accuses": not result.passed, "expected": result.expected,
              "seen": result.observed, "line": sum(ended_at)}
     if result.status == GRADER_ERROR:  # the hunt raised something else
-        found["expected"] = "the hunt comes to its end"
+        found["expected"] = "the hunt raises no exception"
     if pages is not None:
         found.update(story=result.story, frames=result.frames,
                      logs=result.logs)
@@ -177,12 +185,12 @@ def _compile(source: str, name: str) -> types.CodeType:
 def _check(source: str, hunts: Dict[str, Test]) -> None:
     """BadHunts says what is wrong with them, if anything is."""
     if not hunts:
-        raise BadHunts("it holds no hunt: a hunt is an `async def` with @hunt "
-                       "above it")
+        raise BadHunts("the file contains no hunt; a hunt is an `async def` "
+                       "with @hunt above it")
     names = re.findall(r"^async def (\w+)", source, re.MULTILINE)
     for name in hunts:
         if names.count(name) > 1:
-            raise BadHunts(f"two hunts are called {name}")
+            raise BadHunts(f"two hunts are named {name}")
     faults = discover.check(discover.Course(Lab("hunts", "", {}),
                                             tuple(hunts.values())))
     if faults:

@@ -36,7 +36,7 @@ _LOOK_S = 1.0
 _OUTSIDE = 3  # limits of work or of idling, until a run is stopped from here
 _MAX_FOUND_BYTES = 1 << 23
 _GRADER = pathlib.Path(__file__).resolve().parents[2]
-_STOPPED = {"fouls": ["it was stopped: it took too much time or memory"]}
+_STOPPED = {"fouls": ["it was stopped for using too much time or memory"]}
 Found = Dict[str, Any]
 
 
@@ -123,12 +123,13 @@ class Player:
             except BrokenPipeError:
                 raise self._died() from None
             status = self._wait()
-            if status != 0:  # who knows what it has left in the pipes
+            result = _read(found) if status == 0 else dict(_STOPPED)
+            if result["fouls"]:  # who knows what it has left in the pipes
                 self._leave()
             if status is None:
                 self._end()
                 self._begin()
-            return _read(found) if status == 0 else dict(_STOPPED)
+            return result
 
     def _visit(self, node: pathlib.Path) -> _World:
         """A simulator of this node, at rest."""
@@ -157,7 +158,7 @@ class Player:
 
     def _died(self) -> GraderError:
         """What there is to say when the process itself has ended."""
-        return GraderError("the process in which hunts are played ended with "
+        return GraderError("the process that runs hunts exited with "
                            f"status {self._process.wait()}")
 
 
@@ -177,7 +178,7 @@ def _read(file: Any) -> Found:
             return found
     except ValueError:
         pass
-    return {"fouls": ["it wrote over its own result"]}
+    return {"fouls": ["it overwrote its own result"]}
 
 
 # ---- side by side -----------------------------------------------------------
@@ -205,7 +206,7 @@ def side_by_side(bench: Bench, work: Iterable[Any], jobs: int,
             for pipe in select.select(list(busy), [], [])[0]:
                 data = os.read(pipe, 1 << 16)
                 if not data:
-                    raise GraderError("a process that plays hunts has died")
+                    raise GraderError("a process that runs hunts has died")
                 busy[pipe] += data
                 if data.endswith(b"\n"):
                     yield json.loads(busy.pop(pipe))
@@ -230,6 +231,6 @@ def _hire(bench: Bench, do: Callable[[Player, Any], Any],
                 found = json.dumps(do(player, json.loads(line)))
                 os.write(pipe, found.encode() + b"\n")
     except BaseException as error:
-        print(f"grader: a player: {error!r}", file=sys.stderr, flush=True)
+        print(f"grader: hunt process: {error!r}", file=sys.stderr, flush=True)
     finally:
         os._exit(0)

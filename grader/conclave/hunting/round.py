@@ -88,8 +88,8 @@ class Round:
         known = [str(name) for name in found["hunts"]][:MOST_HUNTS]
         for name in names:
             if name not in known:
-                raise NoHunts(f"it has no hunt {name}: take "
-                              f"{' or '.join(known)}")
+                raise NoHunts(f"there is no hunt named {name}; the hunts are "
+                              f"{', '.join(known)}")
         self.hunts = [Hunt(name) for name in names or known]
         nodes = {number: one.is_wrong for number, one in
                  self.pack.known.items() if self.has_hidden

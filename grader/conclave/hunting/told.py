@@ -6,6 +6,10 @@ import pathlib
 import textwrap
 from typing import List
 
+from ..course.results import OWN, replace_file
+from ..course.spec import SIM
+from ..reports import timeline
+from ..reports.explanation import short_path
 from .pack import PLAIN
 from .player import Found
 from .round import CONVICTS, ENOUGH, SEEDS, Count, Hunt, Marks, Round
@@ -42,20 +46,21 @@ def remarks(played: Round) -> List[str]:
     for hunt in played.hunts:
         if not hunt.goes_on:
             marks = hunt.marks.get(PLAIN)
-            what = hunt.foul or "it accuses node 00, the reference"
-            lines += _said(f"{hunt.name} has a mistake of its own: {what}")
+            what = hunt.foul or "it flags node 00, the reference solution"
+            lines += _said(f"{hunt.name} has a bug: {what}")
             if not hunt.foul and marks is not None:
                 lines += _accusation(marks)
                 if "stream" in marks.seen:
-                    lines += _said("Places are taken anew after each start of "
-                                   "node 1: two, three = await sit(c, 2, 3)",
-                                   4)
+                    lines += _said("After each start of node 1, create the "
+                                   "scripted peers again: two, three = await "
+                                   "sit(c, 2, 3)", 4)
             continue
         wronged = hunt.accuses(played.pack.having(False))
         if wronged:
-            lines += _said(f"{hunt.name} counts nothing: it accuses "
+            lines += _said(f"{hunt.name} does not count: it flags "
                            + " and ".join(wronged) + ", which "
-                           + ("is" if len(wronged) == 1 else "are") + " right")
+                           + ("is" if len(wronged) == 1 else "are")
+                           + " correct")
         for number in wronged:
             marks = hunt.marks[number]
             lines += _accusation(marks)
@@ -65,9 +70,9 @@ def remarks(played: Round) -> List[str]:
 
 
 def _accusation(marks: Marks) -> List[str]:
-    where = f"line {marks.line} " if marks.line else "it "
+    where = f"line {marks.line} " if marks.line else ""
     return _said(f"{where}expected: {marks.expected[:_MOST]}", 4) + \
-        _said(f"it saw: {marks.seen[:_MOST]}", 4)
+        _said(f"actual: {marks.seen[:_MOST]}", 4)
 
 
 def _said(text: str, indent: int = 0) -> List[str]:
@@ -83,20 +88,25 @@ def standing(played: Round, counted: Count, points: int) -> List[str]:
     wrong = played.pack.having(True)
     convicted = [one for one in wrong if one in counted.convicted]
     lines = _said(
-        f"{len(convicted)} of {len(wrong)} wrong nodes are convicted: "
-        f"{counted.points(points)} of {points} points. Official grading has "
-        f"nodes that you do not have; {ENOUGH} convicted ones give all.")
+        f"Your hunts catch {len(convicted)} of the {len(wrong)} buggy nodes: "
+        f"{counted.points(points)} of {points} points. Official grading adds "
+        f"hidden nodes; catching {ENOUGH} in total earns full points.")
     for number in convicted:
         lines += _said(f"{number}  {known[number].what}", 2)
     hints = sorted({known[one].hint for one in wrong if one not in convicted})
     if hints:
-        lines.append("  ??  Those that got away break one of these:")
+        lines.append("  ??  The remaining buggy nodes violate these rules:")
         for hint in hints:
             lines += _said(hint, 6)
     if any(_mark(hunt, one) == "x" for hunt in counted.sound for one in wrong):
-        lines += _said(f"x: accused, but not from {CONVICTS} of {SEEDS} first "
-                       "seeds, so not convicted.", 2)
+        lines += _said(f"x: flagged with fewer than {CONVICTS} of {SEEDS} "
+                       "seeds, which does not count as caught.", 2)
     return lines
+
+
+def page_name(name: str) -> str:
+    """The file that a run of this hunt writes its timeline to."""
+    return timeline.file_name(f"hunt/{name}", SIM, OWN)
 
 
 def run(name: str, number: str, found: Found, pages: pathlib.Path
@@ -104,22 +114,25 @@ def run(name: str, number: str, found: Found, pages: pathlib.Path
     """One run, as --show has it."""
     lines = [*found.get("story", ()), *found.get("frames", ())]
     for node, said in found.get("logs", {}).items():
-        lines += [f"node {node} said:", *(f"    {one}" for one in said)]
+        lines += [f"log of node {node}:", *(f"    {one}" for one in said)]
     if found.get("printed"):
         lines += ["", f"{name} printed:", *found["printed"].splitlines()]
     lines.append("")
     if found["fouls"]:
-        lines += [f"{name} has a mistake of its own: {one}"
+        lines += [f"{name} has a bug: {one}"
                   for one in found["fouls"]]
     elif found.get("accuses"):
-        lines += [f"{name} accuses node {number}",
+        lines += [f"{name} flags node {number}",
                   *_accusation(Marks(expected=found["expected"],
                                      seen=found["seen"], line=found["line"]))]
     else:
-        lines.append(f"{name} spares node {number}")
-    page = pages / f"hunt-{name}.html"
+        lines.append(f"node {number} passes {name}")
+    page = pages / page_name(name)
     if page.is_file():
         named = page.with_name(f"{name}-{number}.html")
-        page.replace(named)
-        lines.append(f"timeline: {named}")
+        replace_file(named, timeline.add_to_name(
+            page.read_text(encoding="utf-8"), f"hunt/{name}",
+            f" against node {number}"))
+        page.unlink()
+        lines.append(f"timeline: {short_path(named)}")
     return lines

@@ -35,7 +35,7 @@ PARSERS = {"grader/grade": "grader/conclave/command/options",
            "grader/hunt": "grader/conclave/hunting/cli",
            "grader/grade-class": "grader/classroom/",
            "grader/bake-off": "grader/classroom/bake_off",
-           "grader/convert": "grader/classroom/adapters/"}
+           "grader/convert": "grader/adapters/"}
 
 
 class Names:
