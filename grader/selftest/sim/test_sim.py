@@ -121,7 +121,7 @@ class Libc(Base):
         folder = make("rogue")
         done = subprocess.run(
             [self.sim, "check", folder / "refused.so",
-             *folder.glob("grader/sim/rogue/*.o")],
+             *folder.glob("grader/selftest/c/rogue/*.o")],
             stdout=subprocess.PIPE, text=True)
         self.assertEqual(done.returncode, 1)
         for word in ("refused.c.o calls pthread_create()",
