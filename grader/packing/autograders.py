@@ -3,7 +3,7 @@ needs of this tree, the reference and the hidden tests included; those that are
 published, what students have.
 
 At a package's top lie conclave.json, which says what is graded and for how long
-(classroom/adapters/drive.py), and the course's secret, if one was given.
+(classroom/drive.py), and the course's secret, if one was given.
 """
 
 from __future__ import annotations
@@ -14,18 +14,23 @@ import re
 import uuid
 from typing import Callable, Dict, List, NamedTuple, Optional, Sequence
 
-from classroom.adapters.drive import SECRET, SETTINGS, Settings
-from conclave.course import kit, official
+from classroom.drive import SECRET, SETTINGS, Settings
+from conclave.course import kit, official, syllabus
+from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.spec import HUNTING
 
 from . import hunting
 from .archive import Entry, Files, tar_bytes, tar_gz_bytes
+from .course import files as course_files
 from .files import TEMPLATES, package, read_all, surroundings
 from .tracked import Trouble, tracked
 
-_LEFT_OUT = ("docs/", "grader/selftest/", "grader/bench/", "grader/packing/")
-_MAKEFILE = "grader/packing/instructor.mk"  # included where solution/ is
+# What a package for the staff holds, besides the reference solution and the
+# hidden tests. A public one holds the students' package and _DRIVER.
+_DRIVER = tuple(f"grader/classroom/{name}" for name in (
+    "__init__.py", "drive.py", "common/", "results/", "intake/", "grading/"))
+_FOR_STAFF = (*kit.GRADING, "grader/packing/instructor.mk")
 _OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/.+\.py)")
 _FOR_PROCESSES = 5  # minutes a lab, on two processors
 _FOR_ALL = 12        # the same, with all schedules
@@ -39,10 +44,15 @@ class Asked(NamedTuple):
     courses: Sequence[Course]
     minutes: int              # for one submission; 0: what is usual
     secret: Optional[bytes]
+    plan: CourseFile = CourseFile()
 
-    def graded(self) -> List[Course]:
-        """The labs themselves."""
-        return [one for one in self.courses if one.lab.name in self.labs
+    def graded(self, hidden: Optional[pathlib.Path] = None) -> List[Course]:
+        """The labs as the course grades them, with the tests in `hidden`."""
+        courses = self.courses if hidden is None else \
+            official.with_hidden(hidden, self.courses)
+        return [one for one in
+                syllabus.apply(self.plan, courses, hidden is not None)
+                if one.lab.name in self.labs
                 or not (self.labs or one.lab.elective)]
 
 
@@ -61,12 +71,12 @@ def make(root: pathlib.Path, name: str, asked: Asked) -> Files:
     """A package. Trouble says what its system does not allow."""
     kind = KINDS[name]
     if asked.minutes > kind.most:
-        raise Trouble(f"{kind.title} ends a grader after {kind.most} minutes at "
-                      "most: take fewer, and fewer labs in an assignment")
+        raise Trouble(f"{kind.title} allows at most {kind.most} minutes; use "
+                      "fewer minutes, and fewer labs per assignment")
     if kind.is_public and asked.secret is not None:
-        raise Trouble(f"what {kind.title} is given can be read by everybody, a "
-                      "secret in it, too: leave SECRET out, and grade what "
-                      "counts on a machine of your own (make class)")
+        raise Trouble(f"a package for {kind.title} is public, so it must not "
+                      "contain the secret; omit SECRET, and compute official "
+                      "grades on your machine with grader/grade-class")
     return kind.make(root, asked, asked.minutes or kind.minutes)
 
 
@@ -76,12 +86,8 @@ def _template(name: str, program: bool = False) -> Entry:
 
 def _settings(root: pathlib.Path, asked: Asked, minutes: float) -> Entry:
     """conclave.json: all that can be changed afterwards."""
-    courses = asked.graded()
-    if asked.secret is not None:
-        hidden = root / "solution" / "hidden"
-        names = [one.lab.name for one in courses]
-        courses = [one for one in official.with_hidden(hidden, asked.courses)
-                   if one.lab.name in names]
+    courses = asked.graded(root / "solution" / "hidden" if asked.secret
+                           else None)
     return Entry((json.dumps({
         "labs": list(asked.labs), "minutes": minutes,
         **_what_fits(minutes, len(courses)),
@@ -102,8 +108,18 @@ def _what_fits(minutes: float, labs: int) -> Dict[str, str]:
 def left_out(asked: Asked, minutes: float) -> List[str]:
     """What an instructor should know of a package, in a sentence; or []."""
     fits = _what_fits(minutes, len(asked.graded()))
-    return [f'{one} More: ARGS="--minutes N", or fewer LABS.' for one in
+    return [f'{one} To run more, pass ARGS="--minutes N" or fewer LABS.' for one in
             Settings(minutes=minutes, **fits).left_out()]
+
+
+def _read(root: pathlib.Path, wanted: Callable[[str], bool]) -> Dict[str, Entry]:
+    return {name: Entry((root / name).read_bytes(), kit.is_program(root / name))
+            for name in tracked(root) if wanted(name)}
+
+
+def _for_students(root: pathlib.Path, asked: Asked) -> Dict[str, Entry]:
+    return dict(package(root, [one for one in asked.courses if one.lab.stages],
+                        plan=asked.plan))
 
 
 def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
@@ -111,13 +127,14 @@ def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
     everything = read_all(root)
     version = kit.version_of({name: entry.content
                               for name, entry in everything.items()})
-    files = {name: entry for name, entry in everything.items()
-             if not name.startswith(_LEFT_OUT) or name == _MAKEFILE}
-    for name in tracked(root):
-        if _OURS.fullmatch(name):
-            files[name] = Entry((root / name).read_bytes())
+    files = _read(root, lambda name: bool(
+        name.startswith(_FOR_STAFF + _DRIVER) and not name.startswith(kit.HUNT)
+        or _OURS.fullmatch(name)))
+    files.update(course_files(asked.plan, asked.courses,
+                              hidden=asked.secret is not None))
     for course in asked.courses:
-        if course.lab.name in asked.labs and course.tests[0].kind == HUNTING:
+        if course.lab.name in (asked.labs or asked.plan.labs) and \
+                course.tests[0].kind == HUNTING:
             hunting.add(files, root, course, has_hidden=asked.secret is not None)
     files[kit.VERSION] = Entry((version + "\n").encode())
     files[SETTINGS] = _settings(root, asked, minutes)
@@ -161,7 +178,7 @@ def prairielearn(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
         "tags": ["conclave"], "singleVariant": True,
         "gradingMethod": "External",
         "externalGradingOptions": {
-            "enabled": True, "image": "YOUR-REGISTRY/conclave-grader",
+            "image": "YOUR-REGISTRY/conclave-grader",
             "serverFilesCourse": ["conclave/"],
             "entrypoint": "/grade/serverFilesCourse/conclave/run.sh",
             "timeout": int(minutes * 60)}}
@@ -175,7 +192,8 @@ def prairielearn(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
 def classroom50(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
     """A bundle, which goes to CLASSROOM/autograders/ASSIGNMENT/. It is
     published: it holds what students have."""
-    kit_files = dict(package(root, asked.courses))
+    kit_files = _for_students(root, asked)
+    kit_files.update(_read(root, lambda name: name.startswith(_DRIVER)))
     kit_files[SETTINGS] = _settings(root, asked, minutes)
     return {"autograder.py": _template("classroom50-autograder.py"),
             "kit.tar.gz": Entry(tar_gz_bytes(kit_files))}
@@ -187,7 +205,7 @@ def classroom(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
     text = _template("classroom.yml").content.decode()
     text = text.replace("@LABS@ ", "".join(f"{one} " for one in asked.labs))
     text = text.replace("@MINUTES@", f"{minutes:g}")
-    return {**package(root, asked.courses),
+    return {**_for_students(root, asked),
             ".github/workflows/classroom.yml": Entry(text.encode())}
 
 

@@ -1,7 +1,8 @@
 """No line of the solution, of a hidden test or of a seeded bug is handed out.
 
 A line is secret if it stands between the marks of a master, in a file of
-solution/hidden, or is what a seeded bug puts in or says of itself. Short lines
+solution/hidden, in a model answer, or is what a seeded bug puts in or says of
+itself. Short lines
 say nothing alone: two people who close a scope write the same; three of them in
 a row do. Some of these pieces are the common idiom of both sides (a loop over
 the nodes of the configuration); each is listed in solution/shared-lines, where
@@ -64,6 +65,8 @@ def _secret_lines(solution: pathlib.Path) -> Iterator["tuple[str, List[str]]"]:
         yield _name(solution, path), [
             line for line in path.read_text().splitlines()
             if not _IMPORT.match(line)]
+    for path in sorted(solution.glob("*/answers.md")):
+        yield _name(solution, path), path.read_text().splitlines()
     for path in sorted((solution / "bugs").rglob("*.patch")):
         yield _name(solution, path), list(_bug_lines(path.read_text()))
 
@@ -123,7 +126,7 @@ def search(files: Files, solution: pathlib.Path) -> List[str]:
     """A sentence for each leak of a package."""
     known = secrets(solution)
     allowed = shared(solution)
-    sentences = [f"{where} holds what {known[piece]} does: {piece}"
+    sentences = [f"{where} contains a line of {known[piece]}: {piece}"
                  for piece, where in held(files, known).items()
                  if piece not in allowed]
     for word in sorted(hidden_names(solution)):
@@ -136,7 +139,7 @@ def search(files: Files, solution: pathlib.Path) -> List[str]:
 
 def list_text(lines: Set[str]) -> str:
     """The file of lines that somebody has looked at."""
-    return ("# Lines of the reference that students may see elsewhere: the "
-            "common idiom\n# of both sides. Made by `make shared-lines`; "
-            "whoever commits a new one\n# says that it gives nothing away.\n"
+    return ("# Lines of the reference solution that are common idioms, and may "
+            "appear in the\n# students' package. `make shared-lines` writes "
+            "this file. Commit a new line only\n# if it reveals nothing.\n"
             + "".join(line + "\n" for line in sorted(lines)))

@@ -33,7 +33,7 @@ def package(root: pathlib.Path, course: Course, form: str) -> Files:
     names = sorted(path.name for path in folder.glob("*.[ch]")
                    if path.relative_to(root).as_posix() in known)
     if not any(name.endswith(".c") for name in names):
-        raise Trouble(f"{folder} holds no C file")
+        raise Trouble(f"{folder} contains no C file")
     top = f"{reference.HANDED_OUT}/{lab.folder}"
     if form == SOURCE:
         return {f"{top}/{name}":
@@ -68,7 +68,7 @@ def _objects(root: pathlib.Path, course: Course, top: str) -> Files:
          "FLAVOUR=release", f"CFLAGS={os.environ.get('CFLAGS', '')} -g0"],
         cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if made.returncode:
-        raise Trouble(f"the reference of {lab.folder} does not compile:\n"
+        raise Trouble(f"the solution of {lab.folder} does not compile:\n"
                       + made.stdout.decode(errors="replace"))
     machine = reference.machine(os.environ.get("CC") or "cc")
     files: Dict[str, Entry] = {

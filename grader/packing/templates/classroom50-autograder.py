@@ -17,7 +17,7 @@ with tempfile.TemporaryDirectory() as kit:
     if subprocess.run(["sh", "grader/needs"], cwd=kit).returncode:
         sys.exit("::error::this runner lacks what Conclave needs")
     status = subprocess.run(
-        [sys.executable, "-B", "-m", "classroom.adapters.drive", "classroom50",
+        [sys.executable, "-B", "-m", "classroom.drive", "classroom50",
          str(labs if labs.is_dir() else checkout), str(checkout)], cwd=kit,
         env={**os.environ, "PYTHONPATH": os.path.join(kit, "grader")}
     ).returncode

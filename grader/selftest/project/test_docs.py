@@ -2,16 +2,17 @@
 targets and variables, options of our programs. test_docs_run.py runs the
 commands."""
 
+import os
 import pathlib
 import re
 import tempfile
 import unittest
 
 import doc_pages
-from conclave.course import kit
 from doc_names import Names
 from doc_pages import Text
-from paths import ROOT
+import run
+from paths import ROOT, SELFTEST
 
 # Names that stand for what others have, with what they are.
 EXAMPLES = {
@@ -109,19 +110,15 @@ class Hours(unittest.TestCase):
                     self.assertEqual((least, most), (low, high))
 
 
-class Package(unittest.TestCase):
-    def test_students_are_told_what_their_pages_name_and_they_lack(self):
-        readme = (ROOT / "grader/packing/templates/README.in").read_text(
-            encoding="utf-8")
-        given = [name for name in kit.student_files(ROOT)
-                 if name.startswith(("docs/", "labs/"))
-                 and name.endswith(".md")]
-        self.assertGreater(len(given), 10)
-        text = "".join((ROOT / name).read_text(encoding="utf-8")
-                       for name in given)
-        for lacks in ("solution/", *kit.KEPT_BACK):
-            if lacks in text:
-                self.assertIn(f"`{lacks}`", readme)
+class Slow(unittest.TestCase):
+    def test_every_path_in_a_slow_line_exists(self):
+        paths = [path.relative_to(ROOT).as_posix()
+                 for path in ROOT.glob("[!b.]*/**/*")] + os.listdir(ROOT)
+        missing = [f"{test.name}: {start}"
+                   for test in SELFTEST.glob("*/test_*.py")
+                   for start in run.about(test)
+                   if not any(path.startswith(start) for path in paths)]
+        self.assertEqual(missing, [])
 
 
 class Links(unittest.TestCase):

@@ -7,13 +7,14 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import tarfile
 import tempfile
 import unittest
 import zipfile
 
 from conclave.course import discover, kit
-from packing import archive, files, leaks, reference
+from packing import archive, autograders, files, leaks, reference
 from packing.archive import Entry
 from packing.tracked import Trouble, tracked
 from paths import ROOT
@@ -147,6 +148,31 @@ class Package(unittest.TestCase):
         self.assertGreater(len(leaks.secrets(ROOT / "solution")), 1000)
         self.assertEqual(leaks.search(self.files, ROOT / "solution"), [])
 
+    def test_secrets_come_from_every_labs_bugs_and_answers(self):
+        sources = set(leaks.secrets(ROOT / "solution").values())
+        for course in self.courses:
+            lab = course.lab.folder
+            self.assertIn(f"solution/{lab}/answers.md", sources)
+            self.assertTrue(any(name.startswith(f"solution/bugs/{lab}/")
+                                for name in sources), lab)
+
+    def test_every_autograder_imports_its_entry_point(self):
+        asked = autograders.Asked(["rpc"], self.courses, 0, None)
+        bundle = autograders.make(ROOT, "classroom50", asked)["kit.tar.gz"]
+        for packed in (bundle.content, archive.tar_bytes(
+                autograders.tree(ROOT, asked, 10))):
+            with tempfile.TemporaryDirectory() as folder:
+                subprocess.run(["tar", "xzf" if packed is bundle.content
+                                else "xf", "-", "-C", folder], input=packed,
+                               check=True)
+                subprocess.run(
+                    [sys.executable, "-B", "-c",
+                     "import classroom.drive, conclave.cli"],
+                    cwd=pathlib.Path(folder) / "grader", check=True)
+        for path in files.TEMPLATES.iterdir():
+            for module in re.findall(r"classroom\.[a-z_.]*drive", path.read_text()):
+                self.assertEqual(module, "classroom.drive", path.name)
+
     def test_every_solution_file_would_be_noticed(self):
         for path in sorted((ROOT / "solution").glob("*-*/*.c")):
             found = leaks.search({"labs/x.c": Entry(path.read_bytes())},
@@ -159,9 +185,18 @@ class Package(unittest.TestCase):
             ".clang-format", ".devcontainer", ".gitattributes", ".gitignore",
             ".kit", "Containerfile", "Makefile", "README.md", "VERSION",
             "docs", "grader", "handout", "labs"})
-        for kept in kit.KEPT_BACK:
-            self.assertFalse([name for name in self.files
-                              if name.startswith(kept)], kept)
+        staff = ("grader/selftest/", "grader/classroom/", "grader/packing/",
+                 "grader/grade-class", "grader/bake-off", "grader/skeleton.py",
+                 "grader/setup.cfg", "docs/instructor.md", "docs/teaching.md",
+                 "docs/handing-out.md", "docs/spreading.md", "docs/sandbox.md",
+                 "docs/bake-off.md", "docs/contributing.md", "docs/courses/",
+                 "docs/benchmarks.md", "solution/", ".ci/", *kit.HUNT)
+        self.assertEqual([name for name in self.files
+                          if name.startswith(staff)], [])
+        # A new file must be listed either for students or for the staff.
+        self.assertEqual([name for name in sorted(tracked(ROOT))
+                          if name not in self.files
+                          and not name.startswith(staff)], [])
         self.assertNotEqual(self.files["README.md"].content,
                             (ROOT / "README.md").read_bytes())
 
@@ -269,6 +304,6 @@ class Reference(unittest.TestCase):
             subprocess.run(["git", "init", "-q"], cwd=folder, check=True)
             (pathlib.Path(folder) / "notes").write_text("")
             subprocess.run(["git", "add", "."], cwd=folder, check=True)
-            with self.assertRaisesRegex(Trouble, "holds no C file"):
+            with self.assertRaisesRegex(Trouble, "contains no C file"):
                 reference.package(pathlib.Path(folder), course,
                                   reference.SOURCE)

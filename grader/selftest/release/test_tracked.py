@@ -71,7 +71,7 @@ class Tracked(unittest.TestCase):
     def test_without_a_repository_there_is_no_package(self):
         self.assertRegex(self.refused(), "nothing was packed: clone the kit")
         self.git(self.top, "init", "-q")
-        self.assertRegex(self.refused(), "git tracks no file of")
+        self.assertRegex(self.refused(), "git tracks no file in")
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can give files away")
     def test_another_users_folder_gives_no_package(self):

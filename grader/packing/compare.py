@@ -1,0 +1,58 @@
+"""Lists the tests and points that differ between two kits."""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Dict, List, Sequence
+
+from conclave.course import discover, kit
+from conclave.course.discover import Course
+
+from .tracked import Trouble
+
+
+def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
+                new: str) -> List[str]:
+    """One line per changed test, under its lab's totals. Raises Trouble."""
+    before, after = (_points(root, courses, one) for one in (old, new))
+    successors = _table(root / "handout" / "older" / "successors")
+    lines = []
+    for course in courses:
+        prefix = f"{course.lab.name}/"
+        changes = []
+        for name in sorted({*before, *after}):
+            was, now = before.get(name), after.get(name)
+            if not name.startswith(prefix) or was == now:
+                continue
+            if now is None:
+                change = f"removed (was {was})" + (
+                    f", replaced by {successors[name]}"
+                    if prefix + successors.get(name, "") in after else "")
+            else:
+                change = f"added ({now})" if was is None else f"{was} -> {now}"
+            changes.append(f"  {name:<40} {change}")
+        totals = [sum(points for name, points in one.items()
+                      if name.startswith(prefix)) for one in (before, after)]
+        if changes:
+            lines += [f"{course.lab.title}: {totals[0]} -> {totals[1]} points",
+                      *changes]
+    return lines or [f"Kits {old} and {new} have the same tests and points."]
+
+
+def _points(root: pathlib.Path, courses: Sequence[Course], version: str
+            ) -> Dict[str, int]:
+    number = version.partition("+")[0]
+    if number == kit.number(root):
+        return {discover.test_id(course.lab, test): test.points
+                for course in courses for test in course.tests}
+    released = {path.parent.name: path
+                for path in sorted(root.glob("handout/older/*/tests"))}
+    if number not in released:
+        raise Trouble(f"unknown kit '{version}'; use one of: "
+                      + ", ".join([*released, kit.number(root)]))
+    return {name: int(points)
+            for name, points in _table(released[number]).items()}
+
+
+def _table(path: pathlib.Path) -> Dict[str, str]:
+    return dict(line.split() for line in path.read_text().splitlines())
