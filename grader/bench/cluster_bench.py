@@ -128,7 +128,8 @@ class Cluster:
                         and told["applied"] == told["commit"]:
                     return node
             time.sleep(0.01)
-        raise SystemExit("no node came to lead; run one by hand to see why")
+        raise SystemExit("no leader was elected; run a node by hand to see "
+                         "why")
 
     def number(self, name: str) -> int:
         """A number of the leader's INFO."""
@@ -146,6 +147,6 @@ class Cluster:
         total, all_us, median_us, p99_us, errors = map(
             float, done.stdout.split())
         if errors:
-            raise SystemExit(f"{errors:.0f} of {total:.0f} requests were "
-                             f"answered by an error: {done.stderr.strip()}")
+            raise SystemExit(f"{errors:.0f} of {total:.0f} requests returned "
+                             f"an error: {done.stderr.strip()}")
         return Load(total / all_us * 1e6, median_us, p99_us)

@@ -146,11 +146,11 @@ class Story:
         wanted = self.applied(self.cluster.leader())
         while self.applied(away) < wanted:
             if time.monotonic() - back_at > CATCH_UP_LIMIT_S:
-                self.told["who was away"] = "did not catch up"
+                self.told["node that was down"] = "did not catch up"
                 break
             time.sleep(RETRY_S)
         else:
-            self.told["who was away"] = (
+            self.told["node that was down"] = (
                 f"caught up after {time.monotonic() - back_at:.1f} s, at "
                 f"{self.load.written:,} writes")
         self.wait_for(1)
@@ -163,7 +163,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("node", type=pathlib.Path, help="node-kv")
     parser.add_argument("--keys", type=int, default=1_000_000)
-    parser.add_argument("--bytes", type=int, default=1024, help="of a value")
+    parser.add_argument("--bytes", type=int, default=1024, help="size of a "
+                                                                "value")
     args = parser.parse_args()
 
     with ports.claim(6) as block, tempfile.TemporaryDirectory() as folder, \

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How fast the store is, beside what this machine can do and what it has.
+"""How fast the store is, beside limits of this machine and what it has.
 
     grader/bench/kv.py FOLDER [--rounds N] [--seconds S] [--only TEXT] [--bars]
                               [--lease]
@@ -206,7 +206,7 @@ def print_shares(bench: Bench, tool: str) -> None:
 
 def print_floor(bench: Bench) -> None:
     floors = bench.floors
-    print("\nwhat this machine can do")
+    print("\nlimits of this machine")
     for what, values in (
             ("bare sync, one process", [one.alone_us for one in floors]),
             ("bare sync, three processes", [one.three_us for one in floors]),
@@ -218,7 +218,7 @@ def print_floor(bench: Bench) -> None:
               in zip(medians, floors) if median]
     if ratios:
         print(f"  {'one client, SET':30} {cell(medians)} us")
-        print(f"\none client's SET takes {spread(ratios, '.2f')} times its floor, "
+        print(f"\none client's SET takes {spread(ratios, '.2f')} times the lower bound, "
               "a sync of three and two round trips; bar 1.5")
 
 
@@ -266,13 +266,13 @@ def start(stack: contextlib.ExitStack, node: pathlib.Path,
         found.append(add(systems.redis(where / "redis", block[6], True)))
         found.append(add(systems.redis(where / "plain", block[7], False)))
     else:
-        print("there is no redis-server here: no shares")
+        print("redis-server is not installed: no comparison with Redis")
     if not systems.has("redis-benchmark"):
-        print("there is no redis-benchmark here: load.c alone measures")
+        print("redis-benchmark is not installed: only load.c generates load")
     if systems.has("etcd", "etcdctl"):
         found.append(add(systems.etcd(where / "etcd", block[8:14])))
     else:
-        print("there is no etcd here (etcd and etcdctl): nothing beside us")
+        print("etcd and etcdctl are not installed: no comparison with etcd")
     return found
 
 
@@ -281,11 +281,12 @@ def main() -> int:
     parser.add_argument("folder", type=pathlib.Path)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=1.0,
-                        help="of each run")
-    parser.add_argument("--only", default="", help="workloads with this text, "
-                        "as 'SET  1 client' or ' by 16'")
+                        help="duration of each run")
+    parser.add_argument("--only", default="", help="only workloads whose "
+                                                   "name contains this text, "
+                                                   "such as ' by 16'")
     parser.add_argument("--bars", action="store_true",
-                        help="only the workloads that have a bar")
+                        help="only the workloads that have a target")
     parser.add_argument("--lease", action="store_true",
                         help="nodes that read under a lease (node-lease)")
     options = parser.parse_args()
@@ -306,7 +307,7 @@ def main() -> int:
             print(f"round {number} of {options.rounds}", file=sys.stderr)
             bench.round(where, claimed.ports[14])
         if options.lease:
-            print("reads of ours are answered under a lease")
+            print("Conclave serves reads under a lease")
         print_all(bench, options.rounds)
         stack.close()         # before its folder goes
     return 0

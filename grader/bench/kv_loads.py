@@ -54,7 +54,7 @@ def _done(*words: object) -> str:
         done = subprocess.run([str(word) for word in words], text=True,
                               capture_output=True, timeout=LIMIT_S)
     except subprocess.TimeoutExpired:
-        raise Stopped(f"no end within {LIMIT_S:g} s") from None
+        raise Stopped(f"did not finish within {LIMIT_S:g} s") from None
     said = done.stderr.strip().split("\n")[-1]
     if done.returncode or said and not said.startswith("WARNING"):
         raise Stopped(said or f"status {done.returncode}")

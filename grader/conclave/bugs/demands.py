@@ -103,12 +103,11 @@ def guarded(root: pathlib.Path, bugs: Sequence[Bug]
 def table(demands: Sequence[Demand]) -> str:
     """What stands in demands.md."""
     lines = [
-        "# What is demanded, and who looks",
+        "# Requirements and their tests",
         "",
-        "Each sentence of an assignment, a header or `docs/protocol.md` that "
-        "demands something,",
-        "the test that guards it, and the seeded bug of `solution/bugs/` that "
-        "proves it."]
+        "Each requirement in an assignment, a header or `docs/protocol.md`,",
+        "the test that checks it, and the seeded bug in `solution/bugs/` "
+        "that violates it."]
     path = ""
     for one in demands:
         if one.path != path:
@@ -126,8 +125,8 @@ def table(demands: Sequence[Demand]) -> str:
 def main(root: pathlib.Path) -> int:
     """Writes the table; the exit status."""
     if not (root / "solution" / "bugs").is_dir():
-        raise GraderError("there is no solution/bugs here: what guards a "
-                          "sentence is known to those who have the reference")
+        raise GraderError("this command needs solution/bugs, which only the "
+                          "course staff has")
     courses = discover.load_all(root / "labs")
     bugs = [one for one in load_all(root / "solution", courses)
             if isinstance(one, Bug)]
@@ -137,10 +136,10 @@ def main(root: pathlib.Path) -> int:
     replace_file(path, table(demands))
     print(f"{path} has {len(demands)} sentences")
     for words in strays:
-        print(f"quoted, and said nowhere: {words}")
+        print(f"quotation not found: {words}")
     for one in demands:
         if not one.bugs and not one.why_not:
-            print(f"guarded by nobody: {one.path}: {one.text}")
+            print(f"no seeded bug for: {one.path}: {one.text}")
     return int(bool(strays) or any(not one.bugs and not one.why_not
                                    for one in demands))
 

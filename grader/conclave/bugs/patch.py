@@ -49,10 +49,10 @@ class Hunk:
     def _misfit(self, lines: Sequence[str], place: int) -> str:
         for number, wanted in enumerate(self.old, place):
             there = f"is '{lines[number].strip()}'" if number < len(lines) \
-                else "the file has ended"
+                else "the file ends"
             if number >= len(lines) or lines[number] != wanted:
-                return (f"does not fit: at line {number + 1} it wants "
-                        f"'{wanted.strip()}', and there {there}")
+                return (f"does not fit: at line {number + 1} it expects "
+                        f"'{wanted.strip()}', but {there}")
         raise AssertionError("it fits after all")
 
 
@@ -109,7 +109,7 @@ def parse(text: str) -> List[FileChange]:
             hunks.append(hunk)
         if not hunks:
             raise PatchError(f"line {at + 1}: a hunk (@@ -1,2 +1,2 @@) is "
-                             f"missing behind the names of {path}")
+                             f"missing after the names of {path}")
         if any(path == change.path for change in changes):
             raise PatchError(f"{path} is changed twice: put its hunks together")
         changes.append(FileChange(path, tuple(hunks)))
@@ -121,8 +121,8 @@ def _parse_path(lines: Sequence[str], at: int) -> Tuple[str, int]:
     old = _name(lines[at], "--- ")
     new = _name(lines[at + 1], "+++ ") if at + 1 < len(lines) else None
     if old is None or new is None:
-        raise PatchError(f"line {at + 1}: '--- a/FILE' and '+++ b/FILE' are "
-                         f"wanted, not '{lines[at]}'")
+        raise PatchError(f"line {at + 1}: expected '--- a/FILE' and '+++ "
+                         f"b/FILE', not '{lines[at]}'")
     if old != new:
         raise PatchError(f"line {at + 1}: a bug changes files and does not "
                          f"rename, make or remove them ({old} and {new})")
@@ -139,12 +139,13 @@ def _parse_hunk(lines: Sequence[str], at: int) -> Tuple[Hunk, int]:
     """The hunk whose head is at a line, and where the next thing begins."""
     head = _HEAD.match(lines[at])
     if head is None:
-        raise PatchError(f"line {at + 1}: '{lines[at]}' heads no hunk")
+        raise PatchError(f"line {at + 1}: '{lines[at]}' is not a hunk header")
     old_count = int(head[2] or 1)
     new_count = int(head[3] or 1)
     if old_count == 0:
-        raise PatchError(f"line {at + 1}: a hunk without lines around it fits "
-                         "anywhere: make the diff with three lines of context")
+        raise PatchError(f"line {at + 1}: a hunk without context fits "
+                         "anywhere; make the diff with three lines of "
+                         "context")
     first = at
     old: List[str] = []
     new: List[str] = []
@@ -161,7 +162,7 @@ def _parse_hunk(lines: Sequence[str], at: int) -> Tuple[Hunk, int]:
         if mark in " +":
             new.append(rest)
     if len(old) != old_count or len(new) != new_count:
-        raise PatchError(f"line {first + 1}: the hunk's head counts "
-                         f"{old_count} old and {new_count} new lines, its "
-                         "body holds others")
+        raise PatchError(f"line {first + 1}: the hunk's header counts "
+                         f"{old_count} old and {new_count} new lines, but its "
+                         "body has other counts")
     return Hunk(int(head[1]), tuple(old), tuple(new)), at + 1

@@ -47,10 +47,10 @@ class Patch(unittest.TestCase):
     def test_every_letter_counts(self):
         said = self.refused(DIFF, OLD.replace("line 5", "line  5"))
         self.assertIn("hunk 1 for some/file.c does not fit", said)
-        self.assertIn("at line 5 it wants 'line 5'", said)
+        self.assertIn("at line 5 it expects 'line 5'", said)
         self.assertIn("hunk 2", self.refused(DIFF, OLD.replace(
             "line 11\n", "line eleven\n")))
-        self.assertIn("the file has ended", self.refused(DIFF, "line 1\n"))
+        self.assertIn("the file ends", self.refused(DIFF, "line 1\n"))
 
     def test_two_places_are_one_too_many(self):
         twice = "new\n" + OLD + OLD
@@ -59,9 +59,9 @@ class Patch(unittest.TestCase):
     def test_heads_must_count_right(self):
         self.assertIn("ends too soon",
                       self.refused(DIFF.replace("-3,3 +3,3", "-3,4 +3,4")))
-        self.assertIn("body holds others", self.refused(
+        self.assertIn("body has other counts", self.refused(
             DIFF.replace("@@ -10,2 +10,3 @@", "@@ -10,1 +10,3 @@")))
-        self.assertIn("heads no hunk", self.refused(
+        self.assertIn("is not a hunk header", self.refused(
             DIFF.replace("@@ -10,2 +10,3 @@", "@@ ten @@")))
 
     def test_files_are_neither_made_nor_renamed(self):
@@ -111,9 +111,9 @@ class Header(unittest.TestCase):
         self.assertIn("twice", self.refused("Stage: rpc\n" + GOOD))
         self.assertIn("Bug is a number", self.refused(
             GOOD.replace("Bug: 7", "Bug: seven")))
-        self.assertIn("a bug has a diff", self.refused(
+        self.assertIn("needs either a diff", self.refused(
             GOOD.replace("Caught by: rpc/one, rpc/two\n", "")))
-        self.assertIn("a bug has a diff", self.refused(
+        self.assertIn("needs either a diff", self.refused(
             GOOD.split("\n---")[0]))
 
     def test_one_may_be_left_out_with_a_reason(self):
@@ -159,7 +159,7 @@ class Designs(unittest.TestCase):
     def test_it_has_a_reason_and_a_diff(self):
         for text, missing in (
                 (RIGHT.replace("Why: Nothing forbids it.\n", ""), "lacks Why"),
-                (RIGHT.split("\n---")[0], "has a diff"),
+                (RIGHT.split("\n---")[0], "needs a diff"),
                 ("Bug: 7\n" + RIGHT, "no line of a header")):
             with self.assertRaises(bugs.BadBug) as caught:
                 self.load(text)
@@ -173,7 +173,7 @@ class Designs(unittest.TestCase):
         self.assertTrue(graded("passed", "passed").as_wanted)
         accused = graded("passed", "failed")
         self.assertFalse(accused.as_wanted)
-        self.assertIn("ACCUSED by rpc/two (1 of 2)", acquittals.line(accused))
+        self.assertIn("FAILED rpc/two (1 of 2)", acquittals.line(accused))
         self.assertFalse(bugs.Catch(accused.bug).as_wanted)
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
@@ -181,4 +181,4 @@ class Designs(unittest.TestCase):
                              [graded("passed"), accused])
             text = (folder / "acquittal-table.md").read_text()
         self.assertIn("1 of 2 right designs", text)
-        self.assertIn("| rpc | another-way | It does the same in another way. | full marks |", text)
+        self.assertIn("| rpc | another-way | It does the same in another way. | full points |", text)

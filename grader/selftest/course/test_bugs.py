@@ -154,7 +154,7 @@ class Planted(unittest.TestCase):
 
     def test_orders_that_make_no_sense_are_refused(self):
         self.assertIn("no bug 'no-such-bug'", self.order("no-such-bug"))
-        self.assertIn("leave --submission away",
+        self.assertIn("combined with --submission",
                       self.order("all", submission=pathlib.Path("labs")))
 
     def test_bugs_are_found_by_name_number_and_lab(self):
