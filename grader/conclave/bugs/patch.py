@@ -48,8 +48,8 @@ class Hunk:
 
     def _misfit(self, lines: Sequence[str], place: int) -> str:
         for number, wanted in enumerate(self.old, place):
-            there = f"is '{lines[number].strip()}'" if number < len(lines) \
-                else "the file ends"
+            there = f"the line is '{lines[number].strip()}'" \
+                if number < len(lines) else "the file ends"
             if number >= len(lines) or lines[number] != wanted:
                 return (f"does not fit: at line {number + 1} it expects "
                         f"'{wanted.strip()}', but {there}")

@@ -107,7 +107,7 @@ class Header(unittest.TestCase):
     def test_what_is_missing_or_wrong_is_said(self):
         self.assertIn("lacks Breaks", self.refused(
             GOOD.replace("Breaks: LIVE\n", "")))
-        self.assertIn("no line of a header", self.refused("Hue: red\n" + GOOD))
+        self.assertIn("not a valid header line", self.refused("Hue: red\n" + GOOD))
         self.assertIn("twice", self.refused("Stage: rpc\n" + GOOD))
         self.assertIn("Bug is a number", self.refused(
             GOOD.replace("Bug: 7", "Bug: seven")))
@@ -160,7 +160,7 @@ class Designs(unittest.TestCase):
         for text, missing in (
                 (RIGHT.replace("Why: Nothing forbids it.\n", ""), "lacks Why"),
                 (RIGHT.split("\n---")[0], "needs a diff"),
-                ("Bug: 7\n" + RIGHT, "no line of a header")):
+                ("Bug: 7\n" + RIGHT, "not a valid header line")):
             with self.assertRaises(bugs.BadBug) as caught:
                 self.load(text)
             self.assertIn(missing, str(caught.exception))
@@ -180,5 +180,5 @@ class Designs(unittest.TestCase):
             acquittals.write(folder, "grader/grade --bug all",
                              [graded("passed"), accused])
             text = (folder / "acquittal-table.md").read_text()
-        self.assertIn("1 of 2 right designs", text)
+        self.assertIn("1 of 2 correct variants", text)
         self.assertIn("| rpc | another-way | It does the same in another way. | full points |", text)
