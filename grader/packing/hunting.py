@@ -7,12 +7,13 @@ students have that lab's tests, they need not write any.
 from __future__ import annotations
 
 import pathlib
+from dataclasses import replace
 from typing import Dict, Optional
 
 from conclave.course import kit
 from conclave.course.discover import Course
 from conclave.hunting import pack
-from conclave.hunting.part import Part
+from conclave.hunting.part import Part, only_parts
 
 from .archive import Entry
 from .tracked import tracked
@@ -31,16 +32,21 @@ def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
                               kit.is_program(root / name))
                   for name in tracked(root)
                   if name.startswith(kit.HUNT) and name not in later})
+    letters = [one.part for one in given]
+    for name in f"{pack.FOLDER}/README.md", f"{pack.FOLDER}/words.md":
+        files[name] = Entry(
+            only_parts(files[name].content.decode(), letters).encode())
     for one in given:
         files[pack.file_of(one.name)] = Entry(
             pack.to_hand_out(root, one.name, one.node, has_hidden))
-    return Course(course.lab, tuple(given))
+    return Course(replace(course.lab, parts={
+        one: course.lab.parts[one] for one in letters}), tuple(given))
 
 
 def forget(files: Dict[str, Entry]) -> None:
     """Takes the lines about it out of the pages of a package without it."""
     for name in files:
-        if name.startswith("docs/"):
+        if name.startswith("docs/") and name.endswith(".md"):
             lines = files[name].content.decode().splitlines(True)
             files[name] = Entry("".join(
                 line for line in lines if "lab 12" not in line).encode())

@@ -1,5 +1,6 @@
 """Lab 12: what a round makes of hunts, good and bad ones, on three nodes."""
 
+import argparse
 import pathlib
 import shutil
 import tempfile
@@ -10,7 +11,8 @@ from classroom.grading import grading
 from classroom.intake import written
 from classroom.intake.unpack import Refused
 from conclave.course import discover, kit
-from conclave.hunting import pack, told
+from conclave.hunting import cli, pack, told
+from conclave.hunting.part import only_parts
 from conclave.hunting.player import Bench
 from conclave.hunting.round import NoHunts, Round, count
 from conclave.submissions.build import build_word
@@ -73,8 +75,27 @@ class Hunts(unittest.TestCase):
         played = self.play(TEMPTED)
         self.assertEqual(count(played).sound, [])
         said = "\n".join(told.remarks(played))
-        self.assertIn(f"it accuses {self.right}, which is right", said)
+        self.assertIn(f"it flags {self.right}, which is correct", said)
         self.assertIn("Asking again is not required", said)
+
+    def test_a_check_accepts_any_value(self):
+        for value in ("first", "None", "b'x'", "[1, {2}]"):
+            with self.subTest(value):
+                played = self.play(GOOD.replace('"two")', f"{value})"))
+                self.assertEqual(count(played).convicted, {self.wrong})
+
+    def test_show_prints_the_path_of_a_page_that_names_the_node(self):
+        with tempfile.TemporaryDirectory() as folder:
+            file = pathlib.Path(folder) / "mine.py"
+            file.write_text("from conclave import CALM, hunt, sit\n" + GOOD)
+            lines = cli._show(
+                f"votes_once:{self.wrong}", self.pack,
+                Bench(file, ROOT / build_word() / "release" / "sim"),
+                argparse.Namespace(seed=1))
+        page = pathlib.Path(lines[-1].removeprefix("timeline: ")).read_text()
+        name = f"hunt/votes_once against node {self.wrong}"
+        self.assertIn(f"<title>{name}", page)
+        self.assertIn(f'"name":"{name}"', page)
 
     def test_all_nodes_are_equally_long(self):
         self.assertEqual(len({path.stat().st_size
@@ -82,13 +103,14 @@ class Hunts(unittest.TestCase):
 
     def test_what_no_hunt_may_do_is_told_with_its_line_and_gains_nothing(self):
         for words, said in {
-                "c.check(False, 'a', 'b')": "accuses node 00",
-                "while True: pass": "line 7 is at work after",
+                "c.check(False, 'a', 'b')": "flags node 00",
+                "while True: pass": "line 7 is still running after",
                 "open('/etc/passwd').read()": "line 7 opens files",
                 "__import__('os').fork()": "line 7 starts a process",
                 "print('x' * 70000)": "line 7 prints more than",
-                "__import__('time').sleep(9)": "line 7 waits by time.sleep",
-                "None + 1": "line 7 expected: the hunt comes to"}.items():
+                "__import__('time').sleep(9)": "line 7 calls time.sleep",
+                "raise SystemExit": "line 7 caused SystemExit",
+                "None + 1": "line 7 expected: the hunt raises no"}.items():
             with self.subTest(words):
                 played = self.play("\n\n@hunt\nasync def odd(c):\n"
                                    f"    {words}\n" + GOOD)
@@ -99,13 +121,13 @@ class Hunts(unittest.TestCase):
 
     def test_a_file_without_hunts_is_told_what_it_lacks(self):
         for text, said in {
-                "": "it holds no hunt",
+                "": "contains no hunt",
                 "def f(:": "line 3: ",
                 "import numpie": "line 3: ModuleNotFoundError",
                 "@hunt(peer=[2])\nasync def f(c): pass":
                     "unexpected keyword argument 'peer'",
                 "@hunt\ndef f(c): pass": "f: it must be an async function",
-                GOOD * 2: "two hunts are called votes_once"}.items():
+                GOOD * 2: "two hunts are named votes_once"}.items():
             with self.subTest(text), self.assertRaises(NoHunts) as caught:
                 self.play(text)
             self.assertIn(said, str(caught.exception))
@@ -175,6 +197,14 @@ class HandedIn(unittest.TestCase):
             self.assertEqual(mine.with_suffix(".nodes").read_text(),
                              "given anew")
             self.assertEqual(len(list(mine.parent.iterdir())), 2)
+
+    def test_pages_describe_only_the_parts_that_are_handed_out(self):
+        for name in ("README.md", "words.md"):
+            whole = (ROOT / pack.FOLDER / name).read_text()
+            self.assertEqual(only_parts(whole, "ABC"), whole)
+            self.assertRegex(whole, "Part C")
+            self.assertNotRegex(only_parts(whole, "A"),
+                                r"(?i)part [BC]\b|disks\.py|store\.py|c\.kv")
 
     def test_a_package_without_it_has_no_trace_of_it(self):
         made = files.package(ROOT, discover.load_all(ROOT / "labs"), 1)
