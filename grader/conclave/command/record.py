@@ -1,0 +1,78 @@
+"""Records one test for an editor's debugger (grader/editor/vscode).
+
+    PYTHONPATH=grader python3 -m conclave.command.record TEST[:SEED]
+
+It builds labs/ for debugging and runs the test once in the simulator. Then
+
+    gdb -x build/debugged-test/setup.gdb build/debugged-test/sim
+
+replays it: unlike `make debug`, the debugger starts the program itself.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+import shutil
+import sys
+from typing import Sequence
+
+from ..common.failure import GraderError
+from ..course import course_file, discover, syllabus
+from ..course.official import BadOfficial
+from ..course.spec import SIM
+from ..debug import ROOT, Debugged
+from ..engine.verdict import EXIT_GRADER, EXIT_NOT_BUILT, EXIT_USAGE
+from ..submissions.build import NotBuilt
+from ..submissions.submission import BadSubmission, Submission
+from . import names
+from .options import UsageError
+
+DIRECTORY = ROOT / "build" / "debugged-test"  # launch.json names it
+
+
+def record(what: str) -> str:
+    """Fills DIRECTORY, and returns a line that describes the result."""
+    courses = syllabus.apply(course_file.find(ROOT),
+                             discover.load_all(ROOT / "labs"))
+    course, seed, stack = names.replayed(
+        courses, [], what if ":" in what else f"{what}:1")
+    if SIM not in course.tests[0].worlds:
+        raise UsageError(f"{what} runs only with real processes, so it "
+                         "cannot be replayed in a debugger")
+    shutil.rmtree(DIRECTORY, ignore_errors=True)
+    copies = DIRECTORY / "copies"
+    copies.mkdir(parents=True)
+    test = Debugged(course, course.tests[0], seed, DIRECTORY)
+    test.build(courses, Submission(ROOT / "labs", ROOT,
+                                   [one.lab for one in courses],
+                                   [course.lab.name]), stack)
+    test.run()
+    args = test.command(f"copies={os.path.relpath(copies, ROOT)}")[1:]
+    (DIRECTORY / "setup.gdb").write_text(
+        "set breakpoint pending on\n"
+        "handle SIGPROF nostop noprint pass\n"
+        f"set args {shlex.join(args)} >/dev/null\n"
+        "source handout/runtime/co_gdb.py\n")
+    return f"{test.name}, seed {seed}: {test.result.status}"
+
+
+def main(args: Sequence[str]) -> int:
+    try:
+        if len(args) != 1:
+            raise UsageError("name one test, as TEST or TEST:SEED")
+        print(record(args[0]))
+        return 0
+    except (UsageError, BadOfficial, BadSubmission) as error:
+        print(f"record: {error}", file=sys.stderr)
+        return EXIT_USAGE
+    except NotBuilt as error:
+        print(error.messages or error.sentence, file=sys.stderr)
+        return EXIT_NOT_BUILT
+    except GraderError as error:
+        print(f"record: {error}", file=sys.stderr)
+        return EXIT_GRADER
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
