@@ -11,17 +11,19 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/resource.h>
-#include <termios.h>
 #include <unistd.h>
 
+#include "../../../handout/uv/call_names.h"
 #include "../../confine/filter.h"
 #include "asan.h"
 
 #define MAX_FILES 8 /* that it may have open: its code, and three */
 #define DATA_BYTES \
     ((rlim_t)6 << 30) /* memory it may reserve, stacks for the most */
+
+#define MAX_CALL       1024       /* above every system call's number */
+#define NAME_A_MAPPING 0x53564d41 /* PR_SET_VMA, which older headers lack */
 
 #define ALLOWED(name)                     \
     {                                     \
@@ -74,7 +76,12 @@ static const struct filter_rule always[] = {
     ALLOWED(fstat),
     REFUSED(lseek), /* where a file is read outlives whoever has read it */
     ALLOWED(close),
-    ALLOWED_IF(ioctl, 2, UINT32_MAX, TCGETS), /* is it a terminal? */
+};
+
+/* Harmless uses of calls that otherwise stop the node. */
+static const struct filter_rule harmless[] = {
+    {SYS_prlimit64, FILTER_ABSENT, 3, UINT32_MAX, 0}, /* getrlimit() */
+    {SYS_prctl, FILTER_ABSENT, 1, UINT32_MAX, NAME_A_MAPPING},
 };
 
 /* To load a shared object: the loader reads, and nobody writes. */
@@ -111,13 +118,26 @@ static size_t add(struct filter_rule *all, size_t count,
     return count + more;
 }
 
+/* The calls that have a name are those with which a node tries to leave the
+ * simulator. They stop it, unless an earlier rule has decided otherwise. */
+static size_t add_traps(struct filter_rule *all, size_t count)
+{
+    for (int call = 0; call < MAX_CALL && count < FILTER_MAX_RULES; call++) {
+        if (call_name(call) != NULL)
+            all[count++] = (struct filter_rule){call, FILTER_TRAP, 0, 0, 0};
+    }
+    return count;
+}
+
 void process_bar(bool may_load)
 {
 #ifdef WITH_ASAN
     (void)always; /* a sanitizer makes calls of its own */
     (void)loading;
     (void)loaded;
+    (void)harmless;
     (void)add;
+    (void)add_traps;
 #else
     const struct filter_rule own = ALLOWED_IF(tgkill, 1, UINT32_MAX,
                                               (uint32_t)getpid());
@@ -136,9 +156,11 @@ void process_bar(bool may_load)
     } else {
         count = add(all, count, loaded, sizeof(loaded) / sizeof(loaded[0]));
     }
+    count = add(all, count, harmless, sizeof(harmless) / sizeof(harmless[0]));
+    count = add_traps(all, count);
     /* Where the kernel says no, `confine --probe` has said so. */
-    if (filter_install(all, count, FILTER_TRAP) != 0)
-        perror("sim: no filter of system calls");
+    if (filter_install(all, count, FILTER_ABSENT) != 0)
+        perror("sim: cannot install the system call filter");
 #endif
 }
 

@@ -8,7 +8,10 @@
  *     ...
  *     process_bar(false);   // once it is: opens no file any more
  *
- * A call that is not on the list is told by report.c: which one, and where.
+ * A call that is not on the list never runs. If it is an attempt to leave the
+ * simulator (call_names.c), it stops the node, and report.c says which one and
+ * where. Any other call fails with ENOSYS, as on an older kernel, so that a newer
+ * libc can try calls that this list does not know, and do without them.
  * Where the system cannot filter, or a sanitizer needs more, this does nothing.
  */
 #ifndef CONCLAVE_SIM_TENANT_CALLS_H
