@@ -16,8 +16,13 @@ from __future__ import annotations
 
 import os
 import pathlib
+import shutil
+import sys
 from dataclasses import dataclass
 from typing import List, Mapping, Optional, Sequence
+
+from .sandbox_toolchain import SYSTEM as _SYSTEM, Toolchain
+from .sandbox_why import closed_to_others
 
 NONE, AUTO = "none", "auto"
 BUBBLEWRAP, USER, LIMITS = "bubblewrap", "user", "limits"
@@ -42,8 +47,7 @@ LIMITS_OF: Mapping[str, Mapping[str, int]] = {
 }
 _FILTER = {NODE: "--node", SIM: "--tool", TOOL: "--tool"}
 
-# Where systems keep their programs, and what these read.
-_SYSTEM = ("/usr", "/bin", "/sbin", "/lib", "/lib64", "/lib32", "/libx32")
+# What the system's programs read.
 _ETC = ("/etc/ld.so.cache", "/etc/alternatives")
 _DEVICES = ("/dev/zero", "/dev/urandom", "/dev/random")
 
@@ -61,6 +65,7 @@ class Sandbox:
     has_fence: bool = False    # the kernel fences files (Landlock)
     words: Sequence[str] = ()  # more for bubblewrap
     lacks: str = ""            # why there is no stronger one; "": not needed
+    toolchain: Toolchain = Toolchain()  # what is outside the system's directories
 
     def __bool__(self) -> bool:
         return self.name != NONE
@@ -69,6 +74,16 @@ class Sandbox:
     def is_monitored(self) -> bool:
         """Whether the process that we start is the parent of the one meant."""
         return bool(self.program)
+
+    @property
+    def python(self) -> str:
+        """A Python that runs in the sandbox: the grader's own, unless the
+        sandbox's user cannot reach it."""
+        own = pathlib.Path(sys.executable).resolve()
+        if self.user is None or own.stat().st_mode & 0o001 and (
+                self.program or not closed_to_others(own)):
+            return str(own)
+        return shutil.which("python3", path="/usr/bin:/bin") or str(own)
 
     def wrap(self, argv: Sequence[str], kind: str,
              readable: Sequence[pathlib.Path] = (),
@@ -89,7 +104,9 @@ class Sandbox:
         words = [self.program, *self._namespaces(kind), *_system_mounts(),
                  *self.words, "--proc", "/proc", "--dev", "/dev", "--tmpfs",
                  "/tmp"]
-        for path in (self.confine, *readable):
+        for link, target in self.toolchain.links:
+            words += ["--symlink", str(target), str(link)]
+        for path in (*self.toolchain.paths, self.confine, *readable):
             words += ["--ro-bind", str(path), str(path)]
         for path in writable:
             words += ["--bind", str(path), str(path)]
@@ -119,6 +136,7 @@ class Sandbox:
             words += ["--user", str(self.user)]
         if self.has_fence and not self.program:
             for path in (*_there((*_SYSTEM, *_ETC, *_DEVICES)),
+                         *map(str, self.toolchain.paths),
                          *map(str, readable), *["/proc"] * (kind != NODE)):
                 words += ["--read", path]
             for path in ("/dev/null", *map(str, writable)):

@@ -14,9 +14,9 @@ import socket
 import subprocess
 import tempfile
 from dataclasses import dataclass, replace
-from typing import List, Optional, Sequence, Union
+from typing import List, Mapping, Optional, Sequence, Union
 
-from . import reaper, sandbox_why
+from . import reaper, sandbox_toolchain, sandbox_why
 from .sandbox import (AUTO, BUBBLEWRAP, LEVELS, LIMITS, NODE, NONE, OFFICIAL,
                       OPEN, TOOL, USER, Sandbox)
 
@@ -101,7 +101,8 @@ def probe(name: str, confine: pathlib.Path, root: pathlib.Path
         if isinstance(one, str):
             tried = one
             continue
-        trouble = _try(one, root, kernel)
+        one = replace(one, toolchain=sandbox_toolchain.find(root))
+        trouble = _try(one, root, kernel) or _try_toolchain(one)
         if not trouble:
             return one
         tried = trouble
@@ -195,25 +196,50 @@ def _try(sandbox: Sandbox, root: pathlib.Path, kernel: Kernel) -> str:
             if said and sandbox.name == BUBBLEWRAP else said
 
 
+def _try_toolchain(sandbox: Sandbox) -> str:
+    """Why a toolchain outside the system's directories does not work in this
+    sandbox; "" if it works. Otherwise every submission would fail to build."""
+    if not sandbox.toolchain.builds_elsewhere:
+        return ""
+    with tempfile.TemporaryDirectory(prefix="cv-probe-") as name:
+        folder = pathlib.Path(name)
+        (folder / "Makefile").write_text(sandbox_toolchain.PROBE_MAKEFILE)
+        sandbox.hand_over(folder)
+        said = _run(sandbox.wrap([shutil.which("make") or "make", "-sC", name],
+                                 TOOL, writable=[folder], folder=folder),
+                    sandbox_toolchain.environment(folder), line=0)
+    if not said:
+        return ""
+    closed = next(filter(None, map(sandbox_why.closed_to_others,
+                                   sandbox.toolchain.paths)), None)
+    fix = f"Run chmod o+x {closed}, or install" \
+        if closed and not sandbox.program and sandbox.user else "Install"
+    return (f"make, the C compiler or libuv does not work inside the sandbox "
+            f"({said}). {fix} them under /usr or in a separate prefix, such as a "
+            "conda environment (see docs/install.md)")
+
+
 def _without_hidden() -> str:
     return "\n".join(line for line in _TRY.splitlines()
                      if not line.endswith(("exit 14", "exit 15", "exit 16")))
 
 
-def _run(words: Sequence[str]) -> str:
-    """Runs it: "" or what was wrong."""
+def _run(words: Sequence[str], env: Optional[Mapping[str, str]] = None,
+         line: int = -1) -> str:
+    """Runs it: "" or what was wrong, with one line of its output."""
     try:
         with reaper.limits(False):
             done = subprocess.run(
                 list(words), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, timeout=_LIMIT_S, text=True,
-                errors="replace", env={"PATH": "/usr/bin:/bin", "LC_ALL": "C"})
+                errors="replace",
+                env=env or {"PATH": "/usr/bin:/bin", "LC_ALL": "C"})
     except (OSError, subprocess.TimeoutExpired) as error:
         return str(error)
     if done.returncode == 0:
         return ""
     said = done.stdout.strip().splitlines()
-    return f"status {done.returncode}" + (f": {said[-1]}" if said else "")
+    return f"status {done.returncode}" + (f": {said[line]}" if said else "")
 
 
 def claim_user() -> Optional[int]:
