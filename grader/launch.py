@@ -1,5 +1,6 @@
-"""Starts the commands in grader/: checks Python's version, and restarts Python
-in UTF-8 mode, without the PYTHON* variables that would change its behavior.
+"""Starts the commands in grader/: checks for Linux and Python's version, and
+restarts Python in UTF-8 mode, without the PYTHON* variables that would change
+its behavior.
 
     launch.run("conclave.cli")     calls the module's main() and exits
 
@@ -17,6 +18,10 @@ _HARMLESS = ("PYTHONHOME", "PYTHONUTF8", "PYTHONDONTWRITEBYTECODE",
 
 def run(module: str) -> None:
     """Runs a command. Does not return."""
+    if not sys.platform.startswith("linux"):
+        sys.exit(os.path.basename(sys.argv[0]) + ": Conclave needs Linux. On "
+                 "macOS, start a container with grader/container. On Windows, "
+                 "use WSL 2. See docs/install.md.")
     if sys.version_info < (3, 9):
         sys.exit(os.path.basename(sys.argv[0])
                  + ": Python 3.9 or newer is required")

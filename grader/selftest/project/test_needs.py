@@ -17,7 +17,7 @@ from paths import ROOT
 NEEDS = ROOT / "grader" / "needs"
 
 # What a script may expect of any system.
-BASE = ("sh", "env", "rm", "tail", "touch", "cat", "chmod")
+BASE = ("sh", "env", "rm", "tail", "touch", "cat", "chmod", "uname")
 
 
 class Needs(unittest.TestCase):
@@ -144,7 +144,7 @@ class Needs(unittest.TestCase):
         self.manager("apt-get", "exit 1")
         self.assertEqual(self.run_needs(), (
             1, "Conclave needs make: as root, run: apt-get install -y -q "
-               "make\n"))
+               "make\nTo install without root, see docs/install.md.\n"))
         self.assertEqual(self.calls(), [])
 
     def test_without_a_manager_a_sentence_says_what_is_needed(self):
@@ -152,7 +152,7 @@ class Needs(unittest.TestCase):
         code, said = self.run_needs()
         self.assertEqual(code, 1)
         self.assertIn("Conclave needs make", said)
-        self.assertIn("install by hand", said)
+        self.assertIn("no supported package manager", said)
 
     def test_a_failed_install_is_shown(self):
         self.without("make")
@@ -167,7 +167,7 @@ class Needs(unittest.TestCase):
         self.manager("apt-get", "exit 0")
         code, said = self.run_needs()
         self.assertEqual(code, 1)
-        self.assertIn("still misses python", said)
+        self.assertIn("still cannot find python", said)
 
     def test_a_compiler_may_be_several_words(self):
         self.tool("ccache", 'case $1 in gcc) shift; exec cc "$@";; esac; exit 1')
@@ -193,8 +193,9 @@ class Needs(unittest.TestCase):
             with self.subTest(name, value=value):
                 code, said = self.run_needs(**{name: value})
                 self.assertEqual(code, 1)
-                self.assertIn(f"does not work with {name}='{value}', which "
-                              "is set here: unset it. It says: ", said)
+                self.assertIn(f"does not work with {name}='{value}' from your "
+                              "environment. Unset it and try again. The "
+                              "compiler reports: ", said)
                 self.assertEqual(self.calls(), [])
 
     def test_musl_is_told_what_to_do(self):
@@ -202,7 +203,23 @@ class Needs(unittest.TestCase):
         code, said = self.run_needs()
         self.assertEqual(code, 1)
         self.assertIn("needs glibc", said)
-        self.assertIn("Containerfile", said)
+        self.assertIn("grader/container", said)
+
+    def test_nothing_is_installed_on_another_system(self):
+        self.without("make")
+        self.manager("brew", "exit 0")
+        for system in ("Darwin", "MINGW64_NT-10.0"):
+            self.tool("uname", f"echo {system}")
+            code, said = self.run_needs()
+            self.assertEqual(code, 1)
+            self.assertRegex(said, "^Conclave needs Linux.*grader/container")
+        self.assertEqual(self.calls(), [])
+
+    def test_libuv_is_found_by_pkg_config(self):
+        self.tool("cc", 'cat >/dev/null; case "$*" in *-L/prefix/lib*) ;; '
+                        "*-luv*) exit 1;; esac")
+        self.tool("pkg-config", "echo -L/prefix/lib -luv")
+        self.assertEqual(self.run_needs("--check"), (0, ""))
 
     def test_no_place_to_write_is_passed_over(self):
         self.assertEqual(self.run_needs(TMPDIR="/nonexistent"), (0, ""))
