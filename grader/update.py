@@ -28,6 +28,7 @@ import hashlib
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -101,6 +102,7 @@ class Update:
         for name in sorted(set(self.old) - set(self.new)):
             if not self._stays(name):
                 self._take_away(name)
+                self._remove_empty_directories(name)
         self._write(MANIFEST, (self.kit / MANIFEST).read_bytes())
 
     def _begun(self) -> Dict[str, str]:
@@ -168,6 +170,18 @@ class Update:
         else:
             self.told.append(f"{name} is in the kit no more; it stays, since "
                              "you have changed it")
+
+    def _remove_empty_directories(self, name: str) -> None:
+        """Removes the directories above a removed file, while they hold nothing
+        but Python's cache."""
+        for parent in list(pathlib.PurePosixPath(name).parents)[:-1]:
+            directory = self.into / parent
+            if not directory.exists():
+                continue
+            if directory.is_symlink() or not directory.is_dir() or \
+                    set(os.listdir(directory)) - {"__pycache__"}:
+                return
+            shutil.rmtree(directory)
 
     @staticmethod
     def _read(folder: pathlib.Path, name: str) -> Optional[bytes]:
@@ -246,7 +260,7 @@ def unpack(archive: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
                         ".." in path.parts:
                     raise Trouble(f"{archive} is no kit: it holds {one.name}")
             for one in members:
-                tar.extract(one, into)
+                _extract(tar, one, into)
     except (OSError, EOFError, tarfile.TarError) as error:
         raise Trouble(f"{archive} cannot be unpacked: {error}") from error
     tops = list(into.iterdir())
@@ -254,6 +268,18 @@ def unpack(archive: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
         raise Trouble(f"{archive} is no kit: it should hold one folder with a "
                       f"{MANIFEST}")
     return tops[0]
+
+
+def _extract(tar: tarfile.TarFile, member: tarfile.TarInfo,
+             into: pathlib.Path) -> None:
+    """Writes one file. (TarFile.extract warns on Python 3.12 and 3.13 unless it
+    is given an argument that 3.9 lacks.)"""
+    content = tar.extractfile(member)
+    if content is not None:
+        path = into / member.name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content.read())
+        path.chmod(member.mode & 0o755 | 0o600)
 
 
 def lay_over(kit: pathlib.Path, into: pathlib.Path) -> None:

@@ -77,6 +77,19 @@ class Updating(unittest.TestCase):
         self.assertEqual(set(tree), set(NEW) | {update.MANIFEST})
         self.assertEqual((self.mine / "Makefile").stat().st_mode & 0o777, 0o755)
 
+    def test_directories_that_become_empty_are_removed(self):
+        self.mine = self.kit("larger", {
+            **OLD, "grader/staff/deep/a.py": "a\n", "grader/tests/b.py": "b\n"})
+        self.write("grader/staff/__pycache__/a.pyc", "cache\n")
+        self.write("grader/tests/notes.txt", "mine\n")
+        (self.mine / "my empty directory").mkdir()
+        self.run_update(self.packed("new", NEW))
+        self.assertEqual(
+            {path.relative_to(self.mine).as_posix()
+             for path in self.mine.rglob("*") if path.is_dir()},
+            {"grader", "grader/tests", "labs", "labs/1-rpc", "labs/2-election",
+             "my empty directory"})
+
     def test_a_lab_that_was_begun_stays_whole(self):
         self.write("labs/1-rpc/rpc.c", "my work\n")
         self.write("labs/1-rpc/same.c", "my other work\n")
