@@ -18,11 +18,13 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.path[:0] = [str(ROOT / "grader"), str(HERE)]
 
-import formats  # noqa: E402 - the path comes first
+import api  # noqa: E402 - the path comes first
+import formats  # noqa: E402
 import interface  # noqa: E402
 import samples  # noqa: E402
 import words  # noqa: E402
 from conclave.course import discover, kit  # noqa: E402
+from conclave.language.cluster import Cluster  # noqa: E402
 from conclave.submissions.older import digest  # noqa: E402
 
 
@@ -51,6 +53,7 @@ def main() -> None:
     for name, tool in (("interface", interface), ("words", words),
                        ("formats", formats)):
         write(into / name, tool.lines(ROOT))
+    write(HERE / "api" / number, api.lines(Cluster))
     if "--lists" in sys.argv:
         return
     for name, lines in assignments():

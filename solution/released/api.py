@@ -1,0 +1,77 @@
+"""What a release promises to the authors of tests: solution/released/api/KIT.
+
+Each line has a name and, for a function, its parameters. Those after `*` are
+passed by keyword only. grader/selftest/release/test_api.py requires that every
+later kit has the name and accepts the parameters.
+
+    conclave.test title * points part nodes
+    c.log.commit data among limit_s
+    c.frames
+"""
+
+from __future__ import annotations
+
+import inspect
+from typing import Any, Iterator
+from unittest import mock
+
+import conclave
+from conclave import Follower, Seat
+
+PARTS = ("log", "kv", "disk")  # of `c`
+# Public in Python's sense, but used only by the grader itself.
+INTERNAL = ("c.violated", "c.checker")
+# Since kit 1.1, most of Lab's fields come from lab.mk. Method is never called.
+WITHOUT_PARAMETERS = ("conclave.Lab", "conclave.Method")
+
+
+def roots(cluster_class: type) -> dict[str, Any]:
+    """The objects whose public attributes are the API."""
+    world = mock.Mock(config={}, nodes={})
+    c = cluster_class(mock.Mock(), world, 1, 1, True, mock.Mock())
+    parts = {
+        f"c.{name}": getattr(c, name)
+        for name in PARTS
+        if hasattr(c, name) and not inspect.ismethod(getattr(c, name))
+    }
+    make_client = c.kv.client if "c.kv" in parts else c.kv_client
+    return {
+        "conclave": conclave,
+        "c": c,
+        **parts,
+        "client": make_client(),
+        "seat": Seat(c, 2, 1),
+        "follower": Follower(c, 2, 1),
+    }
+
+
+def parameters(value: Any) -> list[str]:
+    """Empty for anything that is not a function or a class."""
+    if not callable(value) or isinstance(value, mock.Mock):
+        return []
+    try:
+        found = inspect.signature(value).parameters.values()
+    except ValueError:  # a class that has a built-in constructor
+        return []
+    keywords = [one.name for one in found if one.kind == one.KEYWORD_ONLY]
+    return [
+        one.name for one in found if one.kind == one.POSITIONAL_OR_KEYWORD
+    ] + (["*", *keywords] if keywords else [])
+
+
+def lines(cluster_class: type) -> Iterator[str]:
+    for prefix, owner in roots(cluster_class).items():
+        for attribute in sorted(getattr(owner, "__all__", dir(owner))):
+            name = f"{prefix}.{attribute}"
+            if attribute.startswith("_") or name in INTERNAL:
+                continue
+            yield " ".join(
+                [
+                    name,
+                    *(
+                        []
+                        if name in WITHOUT_PARAMETERS
+                        else parameters(getattr(owner, attribute))
+                    ),
+                ]
+            )
