@@ -41,9 +41,10 @@ enum lin_verdict { LIN_GOOD = 0, LIN_BAD = 1, LIN_UNKNOWN = 2 };
 
 /* What a word of an answer is. Requests hold LIN_TEXT only. */
 enum lin_word_kind {
-    LIN_TEXT,  /* bytes: a value, a number, OK */
-    LIN_NIL,   /* no value */
-    LIN_ERROR, /* an error; the bytes begin with its name, without the - */
+    LIN_TEXT,    /* bytes: a value, a number, OK */
+    LIN_NIL,     /* no value */
+    LIN_ERROR,   /* an error; the bytes begin with its name, without the - */
+    LIN_LITERAL, /* text that would otherwise be a separator: ";" or "=>" */
 };
 
 struct lin_word {

@@ -51,6 +51,12 @@ static bool unescape(struct cutter *cutter, char *byte)
     return true;
 }
 
+static bool is_exactly(const struct lin_word *word, const char *text)
+{
+    return word->kind != LIN_LITERAL && word->len_bytes == strlen(text) &&
+           memcmp(word->bytes, text, word->len_bytes) == 0;
+}
+
 static bool cut_quoted(struct cutter *cutter, struct lin_word *word)
 {
     *word = (struct lin_word){cutter->bytes, 0, LIN_TEXT};
@@ -60,6 +66,8 @@ static bool cut_quoted(struct cutter *cutter, struct lin_word *word)
             return false;
     }
     word->len_bytes = (size_t)(cutter->bytes - word->bytes);
+    if (is_exactly(word, ";") || is_exactly(word, "=>"))
+        word->kind = LIN_LITERAL;
     return cutter->at++ < cutter->end;
 }
 
@@ -100,12 +108,6 @@ static bool read_time(const struct lin_word *word, uint64_t *number)
         *number = *number * 10 + (uint64_t)(word->bytes[i] - '0');
     }
     return true;
-}
-
-static bool is_exactly(const struct lin_word *word, const char *text)
-{
-    return word->len_bytes == strlen(text) &&
-           memcmp(word->bytes, text, word->len_bytes) == 0;
 }
 
 static int add_words(struct lin *lin, const struct lin_word *words,
@@ -288,11 +290,22 @@ static int kv_line(struct reader *reader, const char *line, size_t len)
     } else {
         if (*what == 'a')
             words[0] = text_word_of("APPEND");
+        else if (value.len_bytes == 0)
+            words[2].kind = LIN_NIL; /* a put of "" deletes the key */
         value = text_word_of("OK");
     }
-    if (*type == 'i')
+    if (end - type > 2 && memcmp(type, "inv", 3) == 0)
         return called(reader, atol(number), words, *what == 'g' ? 2 : 3);
-    return answered(reader, atol(number), &value);
+    if (*type == 'f') { /* :fail: it did not happen */
+        struct pending *pending = process(reader, atol(number));
+
+        if (pending == NULL || !pending->is_open)
+            return LIN_E_ANSWER;
+        pending->is_open = false;
+        return 0;
+    }
+    /* :info leaves the outcome open. */
+    return answered(reader, atol(number), *type == 'o' ? &value : NULL);
 }
 
 /* ---- jepsen-register ------------------------------------------------------*/

@@ -84,7 +84,7 @@ static bool read_number(const struct lin_word *word, int64_t *number)
 
 static uint32_t value_of(struct lin *lin, const struct lin_word *word)
 {
-    return word->kind == LIN_TEXT
+    return word->kind == LIN_TEXT || word->kind == LIN_LITERAL
                ? values_text(&lin->values, word->bytes, word->len_bytes)
                : VALUE_NONE;
 }

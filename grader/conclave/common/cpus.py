@@ -22,7 +22,9 @@ def usable_cpus(proc: Path = Path("/proc/self")) -> int:
     except (AttributeError, OSError):
         cpus = os.cpu_count() or 1
     quotas = (_quota(directory) for directory in _cgroup_directories(proc))
-    return max(1, min([cpus, *(math.ceil(q) for q in quotas if q is not None)]))
+    return max(
+        1, min([cpus, *(math.ceil(q) for q in quotas if q is not None)])
+    )
 
 
 def _lines(path: Path) -> list[str]:
@@ -46,8 +48,10 @@ def _cgroup_directories(proc: Path) -> Iterator[Path]:
         mount, _, source = (part.split() for part in line.partition(" - "))
         if len(mount) < 5 or not source or source[0] not in cgroups:
             continue
-        root, point = (re.sub(r"\\([0-7]{3})", lambda m: chr(int(m[1], 8)), field)
-                       for field in mount[3:5])
+        root, point = (
+            re.sub(r"\\([0-7]{3})", lambda m: chr(int(m[1], 8)), field)
+            for field in mount[3:5]
+        )
         cgroup = cgroups[source[0]]
         if cgroup.is_relative_to(root) and ".." not in cgroup.parts:
             below = cgroup.relative_to(root)
@@ -56,9 +60,11 @@ def _cgroup_directories(proc: Path) -> Iterator[Path]:
 
 def _quota(directory: Path) -> Optional[float]:
     """The cgroup's quota in CPUs, or None if it has none."""
-    fields = " ".join(_lines(directory / "cpu.max")  # version 2, then version 1
-                      or _lines(directory / "cpu.cfs_quota_us")
-                      + _lines(directory / "cpu.cfs_period_us")).split()
+    fields = " ".join(
+        _lines(directory / "cpu.max")  # version 2, then version 1
+        or _lines(directory / "cpu.cfs_quota_us")
+        + _lines(directory / "cpu.cfs_period_us")
+    ).split()
     try:
         quota_us, period_us = map(int, fields)
     except ValueError:

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import os
 import pathlib
-import signal
 from dataclasses import dataclass
 from typing import Any
 
@@ -23,7 +22,12 @@ PAGE = "docs/other-languages.md"
 
 # Optional features. A test needs one only to set up a state or inject a fault.
 INITIAL_LOG, SLOW_STORE, SLOW_APPLY, CLOCK_RATE, WALL_CLOCK = FEATURES = (
-    "initial-log", "slow-store", "slow-apply", "clock-rate", "wall-clock")
+    "initial-log",
+    "slow-store",
+    "slow-apply",
+    "clock-rate",
+    "wall-clock",
+)
 
 
 def section(title: str) -> str:
@@ -40,8 +44,12 @@ class NotApplicable(Failure):
     """The test needs a feature that the node omits. It does not count."""
 
     def __init__(self, feature: str):
-        super().__init__(f"the node supports {feature}", needs_feature(feature),
-                         rule=section("Optional features"), status=NOT_RUN)
+        super().__init__(
+            f"the node supports {feature}",
+            needs_feature(feature),
+            rule=section("Optional features"),
+            status=NOT_RUN,
+        )
 
 
 @dataclass(frozen=True)
@@ -49,7 +57,7 @@ class NodeCommand:
     """How to start the user's node."""
 
     argv: tuple[str, ...]
-    directory: pathlib.Path   # the working directory
+    directory: pathlib.Path  # the working directory
     features: frozenset[str]  # those of FEATURES that the node supports
 
 
@@ -82,9 +90,15 @@ class CommandNode(RealNode):
     def _spawn(self, options: list[str]) -> Process:
         # Like sanitizers, the Go and Java runtimes reserve far more address
         # space than they use, so it is not limited.
-        return Process(f"node {self.id}", [*self._command.argv, *options],
-                       self._command.directory, os.environ, True, self._ended,
-                       self.log)
+        return Process(
+            f"node {self.id}",
+            [*self._command.argv, *options],
+            self._command.directory,
+            os.environ,
+            True,
+            self._ended,
+            self.log,
+        )
 
     async def came_up(self) -> None:
         try:
@@ -92,13 +106,15 @@ class CommandNode(RealNode):
         except Failure as failure:
             failure.rule = section("Starting a node")
             failure.hint = failure.hint or (
-                "Print `ready` on a line by itself, then flush the output.")
+                "Print `ready` on a line by itself, then flush the output."
+            )
             raise
 
     def _obituary(self, ended: Process) -> Failure:
         failure = super()._obituary(ended)
-        failure.rule = section("Signals and exit codes" if self.serves
-                               else "Starting a node")
+        failure.rule = section(
+            "Signals and exit codes" if self.serves else "Starting a node"
+        )
         failure.hint = "Look for the cause in the node's output."
         return failure
 

@@ -1,0 +1,163 @@
+"""Grades a node that is started with the user's command (`grade --node`).
+
+Nothing is built except the proxy. The tests, the runner and the report are the
+usual ones.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import textwrap
+from dataclasses import replace
+
+from ..common.failure import GRADER_ERROR, NOT_RUN, GraderError
+from ..course.discover import Course, test_id
+from ..course.results import OWN, LabResult, Run, TestResult
+from ..course.spec import REAL, Test
+from ..engine.grading import Grading, Order
+from ..engine.trial import Trial, blank
+from ..engine.workers import Workers
+from ..reports.report import Report
+from ..submissions.submission import BadSubmission
+from ..worlds.real_command import NodeCommand
+from . import contract
+
+_POLL_S = 0.2
+_SHOWN_LINES = 10  # of the node's output, when it breaks the contract
+_WIDTH = 88
+
+
+class NodeGrading(Grading):
+    """A grade without a submission."""
+
+    def __init__(
+        self,
+        order: Order,
+        report: Report,
+        run: pathlib.Path,
+        command: NodeCommand,
+    ):
+        super().__init__(order, report, run)
+        self._command = command
+        self.grade.submission = " ".join(command.argv)
+        self.grade.notes = []
+
+    def build(self) -> None:
+        self.report.live("building the grader's tools")
+        tools = self.builder.tools([REAL])
+        for course in self.order.courses:
+            self._plan(course, tools)
+        for course in self.order.courses if self.trials else ():
+            self.report.live("checking that the node follows the contract")
+            check = contract.check_for(course.lab.name)
+            self._check_contract(self._trial(course, check, OWN, {}, tools))
+
+    def _trial(
+        self,
+        course: Course,
+        test: Test,
+        stack: str,
+        programs: dict[str, pathlib.Path],
+        tools: dict[str, pathlib.Path],
+    ) -> Trial:
+        programs = {REAL: pathlib.Path(self._command.argv[0])}
+        return replace(
+            super()._trial(course, test, stack, programs, tools),
+            command=self._command,
+        )
+
+    def charge_earlier_bugs(self) -> None:
+        """One program serves all labs, so there is no earlier lab's code."""
+
+    def _plan(self, course: Course, tools: dict[str, pathlib.Path]) -> None:
+        lab, run = course.lab, Run(OWN, [])
+        result = LabResult(
+            lab.name, lab.title, dict(lab.parts), [run], folder=lab.folder
+        )
+        self.grade.labs.append(result)
+        for test in course.tests:
+            reason = contract.why_not_applicable(test, self._command)
+            if reason:
+                result.not_applicable[test_id(lab, test)] = reason
+                continue
+            self._made.append((course, test, OWN, {}, tools))
+            trial = self._trial(*self._made[-1])
+            self.places[trial.name, OWN] = run, len(run.tests)
+            self.trials.append(trial)
+            run.tests.append(blank(trial))
+
+    def _check_contract(self, trial: Trial) -> None:
+        trial = replace(
+            trial, html=None, history=None, trace=False, judges=False
+        )
+        workers = Workers([trial])
+        try:
+            workers.start(trial)
+            ended: list[tuple[Trial, TestResult]] = []
+            while not ended:
+                ended = list(workers.wait(_POLL_S))
+        finally:
+            workers.stop_all()
+        result = ended[0][1]
+        if result.status == GRADER_ERROR:
+            raise GraderError(result.observed)
+        if not result.passed:
+            raise BadSubmission(_describe_breach(result))
+
+    def _ended(self, trial: Trial, result: TestResult) -> None:
+        if result.status == NOT_RUN and result.observed:  # see NotApplicable
+            lab = next(
+                one
+                for one in self.grade.labs
+                if trial.name.startswith(f"{one.name}/")
+            )
+            lab.not_applicable[trial.name] = result.observed
+            result.was_run = False
+        super()._ended(trial, result)
+
+    def finish(self) -> int:
+        for lab in self.grade.labs:
+            lab.runs[0].tests = [
+                test
+                for test in lab.runs[0].tests
+                if test.name not in lab.not_applicable
+            ]
+        self._list_not_applicable()
+        if not self.grade.tests() and not self.grade.interrupted:
+            raise BadSubmission("no selected test is applicable to this node")
+        return super().finish()
+
+    def _list_not_applicable(self) -> None:
+        by_reason: dict[str, list[str]] = {}
+        for lab in self.grade.labs:
+            for name, reason in lab.not_applicable.items():
+                by_reason.setdefault(reason, []).append(name)
+        if by_reason:
+            self.report.line()
+            self.report.line(
+                "Not applicable, and left out of the maximum score:"
+            )
+        for reason, names in by_reason.items():
+            for line in textwrap.wrap(
+                f"{reason}: {', '.join(sorted(names))}",
+                _WIDTH,
+                initial_indent="  ",
+                subsequent_indent="    ",
+            ):
+                self.report.line(line)
+
+
+def _describe_breach(result: TestResult) -> str:
+    output = [line for lines in result.logs.values() for line in lines]
+    fields = (
+        ("expected", result.expected),
+        ("actual", result.observed),
+        ("hint", result.hint),
+        ("output", ("\n" + " " * 12).join(output[-_SHOWN_LINES:])),
+    )
+    return "\n".join(
+        [
+            f"the node breaks the contract in {result.rule}",
+            *(f"  {name:<9} {text}" for name, text in fields if text),
+        ]
+    )
