@@ -11,7 +11,7 @@ changed since.
   the interface of the kit that it was begun with, which labs/KIT names: its C files
   stay. If the newer kit has another interface, so do its headers and its assignment,
   and the newer headers, which the kit's own files need, lie in the lab's folder .today.
-- Tests that you have written for lab 12 stay.
+- Tests that you have written for lab 12 stay, and so does your answers.md.
 - Any other file that you have changed is replaced, and yours kept beside it as
   NAME.mine.
 - A file that you have not changed is replaced.
@@ -140,6 +140,10 @@ class Update:
         if mine is not None and digest(mine) != self.old.get(name) and \
                 name.endswith(".py") and f"{name[:-3]}.nodes" in self.new:
             return
+        # So are the written answers.
+        if mine is not None and digest(mine) != self.old.get(name) and \
+                _is_answers(name):
+            return
         if mine == content:
             self._write(name, content)  # its mode may be another
             return
@@ -228,6 +232,10 @@ def number_of(folder: pathlib.Path, files: Mapping[str, str]) -> str:
         number = "1.0"
     return "1.1" if number == "1.0" and "handout/runtime/host.h" in files \
         else number
+
+
+def _is_answers(name: str) -> bool:
+    return pathlib.PurePosixPath(name).match("labs/*/answers.md")
 
 
 def _by_number(lab: str) -> int:

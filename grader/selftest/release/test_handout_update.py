@@ -90,6 +90,13 @@ class Updating(unittest.TestCase):
             {"grader", "grader/tests", "labs", "labs/1-rpc", "labs/2-election",
              "my empty directory"})
 
+    def test_written_answers_stay_in_place(self):
+        name = "labs/1-rpc/answers.md"
+        self.write(name, "my answers\n")
+        self.run_update(self.packed("new", {**NEW, name: "questions\n"}))
+        self.assertEqual(self.tree()[name], "my answers\n")
+        self.assertNotIn(f"{name}.mine", self.tree())
+
     def test_a_lab_that_was_begun_stays_whole(self):
         self.write("labs/1-rpc/rpc.c", "my work\n")
         self.write("labs/1-rpc/same.c", "my other work\n")
