@@ -56,7 +56,7 @@ def parser() -> argparse.ArgumentParser:
     made.add_argument("--version", action="store_true",
                       help="print the version of the kit")
     for add_group in (_add_selection, _add_edit_loop, _add_running,
-                      _add_output, _add_staff):
+                      _add_output, _add_external, _add_staff):
         add_group(made)
     return made
 
@@ -90,9 +90,23 @@ def _check_conflicts(options: argparse.Namespace) -> None:
     given = {"--repeat": options.repeat > 1, "--failed": options.failed,
              "-x": options.fail_fast, "--watch": options.watch,
              "--replay": options.replay, "--bug": options.bug,
-             "--official": options.official, "--list": options.list}
+             "--official": options.official, "--list": options.list,
+             "--node": options.node is not None, "--history": options.history,
+             "--submission": options.submission, "--kit": options.kit,
+             "--sandbox": options.sandbox not in (None, NONE),
+             "--world sim": options.world == SIM,
+             "--processes": options.processes}
+    if options.history_format and not options.history:
+        raise UsageError("--history-format requires --history FILE")
+    if given["--node"] and options.official:
+        raise UsageError("--node cannot be combined with --official, because "
+                         "the command runs without a sandbox")
     for flag, others in (("--repeat", ("--replay", "--bug", "--official")),
                          ("--failed", ("--replay", "--bug", "--official")),
+                         ("--history", ("--repeat", "--bug")),
+                         ("--node", ("--submission", "--kit", "--sandbox",
+                                     "--world sim", "--processes", "--bug",
+                                     "--watch")),
                          ("-x", ("--bug", "--official")),
                          ("--watch", ("--bug", "--official", "--list"))):
         for other in others:
@@ -195,6 +209,19 @@ def _add_output(made: argparse.ArgumentParser) -> None:
         help="write the results as Gradescope's results.json")
     add("--trace-hash", action="store_true",
         help="add a hash of each simulated test's events to the JSON")
+
+
+def _add_external(made: argparse.ArgumentParser) -> None:
+    add = made.add_argument_group("other languages and tools").add_argument
+    add("--node", metavar="COMMAND",
+        help="start each node with this command instead of building a "
+             "submission; for labs 2, 3 and 5 (see docs/other-languages.md)")
+    add("--history", metavar="FILE", type=pathlib.Path,
+        help="write the client history of one test, for another "
+             "linearizability checker (see docs/checking.md)")
+    add("--history-format",
+        choices=("porcupine-kv", "jepsen-register", "conclave"),
+        help="the format for --history (default: porcupine-kv)")
 
 
 def _add_staff(made: argparse.ArgumentParser) -> None:

@@ -16,7 +16,6 @@ import json
 import os
 import pathlib
 import select
-import shutil
 import signal
 import socket
 import subprocess
@@ -87,7 +86,7 @@ class Player:
                                                  socket.SOCK_SEQPACKET)
         bench = self._bench
         words = bench.sandbox.wrap(
-            [_python(bench.sandbox), "-B", "-m", "conclave.hunting.play"],
+            [bench.sandbox.python, "-B", "-m", "conclave.hunting.play"],
             TOOL, readable=[_GRADER, bench.simulator.with_name(CHECKER)])
         with theirs:
             self._process = subprocess.Popen(
@@ -160,13 +159,6 @@ class Player:
         """What there is to say when the process itself has ended."""
         return GraderError("the process that runs hunts exited with "
                            f"status {self._process.wait()}")
-
-
-def _python(sandbox: Sandbox) -> str:
-    """What runs hunts. Behind a barrier it is the system's own: others may lie
-    where nobody else can read."""
-    own = sandbox and shutil.which("python3", path="/usr/bin:/bin")
-    return own or sys.executable
 
 
 def _read(file: Any) -> Found:
