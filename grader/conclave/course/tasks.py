@@ -22,7 +22,7 @@ _TASK = re.compile(r"\*\*(Task [^*]+?)\.?\*\*")
 _PART = re.compile(r"## (Part (\w+)\b[^\n(]*)")
 _COMMAND = re.compile(r"`grader/grade\s([^`]*)`")
 _CODE = re.compile(r"`([\w.]+)(?:\(\))?`")
-_MAX_PLACES = 3
+_MAX_PLACES = 4
 
 
 @dataclass(frozen=True)

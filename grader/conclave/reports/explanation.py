@@ -115,7 +115,7 @@ def fields(test: TestResult, lab: Optional[LabResult], workspace: Workspace,
         "steps": [] if test.trace else _steps(test, width),
         "hint": wrap(test.hint, width),
         "task": wrap(task, width),
-        "code": [] if test.location else code,
+        "start at": [] if test.location else code,
         "replay": [test.replay] if test.replay else [],
         "debug": _debug_command(test, workspace),
         "timeline": [short_path(workspace.pages / test.page)]
