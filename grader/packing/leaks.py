@@ -61,7 +61,8 @@ def secrets(solution: pathlib.Path) -> Dict[str, str]:
 def _secret_lines(solution: pathlib.Path) -> Iterator["tuple[str, List[str]]"]:
     for path in sorted(solution.glob("*/*.c")):
         yield _name(solution, path), list(_regions(path.read_text()))
-    for path in sorted((solution / "hidden").rglob("*.py")):
+    for path in sorted([*(solution / "hidden").rglob("*.py"),
+                        *solution.glob("python-node/*.py")]):
         yield _name(solution, path), [
             line for line in path.read_text().splitlines()
             if not _IMPORT.match(line)]

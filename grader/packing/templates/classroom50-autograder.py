@@ -15,7 +15,7 @@ with tempfile.TemporaryDirectory() as kit:
     subprocess.run(["tar", "xf", str(here / "kit.tar.gz"), "-C", kit],
                    check=True)
     if subprocess.run(["sh", "grader/needs"], cwd=kit).returncode:
-        sys.exit("::error::this runner lacks what Conclave needs")
+        sys.exit("::error::this runner lacks a tool that Conclave needs")
     status = subprocess.run(
         [sys.executable, "-B", "-m", "classroom.drive", "classroom50",
          str(labs if labs.is_dir() else checkout), str(checkout)], cwd=kit,

@@ -7,7 +7,7 @@ sh grader/needs
 # The strongest sandbox that grading knows; without it the next best is taken.
 if command -v apt-get >/dev/null && ! command -v bwrap >/dev/null; then
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q bubblewrap ||
-        echo "no bubblewrap: submissions run as another user instead"
+        echo "bubblewrap is not available; submissions will run as another user"
 fi
 # What every submission shares is compiled now, once.
 make tools sim kit confine

@@ -184,9 +184,10 @@ class Package(unittest.TestCase):
         self.assertEqual(tops, {
             ".clang-format", ".devcontainer", ".gitattributes", ".gitignore",
             ".kit", "Containerfile", "Makefile", "README.md", "VERSION",
-            "docs", "grader", "handout", "labs"})
+            ".vscode", "cluster.conf", "docs", "grader", "handout", "labs"})
         staff = ("grader/selftest/", "grader/classroom/", "grader/packing/",
                  "grader/grade-class", "grader/bake-off", "grader/skeleton.py",
+                 "grader/manual/",
                  "grader/setup.cfg", "docs/instructor.md", "docs/teaching.md",
                  "docs/handing-out.md", "docs/spreading.md", "docs/sandbox.md",
                  "docs/bake-off.md", "docs/contributing.md", "docs/courses/",
@@ -196,7 +197,9 @@ class Package(unittest.TestCase):
         # A new file must be listed either for students or for the staff.
         self.assertEqual([name for name in sorted(tracked(ROOT))
                           if name not in self.files
-                          and not name.startswith(staff)], [])
+                          and not name.startswith(staff)
+                          and name.replace("grader/editor/", ".")
+                          not in self.files], [])
         self.assertNotEqual(self.files["README.md"].content,
                             (ROOT / "README.md").read_bytes())
 
