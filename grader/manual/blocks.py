@@ -1,0 +1,210 @@
+"""Fills the generated blocks of the manual.
+
+    <!-- generated: NAME ARGUMENT -->
+    ...
+    <!-- end -->
+
+In a table with a Meaning column, the code supplies the rows, and the page keeps
+the meanings. A new key or field is an error until the page has a row for it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import importlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from typing import Any, Callable, Dict, Iterable, List, Sequence
+from unittest import mock
+
+from conclave.bugs import planted
+from conclave.common import failure
+from conclave.course import discover, raft_rules, results
+from conclave.submissions.build import build_word
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SAMPLE_BUG = "votes-twice"
+SAMPLE_TEST = "election/one_vote_a_term"
+_BLOCK = re.compile(
+    r"(<!-- generated: (\w+)(?: ([\w.]+))? -->\n)(.*?)(<!-- end -->)", re.S)
+_ENV = {**os.environ, "MAKEFLAGS": "", "COLUMNS": "100", "NO_COLOR": "1",
+        "CONCLAVE_COURSE": "", "CONCLAVE_MEMORY_CHECKS": "0"}
+
+
+class Undocumented(Exception):
+    """The code has a name that its table in the manual lacks."""
+
+
+def stale_pages() -> Dict[pathlib.Path, str]:
+    """The new text of each page whose blocks are out of date."""
+    stale = {}
+    for path in [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))]:
+        text = path.read_text(encoding="utf-8")
+        new = _BLOCK.sub(lambda block: block[1] + _GENERATORS[block[2]](
+            block[3], block[4]) + block[5], text)
+        if new != text:
+            stale[path] = new
+    return stale
+
+
+def _table(head: Sequence[str], rows: Iterable[Sequence[Any]]) -> str:
+    def line(cells: Iterable[Any]) -> str:
+        return "| " + " | ".join(" ".join(str(cell).split())
+                                 .replace("|", "\\|") for cell in cells) + " |\n"
+
+    return line(head) + "|---" * len(head) + "|\n" + "".join(map(line, rows))
+
+
+def _with_meanings(head: Sequence[str], rows: Iterable[Sequence[Any]],
+                   old: str) -> str:
+    meanings = dict(re.findall(r"^\| `(\w+)` \|(?:.*\|)? (.+) \|$", old, re.M))
+    filled = []
+    for name, *cells in rows:
+        if name not in meanings:
+            raise Undocumented(f"add a row for `{name}`, with its meaning, to "
+                               f"the table that starts with '{old[:60]}'")
+        filled.append([f"`{name}`", *cells, meanings[name]])
+    return _table([*head, "Meaning"], filled)
+
+
+def _make(*targets: str) -> str:
+    return subprocess.run(
+        ["make", "--no-print-directory", "-s", *targets], cwd=ROOT, env=_ENV,
+        check=True, text=True, stdout=subprocess.PIPE).stdout
+
+
+def _parser_of(module: str) -> argparse.ArgumentParser:
+    """The parser that a command's main() builds."""
+    found: List[argparse.ArgumentParser] = []
+
+    def stop(parser: argparse.ArgumentParser, *_: Any) -> None:
+        found.append(parser)
+        raise SystemExit
+
+    with mock.patch.multiple(argparse.ArgumentParser, parse_known_args=stop,
+                             parse_known_intermixed_args=stop), \
+            contextlib.suppress(SystemExit):
+        importlib.import_module(module).main([])
+    return found[0]
+
+
+def _options(module: str, _: str) -> str:
+    parser = _parser_of(module)
+    rows = []
+    for action in parser._actions:
+        if action.help == argparse.SUPPRESS or action.dest == "help":
+            continue
+        value = action.metavar or "|".join(map(str, action.choices or ())) or (
+            "" if action.nargs == 0 else action.dest.upper())
+        usage = f"{', '.join(action.option_strings)} " + (
+            value if isinstance(value, str) else " ".join(value))
+        default = "depends on the CPUs" if action.dest == "jobs" \
+            else action.default
+        rows.append([f"`{usage.strip().replace('%%', '%')}`",
+                     (action.help or "") % {"default": default}])
+    epilog = f"\n```text\n{parser.epilog.strip()}\n```\n" \
+        if parser.epilog else ""
+    return (" ".join((parser.description or "").split()) + "\n\n"
+            + _table(["Argument", "Meaning"], rows) + epilog)
+
+
+def _targets(_: str, __: str) -> str:
+    # Packages without lab 12 drop every line that mentions it.
+    text = re.sub(r"(?m)^(  hunt .*)", r"\1 (lab 12)", _make("help"))
+    return f"```text\n{text}```\n"
+
+
+def _configuration(_: str, old: str) -> str:
+    source = (ROOT / "handout/runtime/config.c").read_text(encoding="utf-8")
+    constants = dict(re.findall(r"^#define (\w+) +([^/\n]+)", source, re.M))
+
+    def value(expression: str) -> int:
+        product, _, shift = constants.get(expression, expression) \
+            .strip("() ").replace("u", "").partition("<<")
+        number = 1
+        for factor in product.split("*"):
+            number *= int(factor)
+        return number << int(shift or 0)
+
+    return _with_meanings(["Key", "Default", "Range"], (
+        [name, value(default), f"{value(low)} to {value(high)}"]
+        for name, low, high, default in re.findall(
+            r"^    NUMBER\((\w+), (.+), (.+), (.+)\),", source, re.M)), old)
+
+
+def _rules(_: str, __: str) -> str:
+    _make("sim")
+    sim = ROOT / build_word() / (os.environ.get("FLAVOUR") or "release") / "sim"
+    groups = [("Raft and the simulator", list(raft_rules.known_to(sim).values()))]
+    groups += [(course.lab.title, list(course.lab.rules))
+               for course in discover.load_all(ROOT / "labs")]
+    return "\n".join(f"## {title}\n\n" + _table(
+        ["Rule", "Requirement", "Source", "Hint"],
+        ([f"`{rule.name}`", rule.says, rule.source, rule.hint]
+         for rule in rules)) for title, rules in groups if rules)
+
+
+def _fields(level: str, old: str) -> str:
+    test = results.TestResult("", "", "", "", results.OWN, 0, 0, "",
+                              trace_hash="0", runs=2)
+    lab = results.LabResult("", "", {}, [results.Run(results.OWN, [])],
+                            not_applicable={"": ""})
+    samples: Dict[str, Any] = {"grade": results.Grade([], 0, ""), "lab": lab,
+                               "test": test}
+    return _with_meanings(
+        ["Field"], ([name] for name in samples[level].as_json()), old)
+
+
+def _statuses(_: str, old: str) -> str:
+    return _with_meanings(["Status"], (
+        [value] for name, value in vars(failure).items()
+        if name.isupper() and value == name.lower()), old)
+
+
+def _labs(_: str, __: str) -> str:
+    courses = discover.load_all(ROOT / "labs") + \
+        discover.load_hunt(ROOT / "labs")
+    numbers = {course.lab.name: course.lab.number for course in courses}
+    return _table(["Lab", "Hours", "Points", "Builds on"], (
+        [f"[{course.lab.number}. {course.lab.title.rpartition(': ')[2]}]"
+         f"(labs/{course.lab.folder}/README.md)"
+         + " (elective)" * course.lab.elective,
+         course.lab.hours.replace("-", "–"), sum(course.points().values()),
+         "".join(f"lab {numbers[name]}" for name in course.lab.stages[-2:-1])]
+        for course in courses))
+
+
+def grade_sample_bug(*options: str) -> str:
+    """Grades a student whose node votes twice, and returns the report."""
+    with tempfile.TemporaryDirectory(prefix="cv-manual-") as directory:
+        labs = pathlib.Path(directory) / "labs"
+        bug = planted.load(planted.path_of(ROOT / "solution", SAMPLE_BUG))
+        planted.plant(bug, ROOT, labs)
+        shutil.copytree(ROOT / "solution" / "1-rpc", labs / "1-rpc")
+        return subprocess.run(
+            [sys.executable, "grader/grade", "election", "--submission",
+             str(labs), "--only", SAMPLE_TEST, "--world", "sim", *options],
+            cwd=ROOT, env=_ENV, text=True,
+            stdout=subprocess.PIPE).stdout.replace(str(labs), "labs")
+
+
+def _failure(_: str, __: str) -> str:
+    lines: List[str] = grade_sample_bug().splitlines()
+    start = next(at for at, line in enumerate(lines)
+                 if line.startswith(f"FAILED {SAMPLE_TEST}"))
+    end = next(at for at, line in enumerate(lines) if at > start
+               and line.startswith("  hint"))
+    replay = [line for line in lines if line.startswith("  replay")]
+    return "```text\n" + "\n".join(lines[start:end] + replay) + "\n```\n"
+
+
+_GENERATORS: Dict[str, Callable[[str, str], str]] = {
+    "options": _options, "targets": _targets, "configuration": _configuration,
+    "rules": _rules, "fields": _fields, "statuses": _statuses, "labs": _labs,
+    "failure": _failure}

@@ -1,0 +1,76 @@
+"""`make pictures`: takes the manual's screenshots from the real pages.
+
+It drives the self-tests' headless browser. To take only some pictures, name
+them: python3 -m manual.pictures demo timeline class
+"""
+
+from __future__ import annotations
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from typing import Callable, Dict
+
+from browser import Browser  # type: ignore[import]
+from demo_driver import Demo  # type: ignore[import]
+
+from .blocks import ROOT, grade_sample_bug
+
+IMAGES = ROOT / "docs" / "images"
+SETTLE_S = 2.0  # for animations, and for messages to fill the page
+
+
+def _shoot(address: str, name: str, height: int,
+           prepare: Callable[[], None] = lambda: None) -> None:
+    with Browser(1440, height) as browser:
+        browser.dark(False)
+        browser.open(address)
+        prepare()
+        time.sleep(SETTLE_S)
+        browser.picture(IMAGES / f"{name}.png")
+
+
+def _demo(scratch: pathlib.Path) -> None:
+    demo = Demo(scratch / "data")
+    try:
+        address = demo.until(r"(http://127\.0\.0\.1:\S+)")[1]
+        _shoot(address, "demo", 760, lambda: demo.type(
+            "set color blue", "set shape round", "kill leader", "set size 3"))
+    finally:
+        demo.kill()
+
+
+def _timeline(scratch: pathlib.Path) -> None:
+    grade_sample_bug("--html", str(scratch))
+    _shoot(next(scratch.glob("election-*.html")).as_uri(), "timeline", 760)
+
+
+def _class(scratch: pathlib.Path) -> None:
+    """Grades lab 1 of a small made-up class."""
+    subprocess.run([sys.executable, ROOT / "grader/selftest/make_class.py",
+                    "class", "--small"], cwd=scratch, check=True)
+    subprocess.run([sys.executable, ROOT / "grader/grade-class", "class",
+                    "--out", "results", "--lab", "rpc", "--world", "sim",
+                    "--twice", "0"], cwd=scratch)
+    _shoot((scratch / "results" / "index.html").as_uri(), "class", 900)
+
+
+def main() -> int:
+    pictures: Dict[str, Callable[[pathlib.Path], None]] = {
+        "demo": _demo, "timeline": _timeline, "class": _class}
+    for name in sys.argv[1:] or pictures:
+        with tempfile.TemporaryDirectory(prefix="cv-picture-") as scratch:
+            try:
+                pictures[name](pathlib.Path(scratch))
+            except unittest.SkipTest as error:
+                print(f"make pictures: {error}", file=sys.stderr)
+                return 1
+        print(f"wrote docs/images/{name}.png")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

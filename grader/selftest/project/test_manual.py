@@ -1,0 +1,16 @@
+"""The generated parts of the manual agree with the code."""
+
+import unittest
+
+from manual import blocks
+
+
+class Manual(unittest.TestCase):
+    def test_no_page_is_stale(self):
+        self.assertEqual([path.name for path in blocks.stale_pages()], [],
+                         "run `make docs`")
+
+    def test_a_new_key_needs_a_meaning(self):
+        page = (blocks.ROOT / "docs" / "configuration.md").read_text()
+        with self.assertRaisesRegex(blocks.Undocumented, "heartbeat_ms"):
+            blocks._configuration("", page.replace("| `heartbeat_ms` |", "|"))
