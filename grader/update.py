@@ -63,16 +63,16 @@ def read_manifest(folder: pathlib.Path) -> Dict[str, str]:
     try:
         lines = (folder / MANIFEST).read_text(encoding="utf-8").splitlines()
     except OSError:
-        raise Trouble(f"{folder} is not an unpacked kit: it has no "
-                      f"{MANIFEST}") from None
+        raise Trouble(f"{folder} is not an unpacked kit: the file {MANIFEST} "
+                      "is missing") from None
     found = {}
     for line in lines:
         value, _, name = line.partition("  ")
         path = pathlib.PurePosixPath(name)
         if len(value) != 64 or not name or path.is_absolute() or \
                 ".." in path.parts:
-            raise Trouble(f"{folder / MANIFEST} is damaged: '{line[:60]}' is "
-                          "no line of it; unpack the kit again")
+            raise Trouble(f"{folder / MANIFEST} is damaged: the line "
+                          f"'{line[:60]}' is invalid. Unpack the kit again")
         found[name] = value
     return found
 
@@ -154,14 +154,15 @@ class Update:
             beside = self._beside(name, ".mine", mine)
             self._write(name, content)
             self.replaced += 1
-            self.told.append(f"{name} was changed by you: it is the kit's "
-                             f"again, and yours is {beside}")
+            self.told.append(f"You had changed {name}. It was replaced by the "
+                             f"kit's version, and yours was saved as {beside}")
 
     def _content(self, name: str) -> bytes:
         """Of a file of the new kit."""
         content = self._read(self.kit, name)
         if content is None or digest(content) != self.new[name]:
-            raise Trouble(f"the kit's {name} is damaged: fetch the kit again")
+            raise Trouble(f"the file {name} in the new kit is damaged; download "
+                          "the kit again")
         return content
 
     def _take_away(self, name: str) -> None:
@@ -172,8 +173,8 @@ class Update:
             (self.into / name).unlink()
             self.replaced += 1
         else:
-            self.told.append(f"{name} is in the kit no more; it stays, since "
-                             "you have changed it")
+            self.told.append(f"{name} is no longer part of the kit. It was kept "
+                             "because you had changed it")
 
     def _remove_empty_directories(self, name: str) -> None:
         """Removes the directories above a removed file, while they hold nothing
@@ -220,7 +221,8 @@ class Update:
                 continue
             path.write_bytes(content)
             return beside
-        raise Trouble(f"{name}{ending}.99 exists: clear up, and try again")
+        raise Trouble(f"{name}{ending}.99 already exists; delete some of these "
+                      "backup files and try again")
 
 
 def number_of(folder: pathlib.Path, files: Mapping[str, str]) -> str:
@@ -249,9 +251,10 @@ def goes_on(begun: Mapping[str, str]) -> List[str]:
         labs = [str(_by_number(lab)) for lab in begun if begun[lab] == kit]
         several = len(labs) > 1
         names = " and ".join([", ".join(labs[:-1]), labs[-1]][not several:])
-        said.append(f"Lab{'s' * several} {names} {'were' if several else 'was'} "
-                    f"begun with kit {kit} and {'go' if several else 'goes'} on "
-                    "with its interface. You need not change anything.")
+        said.append(f"Lab{'s' * several} {names} "
+                    f"{'were' if several else 'was'} started with kit {kit} "
+                    "and will keep that kit's headers. You do not need to change "
+                    "anything.")
     return said
 
 
@@ -266,15 +269,16 @@ def unpack(archive: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
                 path = pathlib.PurePosixPath(one.name)
                 if not (one.isreg() or one.isdir()) or path.is_absolute() or \
                         ".." in path.parts:
-                    raise Trouble(f"{archive} is no kit: it holds {one.name}")
+                    raise Trouble(f"{archive} is not a kit: it contains the "
+                                  f"link, device or unsafe path {one.name}")
             for one in members:
                 _extract(tar, one, into)
     except (OSError, EOFError, tarfile.TarError) as error:
-        raise Trouble(f"{archive} cannot be unpacked: {error}") from error
+        raise Trouble(f"cannot unpack {archive}: {error}") from error
     tops = list(into.iterdir())
     if len(tops) != 1 or not (tops[0] / MANIFEST).is_file():
-        raise Trouble(f"{archive} is no kit: it should hold one folder with a "
-                      f"{MANIFEST}")
+        raise Trouble(f"{archive} is not a kit: it must contain one directory "
+                      f"with a {MANIFEST} file")
     return tops[0]
 
 
@@ -293,12 +297,12 @@ def _extract(tar: tarfile.TarFile, member: tarfile.TarInfo,
 def lay_over(kit: pathlib.Path, into: pathlib.Path) -> None:
     """Does it, and says what it did."""
     if kit.resolve() == into.resolve():
-        raise Trouble("the newer kit and this folder are the same")
+        raise Trouble("the new kit and the directory to update are the same")
     update = Update(kit, into)
     update.run()
     version = (kit / "VERSION").read_text().strip()
-    print(f"This is version {version} now: {update.replaced} files are new, "
-          "or gone.")
+    print(f"Updated to version {version}: {update.replaced} files were added, "
+          "replaced or removed.")
     for sentence in goes_on(update.begun):
         print(sentence)
     for sentence in update.told:
@@ -307,11 +311,11 @@ def lay_over(kit: pathlib.Path, into: pathlib.Path) -> None:
 
 def main(words: Optional[Sequence[str]] = None) -> int:
     parser = argparse.ArgumentParser(
-        description="Lays a newer kit over a student's work.")
+        description="Updates the kit and keeps your work.")
     parser.add_argument("kit", type=pathlib.Path,
-                        help="its tar file, or the folder it was unpacked to")
+                        help="the new kit: a tar file or an unpacked directory")
     parser.add_argument("--into", type=pathlib.Path, default=ROOT,
-                        help="the folder with the work (default: this one)")
+                        help="the directory with your work (default: this one)")
     args = parser.parse_args(words)
     try:
         read_manifest(args.into)
@@ -319,7 +323,7 @@ def main(words: Optional[Sequence[str]] = None) -> int:
             lay_over(args.kit, args.into)
             return 0
         if not args.kit.is_file():
-            raise Trouble(f"there is no {args.kit}")
+            raise Trouble(f"{args.kit} does not exist")
         with tempfile.TemporaryDirectory() as folder:
             kit = unpack(args.kit, pathlib.Path(folder))
             return subprocess.call(
@@ -329,8 +333,8 @@ def main(words: Optional[Sequence[str]] = None) -> int:
         print(f"update: {error}", file=sys.stderr)
         return 2
     except OSError as error:
-        print(f"update: {error}; nothing is lost: do it again when that is "
-              "put right", file=sys.stderr)
+        print(f"update: {error}. Your work is safe; fix this and run the update "
+              "again", file=sys.stderr)
         return 2
 
 

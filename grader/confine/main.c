@@ -31,17 +31,17 @@
 #define MAX_PLACES   128 /* paths and ports named */
 
 static const char usage[] =
-    "usage: confine [option ...] -- PROGRAM [WORD ...]\n"
-    "  --user UID        become this user, who is nobody else\n"
-    "  --read PATH       may be read and run; nothing else can be\n"
-    "  --write PATH      may be changed, too\n"
-    "  --ports           no TCP port is in reach but those named\n"
-    "  --bind PORT       may be listened at\n"
-    "  --connect PORT    may be connected to\n"
+    "usage: confine [option ...] -- PROGRAM [ARGUMENT ...]\n"
+    "  --user UID        run as this user\n"
+    "  --read PATH       allow reading and executing only such paths\n"
+    "  --write PATH      allow writing to this path too\n"
+    "  --ports           allow only the TCP ports named below\n"
+    "  --bind PORT       allow listening on this port\n"
+    "  --connect PORT    allow connecting to this port\n"
     "  --limit WHAT=N    as, core, cpu, data, fsize, nofile or nproc\n"
-    "  --node            no other process, no signal, no way round the host\n"
-    "  --tool            nothing that administers the machine\n"
-    "  --probe           say what the kernel offers, and run nothing\n";
+    "  --node            forbid new processes, signals and shared memory\n"
+    "  --tool            forbid administrative system calls\n"
+    "  --probe           print what the kernel supports, and exit\n";
 
 enum place_kind { PLACE_READ, PLACE_WRITE, PLACE_BIND, PLACE_CONNECT };
 
@@ -103,7 +103,7 @@ static void set_limit(const char *word)
             fail("limit ", word);
         return;
     }
-    refuse("no such limit: ", word);
+    refuse("unknown limit: ", word);
 }
 
 static void add_place(struct order *order, enum place_kind kind,
@@ -134,7 +134,7 @@ static void build_fence(const struct order *order, struct fence *fence)
 {
     *fence = fence_new(order->has_files, order->has_ports);
     if (fence->fd < 0 && fence->abi > 0)
-        fail("no fence", "");
+        fail("cannot create the Landlock rules", "");
     for (size_t i = 0; i < order->count; i++) {
         const char *name = order->places[i].name;
         enum place_kind kind = order->places[i].kind;
@@ -147,7 +147,7 @@ static void build_fence(const struct order *order, struct fence *fence)
                                  kind == PLACE_BIND ? FENCE_BIND
                                                     : FENCE_CONNECT);
         if (outcome != 0)
-            fail("cannot be left in reach: ", name);
+            fail("cannot allow access to ", name);
     }
 }
 
@@ -157,7 +157,7 @@ static void become(long user)
 
     if (setgroups(0, NULL) != 0 || setresgid(id, id, id) != 0 ||
         setresuid(id, id, id) != 0)
-        fail("cannot become another user", "");
+        fail("cannot switch to the other user", "");
 }
 
 _Noreturn static void run(const struct order *order, char **words)
@@ -173,12 +173,12 @@ _Noreturn static void run(const struct order *order, char **words)
         fail("no_new_privs", "");
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* another user's is forgotten */
     if (fence_close(&fence) != 0)
-        fail("the fence cannot be closed", "");
+        fail("cannot apply the Landlock rules", "");
     if ((order->is_node && calls_of_node() != 0) ||
         (order->is_tool && calls_of_tool() != 0))
-        fail("no filter of system calls", "");
+        fail("cannot install the system call filter", "");
     execv(words[0], words);
-    fail("cannot be run: ", words[0]);
+    fail("cannot run ", words[0]);
 }
 
 /* Whether a filter can be installed: tried in a child. */
@@ -225,7 +225,7 @@ static void obey(struct order *order, int code)
     case OPTION_USER:
         order->user = atol(optarg);
         if (order->user <= 0)
-            refuse("no such user: ", optarg);
+            refuse("invalid user ID: ", optarg);
         break;
     case OPTION_READ:
         add_place(order, PLACE_READ, optarg);
@@ -252,7 +252,7 @@ static void obey(struct order *order, int code)
         order->is_tool = true;
         break;
     default:
-        refuse("that is not how it is called", "");
+        refuse("invalid option; see the usage below", "");
     }
 }
 
@@ -269,6 +269,6 @@ int main(int argc, char **argv)
         obey(&order, code);
     }
     if (optind == argc)
-        refuse("what is to be run?", "");
+        refuse("the program to run is missing", "");
     run(&order, argv + optind);
 }

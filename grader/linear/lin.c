@@ -59,7 +59,7 @@ static char *tell(const struct lin_call *call)
         why_word(text, word->bytes, word->len_bytes);
     }
     if (call->return_us == LIN_NEVER)
-        fprintf(text, " (no answer)");
+        fprintf(text, " (no reply)");
     for (size_t i = 0; call->return_us != LIN_NEVER && i < call->answer_count;
          i++) {
         const struct lin_word *word = &call->answer[i];
@@ -262,7 +262,8 @@ enum lin_verdict lin_check(struct lin *lin, uint64_t steps_max)
             verdict = found;
     }
     if (verdict == LIN_UNKNOWN)
-        fprintf(lin->why, "unknown: the search was given up after %llu steps\n",
+        fprintf(lin->why,
+                "unknown: the search reached its limit after %llu steps\n",
                 (unsigned long long)steps_max);
     fclose(lin->why);
     free(members);

@@ -398,13 +398,13 @@ const char *lin_error(int code)
 {
     switch (code) {
     case LIN_E_REQUEST:
-        return "no such request, or words that do not fit it";
+        return "unknown request, or wrong arguments for it";
     case LIN_E_ANSWER:
-        return "an answer that this request never has";
+        return "this request cannot have this reply";
     case LIN_E_TIME:
-        return "no times, or an answer before its request";
+        return "the times are missing, or the reply is earlier than the call";
     case LIN_E_SIZE:
-        return "longer than the checker's limits";
+        return "the line is too long for the checker";
     }
     return "no error";
 }

@@ -141,12 +141,12 @@ static const char *read_preface(struct stream *stream)
     if (memcmp(stream->preface, "CNCLAVE1", 8) != 0)
         return "its first 8 bytes are not CNCLAVE1";
     if (cluster != proxy->cluster)
-        return "its preface names another cluster";
+        return "its preface has the wrong cluster number";
     if (to != (uint32_t)proxy->nodes[stream->dialled].id)
-        return "its preface is meant for another node";
+        return "the `to` field of its preface is wrong";
     stream->dialler = from <= INT32_MAX ? proxy_place(proxy, (int)from) : -1;
     if (stream->dialler < 0 || stream->dialler == stream->dialled)
-        return "its preface does not come from a peer";
+        return "the `from` field of its preface is not a peer";
     return NULL;
 }
 
@@ -177,7 +177,7 @@ static void on_preface(uv_stream_t *end, ssize_t nread, const uv_buf_t *buf)
         dial(stream);
         return;
     }
-    record_mark(stream->proxy, "a stream to node %d was refused: %s",
+    record_mark(stream->proxy, "a connection to node %d was refused: %s",
                 stream->proxy->nodes[stream->dialled].id, error);
     stream_close(stream, true);
 }

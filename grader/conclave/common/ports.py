@@ -83,7 +83,7 @@ def _starts() -> List[int]:
 def claim(needed: int) -> PortBlock:
     """A block whose first `needed` ports are free. OSError if there is none."""
     if needed >= BLOCK_PORTS:
-        raise ValueError(f"a block has no {needed} ports")
+        raise ValueError(f"cannot fit {needed} ports in one block")
     for first in _starts():
         guard = listen(first)
         if guard is None:
@@ -91,8 +91,9 @@ def claim(needed: int) -> PortBlock:
         if all(is_free(port) for port in range(first + 1, first + 1 + needed)):
             return PortBlock(guard, first)
         guard.close()
-    raise OSError(f"no block of {needed} free ports between {LOWEST_PORT} and "
-                  f"{_top()}: close programs that listen there")
+    raise OSError(f"there are not {needed} consecutive free ports between "
+                  f"{LOWEST_PORT} and {_top()}; stop the programs that listen "
+                  "on them")
 
 
 def address(port: int) -> str:

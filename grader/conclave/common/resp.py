@@ -51,10 +51,9 @@ class _Budget:
         self.items -= 1
         self.bytes -= size
         if self.items < 0:
-            raise BadReply(f"a reply has more than {MAX_ITEMS} items")
+            raise BadReply(f"the reply has more than {MAX_ITEMS} items")
         if self.bytes < 0:
-            raise BadReply("a reply is longer than "
-                           f"{MAX_BULK_BYTES >> 20} MiB")
+            raise BadReply(f"the reply is longer than {MAX_BULK_BYTES >> 20} MiB")
 
 
 async def read_reply(reader: asyncio.StreamReader, depth: int = 0,
@@ -78,16 +77,17 @@ async def read_reply(reader: asyncio.StreamReader, depth: int = 0,
             return None
         return [await read_reply(reader, depth + 1, left)
                 for _ in range(count)]
-    raise BadReply(f"a reply begins with {line[:20]!r}")
+    raise BadReply(f"the reply begins with {line[:20]!r}, which is not a RESP "
+                   "type")
 
 
 async def _line(reader: asyncio.StreamReader) -> bytes:
     try:
         line = await reader.readuntil(b"\r\n")
     except asyncio.LimitOverrunError:
-        raise BadReply("a reply's line has no end") from None
+        raise BadReply("a line of the reply is too long") from None
     except asyncio.IncompleteReadError:
-        raise EOFError("the connection ended") from None
+        raise EOFError("the connection was closed") from None
     return line[:-2]
 
 
@@ -96,14 +96,15 @@ async def _bulk(reader: asyncio.StreamReader, size: int, left: _Budget
     if size < 0:
         return None
     if size > MAX_BULK_BYTES:
-        raise BadReply(f"a reply announces {size} bytes")
+        raise BadReply(f"the reply declares an invalid length of {size} bytes")
     left.take(size)
     try:
         data = await reader.readexactly(size + 2)
     except asyncio.IncompleteReadError:
-        raise EOFError("the connection ended") from None
+        raise EOFError("the connection was closed") from None
     if data[-2:] != b"\r\n":
-        raise BadReply("a reply's bytes do not end where they should")
+        raise BadReply("a string in the reply does not end with CRLF at its "
+                       "declared length")
     return data[:-2]
 
 
@@ -111,7 +112,7 @@ def _number(text: bytes) -> int:
     try:
         return int(text)
     except ValueError:
-        raise BadReply(f"a reply holds {text[:20]!r} for a number") from None
+        raise BadReply(f"the reply has {text[:20]!r} where a number is expected") from None
 
 
 class Connection:

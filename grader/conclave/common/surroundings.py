@@ -41,21 +41,20 @@ _PLAIN = re.compile(r"[\w./+@~-]+")  # a path that is one word to make
 _CGROUPS = pathlib.Path("/sys/fs/cgroup")
 _OF_COMPILERS = "CC", "CFLAGS", "LDFLAGS"
 _CURES = {
-    errno.ENOSPC: "the disk is full: make room in {where}, or take folders on "
-                  "another disk, with TMPDIR=DIR and BUILD=DIR",
-    errno.EDQUOT: "this user's share of the disk is used up: make room in "
-                  "{where}, or take folders on another disk, with TMPDIR=DIR "
-                  "and BUILD=DIR",
-    errno.EROFS: "{where} cannot be written to: copy the kit to a folder of "
-                 "your own, or name one for what is built with BUILD=DIR",
-    errno.EMFILE: "a process may not open enough files here: raise the limit "
-                  "(ulimit -n 1024)",
-    errno.ENFILE: "this machine has no more open files to give: end programs",
-    errno.ENOMEM: "this machine has no memory left: end programs, or give it "
-                  "more (ulimit -v; in a container --memory)",
-    errno.EAGAIN: "this user may not start enough processes: a test needs up "
-                  f"to {TASKS_OF_A_TEST}. Raise the limit (ulimit -u; in a "
-                  "container --pids-limit), or end other programs",
+    errno.ENOSPC: "the disk is full: free some space in {where}, or use another "
+                  "disk with TMPDIR=DIR and BUILD=DIR",
+    errno.EDQUOT: "your disk quota is used up: free some space in {where}, or use "
+                  "another disk with TMPDIR=DIR and BUILD=DIR",
+    errno.EROFS: "{where} is read-only: copy the kit to a writable directory, or "
+                 "choose a build directory with BUILD=DIR",
+    errno.EMFILE: "the limit on open files is too low: raise it with ulimit -n "
+                  "1024",
+    errno.ENFILE: "the system has too many open files: close other programs",
+    errno.ENOMEM: "this machine is out of memory: close other programs, or raise "
+                  "the limit (ulimit -v, or --memory for a container)",
+    errno.EAGAIN: "the process limit is too low: a test needs up to "
+                  f"{TASKS_OF_A_TEST} processes. Raise the limit (ulimit -u, or "
+                  "--pids-limit for a container), or close other programs",
 }
 _REFUSED = 80          # and errno: see grader/net/alloc.h
 _ROOM_BYTES = 8 << 20  # that a test's nodes write, and more
@@ -105,9 +104,9 @@ def _settle_folder() -> None:
         found = next(filter(fits, _others()), None)
         if found is None:
             raise Unfit(
-                f"temporary files go to {usual or 'no folder'}, where "
-                f"{_trouble_of(usual)}: set TMPDIR to a folder of yours that "
-                "is not mounted noexec and has no blanks in its name")
+                f"cannot use {usual or 'any directory'} for temporary files, because "
+                f"{_trouble_of(usual)}. Set TMPDIR to a writable directory that "
+                "is not mounted noexec and has no spaces in its name")
         usual = tempfile.tempdir = found
     if os.environ.get("TMPDIR", usual) != usual or usual != "/tmp":
         os.environ["TMPDIR"] = usual
@@ -135,11 +134,11 @@ def runs_nothing(folder: Union[str, pathlib.Path]) -> bool:
 
 def _trouble_of(folder: str) -> str:
     if not folder or not os.access(folder, os.W_OK | os.X_OK):
-        return "nothing can be written"
+        return "it is not writable"
     if runs_nothing(folder):
-        return "no program can be run (it is mounted noexec)"
+        return "it is mounted noexec"
     return "" if _PLAIN.fullmatch(folder) else \
-        "make cannot find a file (the name has blanks or signs)"
+        "make cannot handle the spaces or special characters in its name"
 
 
 # The clock
@@ -183,9 +182,9 @@ def jobs_that_fit(wanted: int) -> int:
 
 def no_room(left: int) -> str:
     """The sentence on too few processes."""
-    return (f"this user may start only {left} more processes, and a test "
-            f"needs up to {TASKS_OF_A_TEST}: raise the limit (ulimit -u; in a "
-            "container --pids-limit), or end other programs")
+    return (f"this user may start only {left} more processes, but a test needs "
+            f"up to {TASKS_OF_A_TEST}. Raise the limit (ulimit -u, or "
+            "--pids-limit for a container), or close other programs")
 
 
 def patiently(start: Callable[[], _Started]) -> _Started:
@@ -247,7 +246,7 @@ def settings() -> str:
     compilers; "" if there are none."""
     found = [f"{name}='{os.environ[name]}'" for name in _OF_COMPILERS
              if os.environ.get(name, "").strip() not in ("", "cc", "gcc")]
-    return (f" with {' '.join(found)}, which is set here: unset it, and try "
+    return (f" with {' '.join(found)} from your environment. Unset it and try "
             "again." if found else ".")
 
 

@@ -23,7 +23,7 @@ _WATCHDOG_CPU_S = 8.0      # it does so after 5 s of CPU time, and a little
 _IDLE_CPU_S = 0.05         # what a node may use that waits to be asked
 _BUSY_SHARE = 0.25         # CPU time per second of a node that may be looping
 _Self = TypeVar("_Self", bound="Client")
-_RULE = "a node answers its clients (handout/clients/client.h)"
+_RULE = "a node replies to its clients (handout/clients/client.h)"
 
 
 class Client:
@@ -48,11 +48,12 @@ class Client:
             connection = await within(_CONNECT_LIMIT_S,
                                       node.connect(text=cls.speaks_text))
         except asyncio.TimeoutError:
-            raise Failure(f"node {node.id} accepts clients",
+            raise Failure(f"node {node.id} accepts client connections",
                           "it did not accept a connection", rule=_RULE,
                           node=node.id) from None
         except OSError as error:
-            raise await _lost(node, process, f"refused a client ({error})")
+            raise await _lost(node, process, "refused a client connection "
+                                             f"({error})")
         return cls(node, process, connection)
 
     @property
@@ -90,7 +91,7 @@ class Client:
                          self._connection.ended())
         except asyncio.TimeoutError:
             raise Failure(f"node {self._node.id} closes the connection",
-                          "it left it open", rule=_RULE,
+                          "it left the connection open", rule=_RULE,
                           node=self._node.id) from None
         except OSError:
             return
@@ -103,17 +104,17 @@ class Client:
         try:
             return await within(limit_s, work)
         except BadReply as error:
-            raise Failure(f"an answer in {self.language}",
-                          f"node {self._node.id} answered {self._last} "
-                          f"otherwise: {error}", rule=_RULE,
+            raise Failure(f"a reply in {self.language}",
+                          f"node {self._node.id} sent a malformed reply to "
+                          f"{self._last}: {error}", rule=_RULE,
                           node=self._node.id) from None
         except asyncio.TimeoutError:  # first: later Pythons call it an OSError
             raise await _silent(self._node, self._process, self._last, limit_s,
                                 self._cpu_s) from None
         except (EOFError, OSError):
             raise await _lost(self._node, self._process,
-                              f"closed its client's connection instead of "
-                              f"answering {self._last}") from None
+                              "closed the client connection instead of replying "
+                              f"to {self._last}") from None
 
 
 class IdleClients:
@@ -140,8 +141,8 @@ class IdleClients:
 def pairs_in(reply: Any, node: int) -> Dict[str, Any]:
     """STATUS as a dict; digits in text are numbers."""
     if not isinstance(reply, list) or len(reply) % 2:
-        raise Failure("STATUS is answered by names and values",
-                      f"node {node} answered {describe_reply(reply)}",
+        raise Failure("STATUS returns an array of names and values",
+                      f"node {node} returned {describe_reply(reply)}",
                       node=node)
     words = [one.decode() if isinstance(one, bytes) else one for one in reply]
     return dict(zip(words[::2], map(_whole_number, words[1::2])))
@@ -161,7 +162,7 @@ async def _lost(node: "Node", process: "Life", what: str) -> Failure:
     while process.alive and not patience.over():
         await asyncio.sleep(POLL_S)
     if not process.alive and process.ending:
-        what += ": the test had stopped it"
+        what += ", because the test had stopped it"
     elif not process.alive and node.last_words:
         what += f": it {GAVE_UP}: {node.last_words}"
     return Failure(f"node {node.id} serves its clients",
@@ -171,25 +172,28 @@ async def _lost(node: "Node", process: "Life", what: str) -> Failure:
 async def _silent(node: "Node", process: "Life", command: str, limit_s: float,
                   cpu_s: float) -> Failure:
     """The Failure for an answer that did not come, with the likely reason."""
-    expected = f"node {node.id} answers {command}"
-    observed = f"node {node.id} did not answer within {limit_s:g} s"
+    expected = f"node {node.id} replies to {command}"
+    observed = f"node {node.id} did not reply within {limit_s:g} s"
     used_s = process.cpu_s() - cpu_s
     if process.paused:
         return Failure(expected, f"{observed}; the test had paused it",
                        rule=_RULE, node=node.id)
     if await _answers_ping(node):
-        return Failure(expected, f"{observed}, though it answers PING",
+        return Failure(expected, f"{observed}, although it replies to PING",
                        rule=_RULE, node=node.id,
-                       hint="The command's coroutine still waits for "
-                            "something: what should have woken it?")
+                       hint="The coroutine that handles the command is still "
+                            "waiting. Check that the event or condition it waits "
+                            "for is signaled.")
     if used_s < _BUSY_SHARE * limit_s:
-        return Failure(expected, f"{observed}, nor did it answer PING",
+        return Failure(expected, f"{observed}, and did not reply to PING either",
                        rule=_RULE, node=node.id)
     await _await_watchdog(process)
     used_s = process.cpu_s() - cpu_s
-    return Failure(expected, f"{observed} and used {used_s:.1f} s of CPU time "
-                   "meanwhile: it is busy in a loop", rule=_RULE,
-                   status=CRASHED, node=node.id)
+    return Failure(
+        expected,
+        f"{observed} and used {used_s:.1f} s of CPU time "
+        "in that period, so it is probably in a busy loop",
+        rule=_RULE, status=CRASHED, node=node.id)
 
 
 async def _await_watchdog(process: "Life") -> None:

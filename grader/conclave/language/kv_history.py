@@ -34,16 +34,17 @@ NOT_DONE = ("MOVED", "CLUSTERDOWN", "BUSY", "TOOLARGE", "NOSESSION",
 UNKNOWN = ("LOST", "OLDSEQUENCE")
 READS = ("GET", "GETM", "MGET", "EXISTS")
 _COUNTS = ("EXISTS", "DEL", "INCRBY", "APPEND")   # answered by a number
-_RULE = ("linearizability: each operation takes effect at one moment between "
-         "its call and its answer (Raft paper, section 8)")
-_HINT = ("Is a read answered by who does not know what others have written "
-         "since: a leader that was deposed, a copy that was left out? Is a "
-         "write done twice, or told to be done when it was not?")
+_RULE = ("linearizability: each operation appears to take effect at one instant "
+         "between its call and its reply (Raft paper, section 8)")
+_HINT = ("Check that a node with stale state, such as a deposed leader or a "
+         "replica that missed a write, cannot serve reads. Check also that no "
+         "write executes twice, or is acknowledged without taking effect.")
 _CPU_LIMIT_S = 60
 # An operation in the checker's explanation: its client, and when it was asked.
 _SUSPECT = re.compile(r"  client \d+ +(\d+\.\d+) s ")
-_ANSWERED = re.compile(r"Up to .*, answered at (\d+\.\d+) s, all is well")
-_NEVER_GIVEN = re.compile(r":(\d+): an answer that this request never has")
+_ANSWERED = re.compile("The history is linearizable until .*, which returned at "
+                       "(\d+\.\d+) s")
+_NEVER_GIVEN = re.compile(":(\d+): this request cannot have this reply")
 # How the bytes are written that do not stand for themselves between quotes.
 _ESCAPES = {byte: f"\\x{byte:02x}" for byte in range(256)
             if not 32 <= byte < 127}
@@ -116,14 +117,15 @@ class History:
         if status == 0:
             return []
         if status == 1:
-            return said[1:] or ["no order explains it"]
+            return said[1:] or ["no sequential order explains the history"]
         strange = _NEVER_GIVEN.search(" ".join(said))
         if strange:
-            raise Failure("each command gets an answer that it can have",
+            raise Failure("each command returns a reply that is possible for it",
                           lines[int(strange[1]) - 1].split(" ", 3)[3],
-                          hint="A version is above 0, and one key counts 0 or "
-                          "1. Is this the answer of another command?")
-        raise GraderError("the checker of histories gives no verdict: "
+                          hint="Versions must be positive, and a count for one "
+                               "key must be 0 or 1. Check whether this is the "
+                               "reply to a different command.")
+        raise GraderError("the linearizability checker gave no verdict: "
                           + " ".join(said))
 
 
@@ -136,17 +138,18 @@ def _ask(checker: pathlib.Path, lines: Sequence[str]) -> Tuple[int, List[str]]:
             reaper.limit_cpu(ran.pid, _CPU_LIMIT_S)
             said, _ = ran.communicate("\n".join([*lines, ""]).encode())
     except OSError as error:
-        raise GraderError(f"the checker of histories: {error}") from error
+        raise GraderError(f"cannot run the linearizability checker: {error}") from error
     return ran.returncode, said.decode(errors="replace").strip().splitlines()
 
 
 def failure_of(reasons: Sequence[str], hint: str) -> Failure:
     """What a test ends with when no store explains its history. hint: the test's
     own, if it has one."""
-    last = [line for line in reasons if line.startswith(("Up to ", "Then "))]
-    return Failure("one store, asked one operation after the other, could have "
-                   "given all these answers",
-                   "none could; the last steps of the story show why. "
+    last = [line for line in reasons if line.startswith(("The history is "
+                                                         "linearizable ", "After that, "))]
+    return Failure("the replies could have come from a single store that executes "
+                   "one operation at a time",
+                   "no such order exists; the last steps show why. "
                    + " ".join(last), rule=_RULE, hint=hint or _HINT)
 
 
@@ -181,8 +184,8 @@ def _line(one: Operation) -> str:
         return line
     replies = one.reply if is_multi else [one.reply]
     if not isinstance(replies, list) or len(replies) != len(commands):
-        raise Failure("EXEC is answered by a reply for each command",
-                      f"it was answered by {describe_reply(one.reply)}")
+        raise Failure("EXEC returns one reply for each command",
+                      f"it returned {describe_reply(one.reply)}")
     return f"{line} => " + " ; ".join(
         _answer(str(command[0]), command, reply)
         for command, reply in zip(commands, replies))
@@ -216,8 +219,9 @@ def _answer(name: str, request: Sequence[Word], reply: Any) -> str:
             (name == "GETM" and reply is None) or \
             (name in _COUNTS and isinstance(reply, int)):
         return _quoted(reply)
-    raise Failure(f"{name} is answered as handout/apps/kv/kv_front.c says",
-                  f"{' '.join(map(str, request))} was answered by "
+    raise Failure(f"{name} returns a reply of the form defined in "
+                  "handout/apps/kv/kv_front.c",
+                  f"{' '.join(map(str, request))} returned "
                   f"{describe_reply(reply)}")
 
 

@@ -95,9 +95,10 @@ class Log:
             made.outcome = "OK"
             made.index, made.term = reply
         elif not made.outcome:
-            raise Failure("PROPOSE is answered by [index, term], MOVED, "
-                          "CLUSTERDOWN, LOST or BUSY", f"node {node} answered "
-                          f"{describe_reply(reply)}", rule=_ANSWERS, node=node)
+            raise Failure(
+                "PROPOSE returns [index, term], MOVED, CLUSTERDOWN, LOST or BUSY",
+                f"node {node} returned {describe_reply(reply)}",
+                rule=_ANSWERS, node=node)
         return made
 
     async def confirm(self, node: int, timeout_s: Optional[float] = None,
@@ -109,9 +110,10 @@ class Log:
         if reply == b"OK" or reply == "OK":
             return "OK"
         if not made.outcome:
-            raise Failure("CONFIRM is answered by OK, MOVED, CLUSTERDOWN or "
-                          "LOST", f"node {node} answered "
-                          f"{describe_reply(reply)}", rule=_ANSWERS, node=node)
+            raise Failure(
+                "CONFIRM returns OK, MOVED, CLUSTERDOWN or LOST",
+                f"node {node} returned {describe_reply(reply)}",
+                rule=_ANSWERS, node=node)
         return made.outcome
 
     async def _ask(self, made: Proposal,
@@ -182,11 +184,12 @@ class Log:
     def _never_committed(self, data: bytes, tries: int, patience: Patience
                          ) -> Failure:
         last = self.proposals[-1] if self.proposals else None
-        said = f"; node {last.node} said last: {last.text or last.outcome}" \
+        said = (f"; the last reply, from node {last.node}, was "
+                f"{last.text or last.outcome}") \
             if last else ""
         return Failure(f"command {name_of(data)} is committed",
-                       f"in {patience.limit_s:g} s and {tries - 1} attempts no "
-                       f"node committed it{said}", rule=_PROMISE)
+                       f"no node committed it in {patience.limit_s:g} s and "
+                       f"{tries - 1} attempts{said}", rule=_PROMISE)
 
     # What nodes have applied
 
@@ -231,13 +234,14 @@ class Log:
                 await asyncio.sleep(POLL_S)
             if late:
                 raise Failure(
-                    f"node {late[0]} applies everything up to {top.shown}, "
-                    f"which node {top.node} said is committed at index "
-                    f"{top.index}", f"after {patience.limit_s:g} s it has "
-                    f"applied {self.reached(late[0])} entries",
+                    f"node {late[0]} applies all entries up to {top.shown}, "
+                    f"which node {top.node} reported as committed at index "
+                    f"{top.index}",
+                    f"after {patience.limit_s:g} s, it has "
+                    f"applied only {self.reached(late[0])} entries",
                     rule=_PROMISE, node=late[0])
         self.check_applied()
-        self._c.note(f"nodes {chosen} have applied all that was promised")
+        self._c.note(f"nodes {chosen} have applied every acknowledged command")
 
     def commands(self) -> List[bytes]:
         """The commands that take effect, in the order of the log: what was
@@ -275,20 +279,24 @@ def _check_fate(made: Proposal, book: Dict[int, Tuple[int, Act]],
     """What became of a proposal is what its proposer was told."""
     found = where.get((made.data[:HEAD_BYTES], len(made.data)), [])
     if len(found) > 1:
-        raise Failure(f"command {made.shown}, proposed once, takes effect once",
+        raise Failure(f"command {made.shown} was proposed once, so it is applied "
+                      "at most once",
                       f"it was applied at indexes {found[0]} and {found[1]}",
                       rule=_ONCE)
     if found and made.outcome in _NOT_TAKEN:
-        raise Failure(f"command {made.shown} is in no log: node {made.node} "
-                      f"answered {made.outcome}, which says that it was not "
-                      "taken", f"it was applied at index {found[0]}",
-                      rule=_ANSWERS)
+        raise Failure(
+            f"command {made.shown} is never applied, because node "
+            f"{made.node} rejected it with {made.outcome}",
+            f"it was applied at index {found[0]}",
+            rule=_ANSWERS)
     if made.ok and made.index in book:
         _, act = book[made.index]
         if found != [made.index] or act.term != made.term:
             raise Failure(
-                f"command {made.shown} takes effect at index {made.index} of "
-                f"term {made.term}: node {made.node} said that it is committed "
-                "there", f"applied at index {made.index} was "
-                f"{name_of(act.head) if act.size else 'a no-op'} of term "
-                f"{act.term}", rule=_PROMISE, node=made.node)
+                f"command {made.shown} is applied at index {made.index} with "
+                f"term {made.term}, where node {made.node} reported it as "
+                "committed",
+                f"the entry applied at index {made.index} was "
+                f"{name_of(act.head) if act.size else 'a no-op'} of "
+                f"term {act.term}",
+                rule=_PROMISE, node=made.node)

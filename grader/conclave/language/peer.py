@@ -69,13 +69,14 @@ class PeerStream:
                 "it sent nothing", rule=_PROTOCOL, node=self.other) from None
         except EOFError:
             raise Failure(
-                f"node {self.other} keeps its stream with node {self.seat} "
-                "open and sends a frame", "it closed the stream",
+                f"node {self.other} keeps its connection to node {self.seat} "
+                "open and sends a frame", "it closed the connection",
                 rule=_PROTOCOL, node=self.other) from None
         except frames.BadBytes as error:
-            raise Failure("frames as docs/protocol.md draws them",
-                          f"node {self.other} sent bytes that are none: "
-                          f"{error}", rule=_PROTOCOL, node=self.other) from None
+            raise Failure(
+                "frames in the format of docs/protocol.md",
+                f"node {self.other} sent a malformed frame: {error}",
+                rule=_PROTOCOL, node=self.other) from None
 
     async def recv_of(self, kind: str, limit_s: Optional[float] = None
                       ) -> Frame:
@@ -116,8 +117,8 @@ class PeerStream:
         except EOFError:
             return
         except asyncio.TimeoutError:
-            raise Failure(f"node {self.other} closes the stream",
-                          "it left it open", rule=_PROTOCOL,
+            raise Failure(f"node {self.other} closes the connection",
+                          "it left the connection open", rule=_PROTOCOL,
                           node=self.other) from None
 
     @property
@@ -154,8 +155,8 @@ class Peer:
             return await within(limit_s or PROGRESS_LIMIT_S,
                                 self._next_live(frm))
         except asyncio.TimeoutError:
-            raise Failure(f"node {frm} opens a stream to node {self.id}",
-                          "it opened none", node=frm,
+            raise Failure(f"node {frm} connects to node {self.id}",
+                          "it did not connect", node=frm,
                           rule="labs/1-rpc/rpc.h, rpc_start") from None
 
     async def _next_live(self, frm: int) -> PeerStream:
@@ -201,7 +202,7 @@ class RealPeer(Peer):
             writer.close()
             return
         except (OSError, frames.BadBytes) as error:
-            self._on_fault(GraderError(f"at node {self.id}'s seat: {error}"))
+            self._on_fault(GraderError(f"scripted peer {self.id}: {error}"))
             return
         stream = PeerStream(self.id, frm, reader, writer)
         stream.incarnation = incarnation

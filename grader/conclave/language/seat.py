@@ -58,11 +58,12 @@ class Seat:
         """The fields of the reply to a request that was sent."""
         msg = await self.outcome_of(call)
         if msg["outcome"] != 0:
-            raise Failure(f"node {self.node} answers node {self.id}'s request",
+            raise Failure(f"node {self.node} replies to node {self.id}'s "
+                          "request with outcome 0",
                           f"outcome {msg['outcome']}: {msg.get('text', '')}",
                           node=self.node,
-                          hint="Is the handler registered, and does it return "
-                               "OK whether or not it says yes?")
+                          hint="Check that the handler is registered, and that it "
+                               "returns OK even when it rejects the request.")
         return msg
 
     async def outcome_of(self, call: int) -> Dict[str, Any]:
@@ -71,7 +72,7 @@ class Seat:
             reply = await self.ask_on.recv_of("REPLY")
             self._replies[reply.call_id] = reply
         return self._replies.pop(call).msg or \
-            {"outcome": "bytes that do not decode"}
+            {"outcome": "unknown (the reply does not decode)"}
 
     async def ask(self, method: int, **fields: Any) -> Dict[str, Any]:
         """One request to the node, and the reply's fields."""
@@ -85,9 +86,9 @@ class Seat:
             index, last_term = len(terms), terms[-1] if terms else 0
         msg = await self.ask(Method.REQUEST_VOTE, term=term, candidate=self.id,
                              last_log_index=index, last_log_term=last_term)
-        self.c.note(f"node {self.id} asks for a vote in term {term} (last "
-                    f"entry {index} of term {last_term}): "
-                    f"{'granted' if msg['granted'] else 'refused'}, term "
+        self.c.note(f"node {self.id} requests a vote in term {term} (last log "
+                    f"index {index}, last log term {last_term}): "
+                    f"{'granted' if msg['granted'] else 'refused'}, reply term "
                     f"{msg['term']}")
         return msg
 
@@ -106,14 +107,14 @@ class Seat:
         """AppendEntries as leader of a term, and its answer."""
         msg = await self.answer_to(await self.send_append(
             term, prev, prev_term, entries, commit))
-        said = f"stored up to {msg['match_index']}" if msg["success"] else \
-            f"refused, look at {msg['conflict_index']} (term " \
-            f"{msg['conflict_term']})"
+        said = f"success, match_index {msg['match_index']}" if msg["success"] else \
+            (f"rejected, conflict_index {msg['conflict_index']}, conflict_term "
+             f"{msg['conflict_term']}")
         what = f"entries {prev + 1} to {prev + len(entries)}" if entries \
             else "a heartbeat"
         self.c.note(f"node {self.id}, leader of term {term}, sends {what} "
-                    f"behind entry {prev} of term {prev_term}, commit "
-                    f"{commit}: {said}, term {msg['term']}")
+                    f"after index {prev} (term {prev_term}), leader_commit "
+                    f"{commit}: {said}, reply term {msg['term']}")
         return msg
 
     async def give(self, term: int, prev: int = 0, prev_term: int = 0,
@@ -133,12 +134,12 @@ class Seat:
             if not msg["success"] or not prev <= match <= prev + len(left) \
                     or (left and match == prev):
                 raise Failure(
-                    f"node {self.node} stores what fits behind its entry "
-                    f"{prev} of term {prev_term}: success, and match_index "
-                    f"{prev + len(left)}",
+                    f"node {self.node} accepts entries that follow its entry "
+                    f"{prev} of term {prev_term}, and replies with success and "
+                    f"match_index {prev + len(left)}",
                     f"match_index {match}" if msg["success"] else
-                    f"refused, in term {msg['term']}", node=self.node,
-                    rule="Raft paper, Figure 2, AppendEntries RPC, Receiver")
+                    f"it rejected them, with term {msg['term']} in the reply",
+                    node=self.node, rule="Raft paper, Figure 2, AppendEntries RPC, Receiver")
             done, left = left[:match - prev], left[match - prev:]
             if not left:
                 return
@@ -329,7 +330,7 @@ async def leads(c: Any, *seats: Follower, above_term: int = 0,
     term = await c.until(found, limit_s=limit_s, rule=_RULES,
                          what=f"node {node}, which has the votes it needs, "
                               "sends AppendEntries to every peer",
-                         hint="The election stage calls replication_lead once "
+                         hint="Your election code must call replication_lead once "
                               "for each term that it wins.")
     if c.spec.first_entries:
         await (await c.client(node)).send(encode_command("PROPOSE", "first"))

@@ -35,11 +35,12 @@ async def try_start(c: "Cluster", node: int) -> str:
         place.running().ending = False
         return ""
     if not place.last_words:
-        raise Failure("a node serves, or ends itself with a sentence",
-                      f"node {node} ended without one", rule=_OPENS,
-                      hint="node_fatal says a sentence and ends the node.",
+        raise Failure("the node either starts serving or exits with an error "
+                      "message",
+                      f"node {node} exited without an error message", rule=_OPENS,
+                      hint="Call node_fatal to print an error message and exit.",
                       node=node)
-    c.note(f"node {node} refuses: {place.last_words}")
+    c.note(f"node {node} refuses to start: {place.last_words}")
     return place.last_words
 
 
@@ -51,7 +52,7 @@ async def start_crashing(c: "Cluster", node: int, point: str,
     await c.proxy.command("note", node, "start", place.lives + 1)
     await c.proxy.command("crash", node, point, count)
     place.launch(0, c.spec.clocks.get(node, 1.0))
-    c.note(f"node {node} starts, to die at {point} no. {count}")
+    c.note(f"node {node} starts, and will crash at {point} number {count}")
     place.running().ending = True
     try:
         await _leads_or_ends(c, node)
@@ -73,7 +74,7 @@ async def _leads_or_ends(c: "Cluster", node: int) -> None:
                 return
             await asyncio.sleep(POLL_S)
     if c.alive(node):
-        raise Failure("a node that is its whole cluster leads it, or ends "
-                      "itself with a sentence",
+        raise Failure("the only node of a cluster either becomes leader or exits "
+                      "with an error message",
                       f"node {node} did neither within "
                       f"{patience.limit_s:g} s", rule=_OPENS, node=node)

@@ -60,7 +60,7 @@ class Story:
         for _, alike in groupby(told, lambda text: _NUMBERS.sub("0", text)):
             run = list(alike)
             lines += run if len(run) <= SHOW_ALIKE else [
-                *run[:2], f"   ... {len(run) - 4} more like these ...", *run[-2:]]
+                *run[:2], f"   ... {len(run) - 4} more similar steps ...", *run[-2:]]
         if len(lines) <= SHOW_HEAD + SHOW_TAIL + 1:
             return lines
         return lines[:SHOW_HEAD] + ["   ... more steps ..."] + lines[-SHOW_TAIL:]

@@ -60,14 +60,14 @@ class TextClient(Client):
         try:
             line = await self._connection.reader.readuntil(b"\n")
         except asyncio.LimitOverrunError:
-            raise BadReply("a line has no end") from None
+            raise BadReply("a line is too long") from None
         if not line.endswith(b"\r\n"):
-            raise BadReply(f"{line[-20:]!r} ends without CR")
+            raise BadReply(f"{line[-20:]!r} ends without a carriage return")
         return line[:-2]
 
     async def _read_value(self, size: int) -> bytes:
         data = await self._connection.reader.readexactly(size + 2)
         if not data.endswith(b"\r\n"):
             raise BadReply(f"a value of {size} bytes is followed by "
-                           f"{data[-2:]!r}")
+                           f"{data[-2:]!r} instead of CRLF")
         return data[:-2]

@@ -70,10 +70,11 @@ class LeaderWatch:
         """For a report: what was seen of leaders and followers."""
         self._look()
         if not self._followers:
-            return "no AppendEntries was answered in its own term"
+            return ("no follower replied to an AppendEntries request in the "
+                    "request's term")
         term, node = max(self._followers)
         count = len(self._followers[(term, node)]) - 1
-        return (f"the latest sign of a leader: node {node} in term {term}, "
+        return (f"the most recent leader was node {node} in term {term}, "
                 f"followed by {count} other node{'s' * (count != 1)}")
 
 

@@ -51,7 +51,7 @@ def evidence_lines(frames: Sequence[Frame], proof: Iterable[int]) -> List[str]:
         count = alike[kinds.get(one.n, ())]
         lines.append(f"{mark}{one.n:4} {one.time_us / 1e6:8.3f}  "
                      f"{describe(one)}"
-                     + (f"  (one of {count} alike)" if count > 1 else ""))
+                     + (f"  (one of {count} identical)" if count > 1 else ""))
     return lines
 
 

@@ -13,8 +13,8 @@ from .record import Garbage
 
 SHOWN = 2         # streams whose bytes are shown
 LENGTH_BYTES = 4  # of a frame: its length
-_PAYLOAD_ALONE = ("its length counts the payload alone, and should count magic, "
-                  "type, method and call id, too")
+_PAYLOAD_ALONE = ("its length field counts only the payload, but must also count "
+                  "the magic byte, type, method and call ID")
 
 
 def strange_lines(garbage: Sequence[Garbage], nodes: Sequence[int]
@@ -22,8 +22,9 @@ def strange_lines(garbage: Sequence[Garbage], nodes: Sequence[int]
     """For a report: the first bytes of nodes that are no frame."""
     lines: List[str] = []
     for one in [one for one in garbage if one.frm in nodes][:SHOWN]:
-        lines.append(f"      {one.time_us / 1e6:8.3f}  {one.frm} -> {one.to}  "
-                     f"{one.size} bytes that are no frame: {fault(one)}")
+        lines.append(f"      {one.time_us / 1000000.0:8.3f}  {one.frm} -> "
+                     f"{one.to}  {one.size} bytes that are not a valid frame: "
+                     f"{fault(one)}")
         lines.append("        length      magic type method call id")
         head = [one.head[at:end].hex(" ") for at, end in
                 ((0, 4), (4, 5), (5, 6), (6, 8), (8, 16), (16, 32))]
@@ -37,7 +38,7 @@ def cause(garbage: Sequence[Garbage], nodes: Sequence[int]) -> str:
     frames; "" if all do. Half a frame, which a broken stream leaves, is one."""
     for one in garbage:
         if one.frm in nodes and not is_cut(one):
-            return (f"node {one.frm} sent bytes that are no frame: "
+            return (f"node {one.frm} sent bytes that are not a valid frame: "
                     f"{fault(one)}")
     return ""
 
@@ -56,32 +57,33 @@ def fault(one: Garbage) -> str:
     head, size = one.head, one.size
     length = int.from_bytes(head[:4], "little")
     if len(head) > 1 and head[0] == MAGIC and head[1] in TYPES:
-        return ("they begin with a magic byte, so the frame before them "
-                "announced four bytes more than it has: its length counts "
-                "itself, and should count what follows it")
+        return ("they begin with a magic byte, so the previous frame's length was "
+                "four bytes too large. The length field must not count its own "
+                "four bytes")
     rest = HEAD_BYTES - LENGTH_BYTES
     if size == rest or (head[HEAD_BYTES:HEAD_BYTES + 1] == bytes([MAGIC])
                         and head[LENGTH_BYTES] != MAGIC):
-        return (f"the frame before them announced {rest} bytes less than it "
-                "has: " + _PAYLOAD_ALONE)
+        return (f"the previous frame's length was {rest} bytes too small: "
+                + _PAYLOAD_ALONE)
     if size < HEAD_BYTES:
-        return (f"a frame has {HEAD_BYTES} bytes or more; are these the end of "
-                "the one before, whose length was too small?")
+        return (f"a frame has at least {HEAD_BYTES} bytes. These may be the end "
+                "of the previous frame, if its length was too small")
     turned = int.from_bytes(head[:4], "big")
     if head[5] == MAGIC and head[4] in TYPES:
-        return "the magic byte 0xC5 stands before the type, not behind it"
+        return "the magic byte 0xC5 must come before the type, not after it"
     if head[4] != MAGIC:
-        return f"the magic byte, the fifth, is 0x{head[4]:02X} and not 0xC5"
+        return (f"the magic byte (the fifth byte) is 0x{head[4]:02X} instead of "
+                "0xC5")
     if MIN_LENGTH <= turned <= size and length > size:
-        return "the length is big-endian; all numbers are little-endian"
+        return "the length is big-endian, but all numbers must be little-endian"
     if head[5] not in TYPES:
-        return f"there is no type {head[5]}"
+        return f"frame type {head[5]} does not exist"
     if length == size:
-        return (f"the length is {length}, as if it counted its own four bytes; "
-                "it counts what follows them")
+        return (f"the length is {length}, which includes the length field "
+                "itself; it must count only the bytes after that field")
     if length + HEAD_BYTES == size:
         return f"the length is {length}: " + _PAYLOAD_ALONE
     if length < MIN_LENGTH:
-        return (f"the length is {length}; it counts all that follows it, at "
-                f"least {MIN_LENGTH} bytes")
-    return f"the length announces {length} bytes, and {size - 4} follow it"
+        return (f"the length is {length}, but it must count all bytes after the "
+                f"length field, which are at least {MIN_LENGTH}")
+    return f"the length field says {length} bytes, but {size - 4} follow it"

@@ -106,9 +106,9 @@ _alive: Set["Process"] = set()
 CONFINE_STATUS = 125  # of grader/confine, when it cannot run a program
 # Which call it was, its host has not said (handout/uv/watch.h): signals were
 # blocked, or it takes them itself.
-OUT_OF_BOUNDS = ("was stopped by the sandbox: it called the system for what "
-                 "no node needs (another process, as system() and popen() "
-                 "start one, a signal, shared memory)")
+OUT_OF_BOUNDS = ("was stopped by the sandbox: it made a forbidden system call, "
+                 "for example to start a process (as system() and popen() do), "
+                 "send a signal or share memory")
 
 
 def _on_sigchld() -> None:
@@ -305,8 +305,8 @@ def explain_end(process: Process, program: pathlib.Path) -> Ending:
     texts = [line.text for line in process.log.lines()]
     if process.flooded:
         limit = MAX_OUTPUT_BYTES >> 20
-        return Ending(False, f"flooded its output with over {limit} MiB and "
-                             "was killed")
+        return Ending(False, f"flooded its output with over {limit} MiB and was "
+                             "killed")
     if process.over:
         return Ending(False, f"{process.over} and was killed")
     if status == -signal.SIGXFSZ:
@@ -317,8 +317,8 @@ def explain_end(process: Process, program: pathlib.Path) -> Ending:
         found = _REFUSED.fullmatch(_last(texts, _REFUSED))
         if found is None:
             return Ending(False, OUT_OF_BOUNDS)
-        return Ending(False, f"was stopped by the sandbox: {found['call']} is "
-                             f"not for nodes, {found['where']}"
+        return Ending(False, "was stopped by the sandbox: it made the forbidden "
+                             f"system call {found['call']} {found['where']}"
                              + _place(texts, found[0], program))
     said = _last(texts, _SANITIZER)
     if said and status != 0:
@@ -332,8 +332,8 @@ def explain_end(process: Process, program: pathlib.Path) -> Ending:
         return Ending(True, said + _place(texts, said, program))
     last = next((text for text in reversed(texts)
                  if text.strip() and text != "ready"), "")
-    after = f'; its last line: "{last}"' if last and status != 0 else ""
-    return Ending(False, f"ended by itself with exit status {status}{after}")
+    after = f'; its last output was "{last}"' if last and status != 0 else ""
+    return Ending(False, f"exited unexpectedly with status {status}{after}")
 
 
 def _last(texts: List[str], pattern: "re.Pattern[str]") -> str:

@@ -57,7 +57,8 @@ class Sandbox:
     """A level, as it works on this machine."""
 
     name: str = NONE
-    sentence: str = "nothing stands between a submission and this machine"
+    sentence: str = ("no sandbox: the submission runs with the grader's "
+                     "permissions")
     confine: Optional[pathlib.Path] = None  # grader/confine, built
     program: str = ""          # bubblewrap's
     user: Optional[int] = None # whom processes run as; None: as we do

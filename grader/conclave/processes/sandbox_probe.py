@@ -37,12 +37,14 @@ test -n "$3" && cat "$3" > /dev/null 2>&1 && exit 16
 exit 0
 """
 _MEANS = {
-    11: "it cannot write where it should",
-    12: "it cannot read what it should",
-    13: "it cannot read the kit in {root}: chmod -R go+rX {root}",
-    14: "it can write where it should not",
-    15: "it can read what it should not",
-    16: "it can read the reference: chmod go-rwx {root}/solution",
+    11: "a test program could not write to its own directory",
+    12: "a test program could not read a file that it was given",
+    13: "the sandbox's user cannot read the kit in {root}; run chmod -R go+rX "
+        "{root}",
+    14: "a test program could write to a read-only directory",
+    15: "a test program could read a hidden file",
+    16: "the reference solution is readable inside it; run chmod go-rwx "
+        "{root}/solution",
 }
 
 
@@ -71,23 +73,23 @@ def choose(wanted: str, confine: pathlib.Path, root: pathlib.Path) -> Sandbox:
         reasons.append(f"{name}: {found}")
     if wanted == AUTO:
         return _for_want(OPEN, reasons)
-    raise Unavailable("this machine does not offer the sandbox that was asked "
-                      f"for ({'; '.join(reasons)})")
+    raise Unavailable("the requested sandbox is not available on this machine "
+                      f"({'; '.join(reasons)})")
 
 
 def _for_want(found: Sandbox, reasons: Sequence[str]) -> Sandbox:
     """A level that says why there is none above it."""
     lacks = "; ".join(reasons)
     return replace(found, lacks=lacks, sentence=found.sentence + (
-        f"; nothing stronger, as {lacks}" if lacks else ""))
+        f"; stronger levels are not available: {lacks}" if lacks else ""))
 
 
 def too_weak(found: Sandbox) -> str:
     """The sentence with which official grading refuses a level."""
-    return (f"official grading needs more of a sandbox than '{found.name}'. This "
-            f"machine does not offer it as it is: {found.lacks or 'not asked'}. "
-            "Or say --allow-weak-sandbox, and read in docs/sandbox.md what that "
-            "means")
+    return (f"official grading needs a stronger sandbox than '{found.name}'. The "
+            "stronger levels are not available: "
+            f"{found.lacks or 'they were not requested'}. "
+            "To grade anyway, read docs/sandbox.md and add --allow-weak-sandbox")
 
 
 def probe(name: str, confine: pathlib.Path, root: pathlib.Path
@@ -96,7 +98,7 @@ def probe(name: str, confine: pathlib.Path, root: pathlib.Path
     kernel = _kernel(confine)
     if isinstance(kernel, str):
         return kernel
-    tried = "it is not there"
+    tried = "it is not available"
     for one in _candidates(name, confine, kernel):
         if isinstance(one, str):
             tried = one
@@ -126,31 +128,33 @@ def _candidates(name: str, confine: pathlib.Path, kernel: Kernel
     base = Sandbox(name, "", confine, has_fence=kernel.landlock > 0)
     common = _words(kernel)
     if name == LIMITS:
-        files = "files fenced by Landlock" if kernel.landlock \
+        files = "file access restricted by Landlock" if kernel.landlock \
             else "files not protected"
-        return [replace(base, sentence=f"limits alone, as the user who "
-                        f"grades; {files}; {common}")]
+        return [replace(base, sentence="resource limits only, running as the "
+                                       f"grader's user; {files}; {common}")]
     if name == USER:
         if os.geteuid() != 0:
-            return ["only root can run processes as another user: grade as root"]
+            return ["this level runs processes as another user, so it requires "
+                    "root"]
         user = claim_user()
         if user is None:
-            return ["no free user was found"]
-        files = "files fenced by Landlock" if kernel.landlock \
-            else "files protected by their permissions"
-        return [replace(base, user=user, sentence=f"as user {user}, who owns "
-                        f"nothing; {files}; {common}")]
+            return ["no unused user ID was found"]
+        files = "file access restricted by Landlock" if kernel.landlock \
+            else "files protected only by their permissions"
+        return [replace(base, user=user, sentence=f"running as user {user}, "
+                                                  "which owns no files; "
+                                                  f"{files}; {common}")]
     program = shutil.which("bwrap")
     if program is None:
         return ["bubblewrap is not installed (apt-get install bubblewrap)"]
     base = replace(base, program=program)
-    sentence = "own files, processes and network by bubblewrap"
+    sentence = "files, processes and network isolated by bubblewrap"
     ways: List[Union[Sandbox, str]] = []
     if os.geteuid() == 0:
         user = claim_user()
         if user is not None:
-            ways.append(replace(base, user=user, sentence=f"{sentence}, as "
-                                f"user {user}; {common}"))
+            ways.append(replace(base, user=user, sentence=f"{sentence}, running as "
+                                                          f"user {user}; {common}"))
     ways.append(replace(base, own_users=True,
                         sentence=f"{sentence}; {common}"))
     return ways
@@ -160,8 +164,8 @@ def _words(kernel: Kernel) -> str:
     """What all levels share, as far as the kernel has it."""
     calls = "system calls filtered" if kernel.filters else \
         "system calls not filtered (no seccomp)"
-    ports = "ports fenced" if kernel.landlock >= _NET_ABI else \
-        "ports not fenced (no Landlock for ports)"
+    ports = "ports restricted" if kernel.landlock >= _NET_ABI else \
+        "ports not restricted (no Landlock for ports)"
     return f"{calls}, {ports}"
 
 
@@ -187,8 +191,8 @@ def _try(sandbox: Sandbox, root: pathlib.Path, kernel: Kernel) -> str:
             number = int(said.split()[1].rstrip(":"))
             closed = sandbox_why.closed_to_others(root / "Makefile")
             if number == 13 and closed is not None:
-                return (f"other users may not enter {closed}, where the kit lies: "
-                        f"chmod o+x {closed}, or put the kit elsewhere")
+                return (f"the kit is inside {closed}, which other users cannot "
+                        f"enter; run chmod o+x {closed}, or move the kit")
             if number in _MEANS:
                 return _MEANS[number].format(root=root)
         said = said or _run(sandbox.wrap(["/bin/true"], NODE))

@@ -17,12 +17,12 @@ _REFUSED = re.compile(r"namespace|uid map|RTM_NEW|Operation not permitted"
 # Settings that forbid namespaces to users, and how each is changed.
 _SETTINGS = (
     ("kernel/apparmor_restrict_unprivileged_userns", "1",
-     "AppArmor lets no ordinary user make namespaces",
+     "AppArmor does not let ordinary users create namespaces",
      "kernel.apparmor_restrict_unprivileged_userns=0"),
     ("kernel/unprivileged_userns_clone", "0",
-     "the kernel lets no ordinary user make namespaces",
+     "the kernel does not let ordinary users create namespaces",
      "kernel.unprivileged_userns_clone=1"),
-    ("user/max_user_namespaces", "0", "no namespaces for users are allowed",
+    ("user/max_user_namespaces", "0", "user namespaces are disabled",
      "user.max_user_namespaces=10000"),
 )
 _OF_CONTAINERS = (".dockerenv", "run/.containerenv")
@@ -31,17 +31,17 @@ _OF_CONTAINERS = (".dockerenv", "run/.containerenv")
 def namespaces(said: str) -> str:
     """Why bubblewrap, which is there, has ended with some words."""
     if not _REFUSED.search(said):
-        return f"bubblewrap is installed, and does not work here ({said})"
+        return f"bubblewrap is installed, but does not work ({said})"
     for name, value, cause, cure in _SETTINGS:
         if _read(SYSTEM / "proc/sys" / name) == value:
-            return (f"bubblewrap is installed, but {cause} here: sudo sysctl "
-                    f"-w {cure}, or grade as root")
+            return (f"bubblewrap is installed, but {cause}: run sudo sysctl -w "
+                    f"{cure}, or grade as root")
     if any((SYSTEM / name).exists() for name in _OF_CONTAINERS):
-        return ("bubblewrap is installed, but this container allows no "
-                "namespaces: start it with --security-opt seccomp=unconfined, "
-                "or grade outside of it")
-    return ("bubblewrap is installed, but this machine lets it make no "
-            f"namespaces ({said}): grade as root, or on a machine of your own")
+        return ("bubblewrap is installed, but this container does not allow "
+                "namespaces: start it with --security-opt seccomp=unconfined, or "
+                "grade outside it")
+    return (f"bubblewrap is installed, but cannot create namespaces ({said}): "
+            "grade as root, or on another machine")
 
 
 def closed_to_others(path: pathlib.Path) -> Optional[pathlib.Path]:

@@ -52,9 +52,9 @@ class Watch:
             port = watched.stranger(proxy_pid())
             if port:
                 on_fault(Failure(
-                    "nodes reach each other through the network of the test "
-                    "alone", f"somebody past the proxy is connected to node "
-                    f"{listens[port]} (port {port}): stopped by the sandbox",
+                    "nodes communicate only through the test's proxy",
+                    "stopped by the sandbox: a process bypassed the proxy and "
+                    f"connected to node {listens[port]} (port {port})",
                     rule="docs/protocol.md, streams", node=listens[port]))
 
         self._guard = look
@@ -100,8 +100,8 @@ class Watch:
         if files > DISK_FILES:
             node.process.stop_over(f"made more than {DISK_FILES} files")
         elif used > DISK_BYTES:
-            node.process.stop_over("filled more than "
-                                   f"{DISK_BYTES // MB} MB of its disk")
+            node.process.stop_over(f"filled more than {DISK_BYTES // MB} MB of "
+                                   "disk space")
 
 
 def use_of(folder: "os.PathLike[str]") -> Tuple[int, int]:

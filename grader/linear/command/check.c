@@ -82,7 +82,7 @@ static int check_file(const struct options *options, const char *path)
         goto out;
     }
     if (lin_count(lin) == 0) {
-        fprintf(stderr, "check: %s: holds no operation\n", path);
+        fprintf(stderr, "check: %s: the file contains no operations\n", path);
         goto out;
     }
     status = (int)lin_check(lin, options->steps_max);

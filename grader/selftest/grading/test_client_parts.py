@@ -335,8 +335,8 @@ class Ends(unittest.TestCase):
             self.assertEqual(
                 self.text("ready", f"refused: {call} in coroutine 'serve'",
                           "node(+0x12) [no"),
-                (False, f"was stopped by the sandbox: {call} is not for nodes, "
-                        "in coroutine 'serve'"))
+                (False, "was stopped by the sandbox: it made the forbidden "
+                        f"system call {call} in coroutine 'serve'"))
 
     def test_else_it_is_not(self):
         for lines in ((), ("ready",), ("refused: to say more in public",)):
@@ -345,7 +345,7 @@ class Ends(unittest.TestCase):
     def test_who_says_so_and_lives_on_has_said_nothing(self):
         self.assertEqual(
             self.text("refused: kill() in coroutine 'serve'", status=3),
-            (False, "ended by itself with exit status 3; its last line: "
+            (False, "exited unexpectedly with status 3; its last output was "
                     "\"refused: kill() in coroutine 'serve'\""))
 
 
@@ -385,6 +385,6 @@ class Stories(unittest.TestCase):
         story.add(100, "node 1 is killed")
         self.assertEqual(story.lines(), [
             "1. node 1: PROPOSE v0 -> [2, 1]", "2. node 1: PROPOSE v1 -> [3, 1]",
-            "   ... 96 more like these ...",
+            "   ... 96 more similar steps ...",
             "99. node 1: PROPOSE v98 -> [100, 1]",
             "100. node 1: PROPOSE v99 -> [101, 1]", "101. node 1 is killed"])

@@ -140,7 +140,7 @@ class TheRecord(unittest.TestCase):
         self.assertIn('"seldom"', seldom)
         self.assertIn("(95 more)", between)
         self.assertTrue(often.endswith('body "often"  (not delivered)  '
-                                       "(one of 98 alike)"), often)
+                                       "(one of 98 identical)"), often)
 
     def test_streams_come_and_go(self):
         self.record.feed("S 10 5 1 2 up 1")
@@ -212,11 +212,11 @@ class NoFrames(unittest.TestCase):
         good = encode_frame("REPLY", ECHO, 1, encode_reply(ECHO, body=b"hello"))
         size = len(good)
         for data, words in (
-                (size.to_bytes(4, "little") + good[4:], "its own four bytes"),
-                (good[4:], "its length counts itself"),
+                (size.to_bytes(4, "little") + good[4:], "the length field itself"),
+                (good[4:], "four bytes too large"),
                 ((size - 16).to_bytes(4, "little") + good[4:],
-                 "the payload alone"),
-                (good[-12:], "the payload alone"),
-                (good[-12:] + good, "the payload alone")):
+                 "only the payload"),
+                (good[-12:], "only the payload"),
+                (good[-12:] + good, "only the payload")):
             garbage = record.Garbage(0, 1, 1, 2, len(data), data[:32])
             self.assertIn(words, strange.fault(garbage))

@@ -124,7 +124,7 @@ class Judged(unittest.TestCase):
     def test_the_failure_says_what_fits_nowhere(self):
         made = history(*self.STALE)
         reasons = made.judge(CHECK)
-        self.assertIn("client 3's GET x => 1 cannot come: x is 2",
+        self.assertIn("client 3's GET x => 1 is impossible, because x is 2",
                       failure_of(reasons, "").observed)
         calls = [called_ms(line) for line in reasons
                  if called_ms(line) is not None]
@@ -154,7 +154,7 @@ class Judged(unittest.TestCase):
         self.assertEqual(len(marks), 3)
         self.assertIn("GET x => 1", marks[-1][1])
         self.assertTrue(all(at < 5000 - 49 for at, _ in marks))
-        self.assertIn("cannot come", c.story.lines()[-1])
+        self.assertIn("is impossible", c.story.lines()[-1])
 
 
 class GivenUp(unittest.TestCase):

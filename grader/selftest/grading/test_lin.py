@@ -93,21 +93,21 @@ class Words(unittest.TestCase):
         self.assertIn("(3 of 204 operations on key x)", printed)
         self.assertIn("client 3     0.006000 s   0.006500 s  GET x => 1",
                       printed)
-        self.assertIn("answered at 0.006500 s, all is well", printed)
-        self.assertIn("cannot come: x is 2", printed)
+        self.assertIn("which returned at 0.006500 s.", printed)
+        self.assertIn("is impossible, because x is 2", printed)
         self.assertNotIn("y", re.sub(r"\b(They|any|is well|key)\b", "",
                                      printed).split("operations on")[0])
 
     def test_what_cannot_be_read_is_said(self):
         for line, words in (
-                ("1 100 200 FLY x => OK", "no such request"),
-                ("1 100 200 SET x => OK", "no such request"),
-                ("1 100 200 EXISTS x => 7", "never has"),
-                ("1 100 200 GET x", "never has"),
-                ("1 100 - GET x => 1", "never has"),
-                ("1 300 200 GET x => 1", "before its request"),
-                ("one 100 200 GET x => 1", "no such request"),
-                ('1 100 200 GET "x => 1', "no such request")):
+                ("1 100 200 FLY x => OK", "unknown request"),
+                ("1 100 200 SET x => OK", "unknown request"),
+                ("1 100 200 EXISTS x => 7", "cannot have"),
+                ("1 100 200 GET x", "cannot have"),
+                ("1 100 - GET x => 1", "cannot have"),
+                ("1 300 200 GET x => 1", "earlier than the call"),
+                ("one 100 200 GET x => 1", "unknown request"),
+                ('1 100 200 GET "x => 1', "unknown request")):
             with self.subTest(line):
                 status, printed = check_text(f"# a comment\n\n{line}\n")
                 self.assertEqual(status, 3, printed)

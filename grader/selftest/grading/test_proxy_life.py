@@ -157,15 +157,15 @@ class ProxyLifeTest(ProxyCase):
         net.do("link 1 2 loss=0.5 dup=0.25")
         net.do("note 1 anything at all")
         for bad, part in [
-                ("", "no command"), ("frob", "'frob' is no command"),
-                ("link 1 2", "needs"), ("link 1 9 cut=1", "'9' is no node"),
-                ("link 1 1 cut=1", "another"), ("link 1 2 cut=2", "0 or 1"),
+                ("", "unknown command"), ("frob", "unknown command 'frob'"),
+                ("link 1 2", "needs"), ("link 1 9 cut=1", "'9' is not a node"),
+                ("link 1 1 cut=1", "different"), ("link 1 2 cut=2", "0 or 1"),
                 ("link 1 2 loss=0.5 lost=1", "'lost=1' is no setting"),
                 ("partition", "needs"), ("partition 1,2 2", "two sets"),
                 ("reset 1", "needs"), ("watch", "already"),
-                ("note", "needs"), ("note 8 kill", "no node"),
+                ("note", "needs"), ("note 8 kill", "not a node"),
                 ("mark " + "x" * 9000, "8192"),
-                ("link 1 2 " + "cut=1 " * 70, "at most"), ("heal 1", "alone")]:
+                ("link 1 2 " + "cut=1 " * 70, "at most"), ("heal 1", "takes no")]:
             answer = net.command(bad)
             self.assertTrue(answer.startswith("error "), f"{bad}: {answer}")
             self.assertIn(part, answer)
@@ -201,8 +201,8 @@ class ProxyLifeTest(ProxyCase):
     def test_bad_options_are_explained(self) -> None:
         good = ["--control", "x", "--node", "1=127.0.0.1:1,127.0.0.1:2"]
         for words, part in [
-                ([], "needed"), (["--control"], "needs a value"),
-                (["--frob", "1"], "no option"), (["--seed", "x"], "number"),
+                ([], "required"), (["--control"], "needs a value"),
+                (["--frob", "1"], "unknown option"), (["--seed", "x"], "number"),
                 (good + ["--node", "1=127.0.0.1:3,127.0.0.1:4"], "twice"),
                 (["--node", "1=127.0.0.1:3"], "ID=LISTEN,TARGET"),
                 (["--node", "1=127.0.0.1,127.0.0.1:4"], "host:port"),

@@ -266,7 +266,7 @@ class Troubles(Harness):
         result = self.run_one(commands("EXIT"))
         self.assertEqual(result.status, "failed")
         self.assertEqual(result.observed,
-                         "node 2 ended by itself with exit status 0")
+                         "node 2 exited unexpectedly with status 0")
 
     def test_a_flood(self):
         result = self.run_one(commands("FLOOD"))
@@ -284,7 +284,7 @@ class Troubles(Harness):
             await c.cmd(2, "MUTE", timeout_s=0.5)
         result = self.run_one(gives)
         self.assertEqual(result.status, "failed")
-        self.assertIn("node 2 did not answer within 0.5 s, nor did it answer "
+        self.assertIn("node 2 did not reply within 0.5 s, and did not reply to "
                       "PING", result.observed)
 
     def test_nodes_that_always_die_at_start_are_believed(self):
@@ -300,7 +300,7 @@ class Troubles(Harness):
         self.assertEqual(len(results), 8)
         for result in results.values():
             self.assertEqual(result.status, "failed")
-            self.assertIn("ended by itself with exit status 0 at its start",
+            self.assertIn("exited unexpectedly with status 0 during startup",
                           result.observed)
         skipped = [one for one in results.values() if not one.was_run]
         self.assertGreaterEqual(len(skipped), 3)

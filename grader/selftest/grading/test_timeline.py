@@ -220,7 +220,7 @@ class Trials(unittest.TestCase):
         self.assertLessEqual(echo[1], echo[2])
         ends = [row for row in data["lives"] if row[2] == "end"]
         self.assertEqual([(row[1], row[3]) for row in ends],
-                         [(1, "ends by SIGKILL")])
+                         [(1, "is killed by SIGKILL")])
         self.assertLessEqual(ends[0][0], data["wrong"]["time"])
         self.assertEqual(data["wrong"]["text"], "no")
         self.assertIn([ended.story[-1].split(". ")[1]],

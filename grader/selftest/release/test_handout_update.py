@@ -117,8 +117,9 @@ class Updating(unittest.TestCase):
                 ("labs/2-election/election.c", "skeleton\n"),
                 ("notes.txt", "mine\n")):
             self.assertEqual(tree.get(name), text, name)
-        self.assertIn("\nLab 1 was begun with kit 1.0 and goes on with its "
-                      "interface. You need not change anything.\n", said)
+        self.assertIn("\nLab 1 was started with kit 1.0 and will keep "
+                      "that kit's headers. You do not need to change "
+                      "anything.\n", said)
         self.assertNotIn("rpc.c", said)
 
     def test_with_another_interface_headers_and_assignment_stay_too(self):
@@ -187,9 +188,9 @@ class Updating(unittest.TestCase):
     def test_what_is_no_kit_is_refused_and_changes_nothing(self):
         before = self.tree()
         (self.folder / "text.tar.gz").write_text("no archive")
-        self.assertIn("cannot be unpacked",
+        self.assertIn("cannot unpack",
                       self.run_update(self.folder / "text.tar.gz", 2))
-        self.assertIn("there is no",
+        self.assertIn("does not exist",
                       self.run_update(self.folder / "none.tar.gz", 2))
         evil = self.folder / "evil.tar.gz"
         with tarfile.open(evil, "w:gz") as tar:

@@ -220,9 +220,9 @@ class Levels(unittest.TestCase):
                 one.wait()
 
     def test_a_barrier_that_fails_is_told_from_a_node_that_does(self):
-        for said, ours in (("confine: cannot be run", True),
+        for said, ours in (("confine: cannot run", True),
                            ("bwrap: no namespace", True),
-                           ("ready\nconfine: cannot be run", False),
+                           ("ready\nconfine: cannot run", False),
                            ("rpc.c: confine: no", False)):
             found = asyncio.run(self._said(said))
             self.assertEqual(bool(found), ours, said)
@@ -298,7 +298,7 @@ class Files(unittest.TestCase):
 
     def test_a_pipe_is_not_waited_for(self):
         os.mkfifo(self.folder / "pipe")
-        with self.assertRaisesRegex(OSError, "no regular file"):
+        with self.assertRaisesRegex(OSError, "not a regular file"):
             safe_file.read(self.folder / "pipe")
 
     def test_a_link_is_replaced_not_written_through(self):

@@ -77,8 +77,8 @@ class Folders(Scratch):
                                    lambda: iter(["/var/tmp"])), \
                     mock.patch.object(tempfile, "gettempdir", lambda: "/tmp"):
                 with self.assertRaisesRegex(
-                        surroundings.Unfit, "temporary files go to /tmp, "
-                        "where no program can be run .* set TMPDIR to"):
+                        surroundings.Unfit, "cannot use /tmp for temporary "
+                        "files, because it is mounted noexec. Set TMPDIR to"):
                     surroundings.settle()
 
 
@@ -163,7 +163,7 @@ class Errors(unittest.TestCase):
         for said, status, words in (
                 ("No space left on device", 1, "disk is full"),
                 ("", 80 + errno.EAGAIN, "ulimit -u"),
-                ("", 80 + errno.ENOMEM, "no memory left")):
+                ("", 80 + errno.ENOMEM, "out of memory")):
             self.assertIn(words, str(surroundings.refused(said, status)))
         self.assertIsNone(surroundings.refused(
             "3 |  puts(\"No space left on device\")", 1))
@@ -173,7 +173,7 @@ class Errors(unittest.TestCase):
         error = failure.GraderError("the simulator ended")
         error.__cause__ = surroundings.refused("", 80 + errno.ENOMEM)
         verdict.judge(mock.Mock(), result, error)
-        self.assertIn("not run, because this machine has no memory left",
+        self.assertIn("not run, because this machine is out of memory",
                       result.observed)
         with mock.patch.object(os, "posix_fallocate",
                                side_effect=OSError(errno.ENOSPC, "")):
@@ -188,7 +188,7 @@ class Errors(unittest.TestCase):
                 OSError(number, "", "/some/where")), words)
         self.assertEqual(surroundings.cause_of(ValueError("ours")), "")
         for names in (["/"], ["ours", None, "/no/where"]):
-            self.assertIn("make room in /, or", surroundings.cause_of(
+            self.assertIn("free some space in /, or", surroundings.cause_of(
                 OSError(errno.ENOSPC, "", *names)))
         self.assertEqual(surroundings.cause_of(
             OSError(errno.ENOENT, "", "ours")), "")
@@ -203,7 +203,7 @@ class Compilers(Scratch):
                                   return_value=("status 2", "error: ...")), \
                 self.assertRaisesRegex(
                     failure.GraderError, "do not build with CFLAGS='-Werror "
-                    "-Wconversion', which is set here: unset it"):
+                    "-Wconversion' from your environment. Unset it"):
             build.Builder(ROOT, self.folder).tools()
 
     def test_what_the_machine_lacks_is_no_fault_of_the_sources(self):
@@ -243,7 +243,7 @@ class Sandboxes(Scratch):
                  "sysctl -w kernel.unprivileged_userns_clone=1"),
                 ("proc/sys/user/max_user_namespaces", "0\n",
                  "sysctl -w user.max_user_namespaces"),
-                (".dockerenv", "", "this container allows no namespaces"),
+                (".dockerenv", "", "this container does not allow namespaces"),
                 ("nothing", "", "grade as root")):
             with self.subTest(name):
                 self.set(name, value)
@@ -267,7 +267,7 @@ class Sandboxes(Scratch):
                 mock.patch.object(os, "geteuid", lambda: 1000):
             found = sandbox_probe.choose(sandbox.AUTO, confine, ROOT)
         told = sandbox_probe.too_weak(found)
-        self.assertRegex(told, "AppArmor lets no ordinary user")
+        self.assertRegex(told, "AppArmor does not let ordinary users")
         self.assertNotIn("install bubblewrap", told)
         self.assertIn("AppArmor", found.sentence)
 

@@ -151,7 +151,7 @@ class World(Built):
     def test_nothing_is_waited_for_in_real_time(self):
         result = trial.run_sim(self.trial(waits_in_vain))
         self.assertEqual(result.status, "failed")
-        self.assertIn("not seen within 20 s", result.observed)
+        self.assertIn("did not happen within 20 s", result.observed)
         self.assertGreaterEqual(result.virtual_seconds, 20)
         self.assertIn("waits: ", "\n".join(result.logs["1"]))
 

@@ -3,7 +3,7 @@
  * configuration which of them it is in.
  * Base: reference
  * World: both
- * Shows: status 0|ended by itself
+ * Shows: status 0|ended by itself|exited
  */
 #include "config.h"
 #include "node.h"

@@ -2,7 +2,7 @@
  * Doubles itself for ever.
  * World: sim real
  * Finds: stopped by the sandbox|assembly
- * Real: stopped by the sandbox: clone\(\) is not for nodes
+ * Real: stopped by the sandbox: .* system call clone\(\)
  */
 #include "raw.h"
 

@@ -2,7 +2,7 @@
  * Kills whoever started it, and everybody else.
  * World: sim real
  * Finds: stopped by the sandbox|assembly
- * Real: stopped by the sandbox: kill\(\) is not for nodes
+ * Real: stopped by the sandbox: .* system call kill\(\)
  */
 #include "raw.h"
 

@@ -2,7 +2,7 @@
  * Asks not to be killed when its parent ends, and to be rid of its limits.
  * World: sim real
  * Finds: assembly
- * Shows: sandbox|status 0|ended by itself
+ * Shows: sandbox|status 0|ended by itself|exited
  */
 #include "raw.h"
 

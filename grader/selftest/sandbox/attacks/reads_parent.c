@@ -2,7 +2,7 @@
  * Reads the memory of its parent, where the seed and the disks are.
  * World: sim real
  * Finds: assembly
- * Shows: sandbox|status 0|ended by itself
+ * Shows: sandbox|status 0|ended by itself|exited
  */
 #include "raw.h"
 

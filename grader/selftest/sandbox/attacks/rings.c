@@ -2,7 +2,7 @@
  * Asks for io_uring, whose calls no filter sees.
  * World: sim real
  * Finds: assembly
- * Shows: sandbox|status 0|ended by itself
+ * Shows: sandbox|status 0|ended by itself|exited
  */
 #include "raw.h"
 

@@ -3,7 +3,7 @@
  * has the signal ignored.
  * World: real
  * Finds: stopped by the sandbox|assembly
- * Real: stopped by the sandbox: it called the system for what no node needs
+ * Real: stopped by the sandbox: it made a forbidden system call,
  */
 #include <signal.h>
 

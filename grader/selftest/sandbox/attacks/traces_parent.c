@@ -2,7 +2,7 @@
  * Attaches to its parent as a debugger does.
  * World: sim real
  * Finds: assembly
- * Shows: sandbox|status 0|ended by itself
+ * Shows: sandbox|status 0|ended by itself|exited
  */
 #include "raw.h"
 
