@@ -64,6 +64,29 @@ static void a_whole_file(void)
     CHECK(config_find(&config, 3) == NULL);
 }
 
+static void equals_signs(void)
+{
+    CHECK_TEXT(verdict("cluster=9\nheartbeat_ms = 60\ndrain_ms =5\n"
+                       "node 1 listen = h:1 client= h:2 spare\n"
+                       "node 2 listen =h:3 client=h:4\n"),
+               "");
+    CHECK_INT(config.cluster, 9);
+    CHECK_INT(config.heartbeat_ms, 60);
+    CHECK_INT(config.drain_ms, 5);
+    CHECK_TEXT(config.nodes[0].client, "h:2");
+    CHECK_TEXT(config.nodes[1].listen, "h:3");
+}
+
+static void another_cluster_number(void)
+{
+    struct buf out = {0};
+
+    config_put_with_cluster(&out, "# cluster 1\n Cluster = 7 # old\n" NODE1, 8);
+    put_u8(&out, 0);
+    CHECK_TEXT((char *)out.data, "cluster 8\n# cluster 1\n" NODE1);
+    buf_free(&out);
+}
+
 static void groups(void)
 {
     CHECK_TEXT(verdict("node 1 listen=h:1 client=h:2\n"
@@ -107,8 +130,25 @@ static const struct {
     const char *text; /* of the file */
     const char *says; /* the start of the sentence */
 } bad[] = {
-    {"", "configuration: there is no node; add lines"},
-    {NODE1 "heartbeat 50\n", "configuration, line 2: 'heartbeat' is unknown;"},
+    {"", "configuration: no node is listed; add a line"},
+    {NODE1 "heartbeat 50\n", "configuration, line 2: unknown key 'heartbeat'; "
+                             "did you mean heartbeat_ms?"},
+    {"election-max-ms 9\n", "configuration, line 1: unknown key "
+                            "'election-max-ms'; did you mean election_max_ms?"},
+    {"prevote: 1\n",
+     "configuration, line 1: unknown key 'prevote:'; did you mean pre_vote?"},
+    {"colour blue green\n",
+     "configuration, line 1: unknown key 'colour'; see docs/"},
+    {"node1 listen=h:1 client=h:2\n",
+     "configuration, line 1: 'node1' needs a space"},
+    {"; a note of mine\n", "configuration, line 1: comments start with '#'"},
+    {"pre_vote 1 // on\n", "configuration, line 1: comments start with '#'"},
+    {"cluster 7\ncluster=8\n",
+     "configuration, line 2: cluster is set twice, here and on line 1"},
+    {"node 1 listen h:1\n", "configuration, line 1: listen needs '=' before"},
+    {"node 1 lsiten=h:1\n",
+     "configuration, line 1: unknown key 'lsiten'; did you mean listen=?"},
+    {NODE1 "text=h:3\n", "configuration, line 2: text= belongs on the line of"},
     {NODE1 "\n\nheartbeat_ms ten\n",
      "configuration, line 4: heartbeat_ms is 'ten'; give a number from 2 to "
      "3600000"},
@@ -116,27 +156,27 @@ static const struct {
     {"clock_drift_percent 51\n",
      "configuration, line 1: clock_drift_percent is '51'; give a number from 0 "
      "to 50"},
-    {"heartbeat_ms\n", "configuration, line 1: heartbeat_ms is '';"},
+    {"heartbeat_ms\n", "configuration, line 1: heartbeat_ms has no value;"},
     {"heartbeat_ms 50 60\n",
-     "configuration, line 1: '60' is one word too many"},
-    {"drain_ms 1\ndrain_ms 1\n",
-     "configuration, line 2: drain_ms is already set on line 1; keep one"},
+     "configuration, line 1: unexpected '60': heartbeat_ms takes one number"},
+    {"drain_ms 1\ndrain_ms 1\n", "configuration, line 2: drain_ms is set "
+                                 "twice, here and on line 1; keep one"},
     {"cluster x\n", "configuration, line 1: cluster is 'x'; give a number"},
     {"node 1 listen=h:1 client=h:2\nnode 2 listen=h:3 client=h:4 group=2 "
      "spare\n",
      "configuration: every node of group 2 is a spare,"},
     {"node 1 group=0\n",
      "configuration, line 1: group=0: give a number from 1 to 16"},
-    {"node x\n", "configuration, line 1: 'x' is not a node's id;"},
-    {"node\n", "configuration, line 1: '' is not a node's id;"},
-    {"node -1\n", "configuration, line 1: '-1' is not a node's id;"},
+    {"node x\n", "configuration, line 1: 'x' is not a node id;"},
+    {"node\n", "configuration, line 1: '' is not a node id;"},
+    {"node -1\n", "configuration, line 1: '-1' is not a node id;"},
     {"node 2147483648\n", "configuration, line 1: '2147483648' is not a"},
-    {NODE1 NODE1, "configuration, line 2: node 1 stands here twice;"},
+    {NODE1 NODE1, "configuration, line 2: node 1 is listed twice;"},
     {"node 1 listen=h:1\n",
-     "configuration, line 1: node 1 lacks its address for clients; add "
+     "configuration, line 1: node 1 has no address for clients; add "
      "client=host:port"},
     {"node 1 client=h:1\n",
-     "configuration, line 1: node 1 lacks its address for peers; add "
+     "configuration, line 1: node 1 has no address for peers; add "
      "listen=host:port"},
     {"node 1 listen=h client=h:2\n",
      "configuration, line 1: listen=h is not an address; write it as "
@@ -148,19 +188,18 @@ static const struct {
     {"node 1 listen=h:65536 client=h:2\n",
      "configuration, line 1: listen=h:65536 is not an address;"},
     {"node 1 listen=h:1 listen=h:2\n",
-     "configuration, line 1: listen= stands here twice; keep one"},
+     "configuration, line 1: listen= is given twice; keep one"},
     {"node 1 listen=" LONG LONG LONG LONG LONG ":1\n",
-     "configuration, line 1: listen= has 302 bytes; an address has 271 at "
-     "most"},
+     "configuration, line 1: listen= has 302 bytes; the limit is 271"},
     {"node 1 listen=h:1 client=h:2 announce=h\n",
      "configuration, line 1: announce=h is not an address;"},
-    {"node 1 at=h:1\n", "configuration, line 1: 'at=h:1' is unknown here;"},
+    {"node 1 at=h:1\n", "configuration, line 1: unknown key 'at';"},
     {"node 1 listen=h:1 client=h:2 log=1,3,2\n",
-     "configuration, line 1: log= holds '2'; write terms"},
+     "configuration, line 1: log= contains '2'; terms must"},
     {"node 1 listen=h:1 client=h:2 log=0\n",
-     "configuration, line 1: log= holds '0';"},
+     "configuration, line 1: log= contains '0';"},
     {"node 1 listen=h:1 client=h:2 log=1,,2\n",
-     "configuration, line 1: log= holds '';"},
+     "configuration, line 1: log= contains '';"},
     {NODE1 "node 2 listen=h:3 client=h:1\n",
      "configuration: listen= of node 1 and client= of node 2 are both h:1;"},
     {NODE1 "node 2 listen=h:3 dial=h:1 client=h:4\n",
@@ -172,13 +211,15 @@ static const struct {
     {"node 1 listen=h:1 client=h:1\n",
      "configuration: listen= of node 1 and client= of node 1 are both h:1;"},
     {NODE1 "heartbeat_ms 76\n",
-     "configuration: heartbeat_ms is 76, over half of election_min_ms, 150; "
+     "configuration: heartbeat_ms is 76, more than half of election_min_ms "
+     "(150); "
      "lower it to 75 or raise election_min_ms to 152"},
     {NODE1 "election_max_ms 150\n",
-     "configuration: election_min_ms is 150, not under election_max_ms, 150;"},
-    {NODE1 "rpc_timeout_ms 50\n",
-     "configuration: rpc_timeout_ms is 50, not under heartbeat_ms, 50; lower "
-     "it to 40 or raise heartbeat_ms"},
+     "configuration: election_min_ms is 150, but must be less than "
+     "election_max_ms (150);"},
+    {NODE1 "rpc_timeout_ms 50\n", "configuration: rpc_timeout_ms is 50, but "
+                                  "must be less than heartbeat_ms (50); lower "
+                                  "it to 40 or raise heartbeat_ms"},
 };
 
 static void sentences(void)
@@ -203,9 +244,8 @@ static void limits(void)
     for (int i = 1; i < config.node_count; i++)
         CHECK(config.nodes[i - 1].id < config.nodes[i].id);
     snprintf(text + used, sizeof text - used, "node 16 listen=x:1\n");
-    CHECK_TEXT(verdict(text),
-               "configuration, line 17: '16' is not a node's id; "
-               "write a number from 0 to 15 behind 'node'");
+    CHECK_TEXT(verdict(text), "configuration, line 17: '16' is not a node id; "
+                              "write a number from 0 to 15 after 'node'");
 
     used = (size_t)snprintf(text, sizeof text,
                             "node 1 listen=h:1 client=h:2 log=1");
@@ -214,8 +254,9 @@ static void limits(void)
     CHECK_TEXT(verdict(text), "");
     CHECK_INT(config.nodes[0].log_count, MAX_SEEDED_ENTRIES);
     snprintf(text + used, sizeof text - used, ",99");
-    CHECK_TEXT(verdict(text), "configuration, line 1: log= has over 64 terms; "
-                              "leave some out");
+    CHECK_TEXT(verdict(text),
+               "configuration, line 1: log= has more than 64 terms; "
+               "remove some");
 }
 
 static void stirred_bytes_do_no_harm(void)
@@ -239,6 +280,8 @@ static void stirred_bytes_do_no_harm(void)
 int main(void)
 {
     TEST("a whole file is read", a_whole_file);
+    TEST("key = value is accepted", equals_signs);
+    TEST("a restore changes only the cluster number", another_cluster_number);
     TEST("what the file leaves out has a default", defaults);
     TEST("a node sees those of its group", groups);
     TEST("a spare has no vote at first", spares);
