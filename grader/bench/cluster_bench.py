@@ -124,7 +124,8 @@ class Cluster:
                     told = info(port)
                 except OSError:
                     continue    # it is down
-                if told["role"] == "leader" and int(told["applied"]) > 0 \
+                role = told.get("raft_role", told["role"])  # kits before 1.3
+                if role == "leader" and int(told["applied"]) > 0 \
                         and told["applied"] == told["commit"]:
                     return node
             time.sleep(0.01)

@@ -354,6 +354,27 @@ void client_on_closed(uint64_t id)
     go_on(client);
 }
 
+/* May free the client, which client_each allows. */
+static void send_away(struct client *client, void *deposed_us)
+{
+    uint64_t idle_us = node_upcall_us() - client->profile.heard_us;
+
+    if (client->port != PORT_RESP || client->profile.reads_replicas ||
+        client->profile.began_us > *(uint64_t *)deposed_us)
+        return;
+    client->is_of_deposed = true;
+    if (!list_empty(&client->runs) || client->unparsed.len > 0 ||
+        idle_us < 1000 * (uint64_t)node_config()->election_min_ms)
+        return;
+    client->is_ending = true;
+    go_on(client);
+}
+
+void client_leader_deposed(uint64_t deposed_us)
+{
+    client_each(send_away, &deposed_us);
+}
+
 void client_start(void)
 {
     client_open_start();

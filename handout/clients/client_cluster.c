@@ -14,9 +14,8 @@
 
 #include "app.h"
 #include "client_commands.h"
+#include "client_health.h"
 #include "node.h"
-
-#define NAME_SIZE 41 /* of a node: 40 letters and a NUL */
 
 /* ---- Addresses and slots --------------------------------------------------- */
 
@@ -99,20 +98,15 @@ void client_put_moved(struct buf *out, const struct config_node *node,
 
 /* ---- CLUSTER ---------------------------------------------------------------- */
 
-static void name_node(const struct config_node *node, char name[NAME_SIZE])
-{
-    snprintf(name, NAME_SIZE, "%040d", node->id);
-}
-
 /* A node as an entry of CLUSTER SLOTS: host, port, a name for it. */
 static void put_node(struct client_request *request,
                      const struct config_node *node)
 {
     struct client_address address = client_address(node, PORT_RESP);
     struct buf *out = request->reply;
-    char name[NAME_SIZE];
+    char name[CLIENT_NODE_NAME_BYTES];
 
-    name_node(node, name);
+    client_node_name(node, name);
     resp_array(out, 3);
     if (address.host[0])
         resp_text(out, address.host);
@@ -138,19 +132,6 @@ static int own_range(struct client_range ranges[], int room)
 
 int (*client_ranges)(struct client_range ranges[], int room) = own_range;
 
-/* Whether clients are told of a node: of this node's group those that have a vote,
- * and the leader, which may be about to leave. Of any other nobody knows whether it
- * runs. */
-static bool is_told(const struct config_node *node)
-{
-    struct app_status app = app_status();
-
-    if (node->group != config_find(node_config(), node_id())->group)
-        return !node->is_spare;
-    return app.voters == 0 || node->id == app.leader ||
-           (app.voters >> node->id & 1) != 0;
-}
-
 /* A group's nodes that clients are told of. Returns how many. */
 static int find_members(int group, const struct config_node *members[MAX_NODES])
 {
@@ -158,18 +139,24 @@ static int find_members(int group, const struct config_node *members[MAX_NODES])
     int count = 0;
 
     for (int i = 0; i < config->node_count; i++)
-        if (config->nodes[i].group == group && is_told(&config->nodes[i]))
+        if (config->nodes[i].group == group &&
+            client_is_listed(&config->nodes[i]))
             members[count++] = &config->nodes[i];
     return count;
 }
 
-/* A range of slots: the leader, then the others. */
+/* A range of slots: the leader, then the others that are up. */
 static void put_slots(struct client_request *request,
                       const struct client_range *range)
 {
     const struct config_node *members[MAX_NODES];
-    int count = find_members(range->group, members);
+    struct client_health health = client_health();
+    int count = 0;
 
+    for (int i = 0, all = find_members(range->group, members); i < all; i++)
+        if (members[i]->id == range->leader ||
+            !health.peers[members[i]->id].is_down)
+            members[count++] = members[i];
     resp_array(request->reply, 2 + count);
     resp_int(request->reply, range->first);
     resp_int(request->reply, range->last);
@@ -184,14 +171,16 @@ static void put_replica(struct client_request *request,
                         const struct config_node *node, bool leads)
 {
     struct client_address address = client_address(node, PORT_RESP);
+    struct client_peer peer = client_health().peers[node->id];
     struct buf *out = request->reply;
-    char name[NAME_SIZE];
-    name_node(node, name);
-    const char *const pairs[][2] = {{"id", name},
-                                    {"ip", address.host},
-                                    {"endpoint", address.host},
-                                    {"role", leads ? "master" : "replica"},
-                                    {"health", "online"}};
+    char name[CLIENT_NODE_NAME_BYTES];
+    client_node_name(node, name);
+    const char *const pairs[][2] = {
+        {"id", name},
+        {"ip", address.host},
+        {"endpoint", address.host},
+        {"role", leads ? "master" : "replica"},
+        {"health", peer.is_down ? "failed" : "online"}};
 
     client_put_map(request, 7);
     for (size_t p = 0; p < sizeof pairs / sizeof pairs[0]; p++) {
@@ -201,7 +190,7 @@ static void put_replica(struct client_request *request,
     resp_text(out, "port");
     resp_int(out, address.port);
     resp_text(out, "replication-offset");
-    resp_int(out, (int64_t)app_status().commit_index);
+    resp_int(out, (int64_t)peer.offset);
 }
 
 /* The same range as a map: CLUSTER SHARDS. */
@@ -228,10 +217,15 @@ static void put_line(struct buf *lines, const struct config_node *node,
                      const struct client_range ranges[], int count)
 {
     struct client_address address = client_address(node, PORT_RESP);
+    struct client_peer peer = client_health().peers[node->id];
+    bool is_self = node->id == node_id();
+    int64_t heard_ms = is_self || peer.silent_ms < 0
+                           ? 0
+                           : node_wall_us() / 1000 - peer.silent_ms;
     const struct config_node *master = NULL;
     char line[MAX_ADDRESS_BYTES + 200];
-    char name[NAME_SIZE];
-    char masters_name[NAME_SIZE] = "-";
+    char name[CLIENT_NODE_NAME_BYTES];
+    char masters_name[CLIENT_NODE_NAME_BYTES] = "-";
 
     for (int i = 0; i < count; i++)
         if (ranges[i].group == node->group)
@@ -239,12 +233,14 @@ static void put_line(struct buf *lines, const struct config_node *node,
     /* A group without slots has no replicas, as far as libraries care. */
     bool leads = !master || node == master;
     if (master && !leads)
-        name_node(master, masters_name);
-    name_node(node, name);
-    snprintf(line, sizeof line, "%s %s:%d@%d %s%s %s 0 0 %" PRIu64 " connected",
-             name, address.host, address.port, address.port,
-             node->id == node_id() ? "myself," : "", leads ? "master" : "slave",
-             masters_name, app_status().term);
+        client_node_name(master, masters_name);
+    client_node_name(node, name);
+    snprintf(line, sizeof line,
+             "%s %s:%d@%d %s%s%s %s 0 %" PRId64 " %" PRIu64 " %s", name,
+             address.host, address.port, split(node->dial).port,
+             is_self ? "myself," : "", leads ? "master" : "slave",
+             peer.is_down ? ",fail" : "", masters_name, heard_ms,
+             app_status().term, peer.is_down ? "disconnected" : "connected");
     put_bytes(lines, bytes_text(line));
     for (int i = 0; i < count && leads; i++) {
         if (ranges[i].group != node->group)
@@ -262,32 +258,67 @@ static void put_nodes(struct client_request *request,
     struct buf lines = {0};
 
     for (int i = 0; i < config->node_count; i++)
-        if (is_told(&config->nodes[i]))
+        if (client_is_listed(&config->nodes[i]))
             put_line(&lines, &config->nodes[i], ranges, count);
     resp_bulk(request->reply, buf_span(&lines));
     buf_free(&lines);
 }
 
+/* Whether a group can serve, as far as this node knows. */
+static bool is_serving(int group)
+{
+    const struct config_node *members[MAX_NODES];
+    struct client_health health = client_health();
+    int count = find_members(group, members);
+    int up = 0;
+
+    if (group == config_find(node_config(), node_id())->group) {
+        int leader = app_status().leader;
+        if (leader != node_id())
+            return leader != NO_NODE;
+        if (node_config()->pre_vote || app_status().voters == 0)
+            return true; /* it names itself only while it has a majority */
+    }
+    for (int i = 0; i < count; i++)
+        up += !health.peers[members[i]->id].is_down;
+    return up > count / 2;
+}
+
 static void put_state(struct client_request *request)
 {
-    char text[256];
-    int leader = app_status().leader;
-    int slots = leader == NO_NODE ? 0 : CLIENT_SLOTS;
+    const struct config *config = node_directory();
+    struct client_range ranges[CLIENT_MAX_RANGES];
+    int count = client_ranges(ranges, CLIENT_MAX_RANGES);
+    int assigned = 0, ok = 0, groups = 0, known = 0;
+    bool has_slots[MAX_NODES + 1] = {false}; /* by group */
+    uint64_t term = app_status().term;
+    char text[400];
 
+    for (int i = 0; i < count; i++) {
+        int slots = ranges[i].last + 1 - ranges[i].first;
+        assigned += slots;
+        ok += is_serving(ranges[i].group) ? slots : 0;
+        groups += !has_slots[ranges[i].group];
+        has_slots[ranges[i].group] = true;
+    }
+    for (int i = 0; i < config->node_count; i++)
+        known += client_is_listed(&config->nodes[i]);
     snprintf(text, sizeof text,
              "cluster_state:%s\r\ncluster_slots_assigned:%d\r\n"
-             "cluster_slots_ok:%d\r\ncluster_known_nodes:%d\r\n"
-             "cluster_size:1\r\ncluster_current_epoch:%" PRIu64 "\r\n",
-             leader == NO_NODE ? "fail" : "ok", slots, slots,
-             node_directory()->node_count, app_status().term);
+             "cluster_slots_ok:%d\r\ncluster_slots_pfail:0\r\n"
+             "cluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\n"
+             "cluster_size:%d\r\ncluster_current_epoch:%" PRIu64 "\r\n"
+             "cluster_my_epoch:%" PRIu64 "\r\n",
+             ok == CLIENT_SLOTS ? "ok" : "fail", assigned, ok, assigned - ok,
+             known, groups, term, term);
     resp_text(request->reply, text);
 }
 
 static void put_my_name(struct client_request *request)
 {
-    char name[NAME_SIZE];
+    char name[CLIENT_NODE_NAME_BYTES];
 
-    name_node(config_find(node_config(), node_id()), name);
+    client_node_name(config_find(node_config(), node_id()), name);
     resp_text(request->reply, name);
 }
 

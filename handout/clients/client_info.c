@@ -2,7 +2,7 @@
  * client_info.c - INFO: how a node is, in sections; and CLIENT LIST.
  *
  *     # Raft
- *     role:leader
+ *     raft_role:leader
  *     term:3
  *
  * Names are those of Redis where it has one for the same thing: tools look for
@@ -15,10 +15,14 @@
 #include "app.h"
 #include "client_cluster.h"
 #include "client_commands.h"
+#include "client_health.h"
 #include "co.h"
 #include "node.h"
 
 #define MAX_SECTIONS 12
+
+static uint64_t started_us; /* on the node's clock */
+static bool has_redis_role; /* the INFO being written has Redis's `role` */
 
 void client_put_line(struct buf *out, const char *format, ...)
 {
@@ -37,6 +41,11 @@ static void put_server(struct buf *out)
 {
     client_put_line(out, "redis_version:%s\r\n", SPOKEN_VERSION);
     client_put_line(out, "server_name:conclave\r\nredis_mode:cluster\r\n");
+    client_put_line(
+        out, "tcp_port:%d\r\n",
+        client_address(config_find(node_config(), node_id()), PORT_RESP).port);
+    client_put_line(out, "uptime_in_seconds:%" PRIu64 "\r\n",
+                    (node_upcall_us() - started_us) / 1000000);
     client_put_line(out, "node_id:%d\r\n", node_id());
     client_put_line(out, "incarnation:%" PRIu64 "\r\n", node_incarnation());
     client_put_line(out, "coroutines:%zu\r\n", co_count());
@@ -65,38 +74,96 @@ static void put_stats(struct buf *out)
     client_put_line(out, "disk_syncs:%" PRIu64 "\r\n", asked.disk_syncs);
 }
 
-/* As Redis tells it: there are masters and slaves. */
-static void put_replication(struct buf *out)
+/* The followers that are up. Returns how many there are. */
+static int find_replicas(const struct client_health *health,
+                         const struct config_node *replicas[MAX_NODES])
 {
-    struct app_status app = app_status();
-    const struct config_node *leader = config_find(node_config(), app.leader);
-    struct client_address at;
+    const struct config *config = node_config();
+    int count = 0;
 
-    if (app.leader == node_id()) {
-        client_put_line(out, "role:master\r\nconnected_slaves:%d\r\n",
-                        node_config()->node_count - 1);
-        return;
+    for (int i = 0; i < config->node_count; i++) {
+        int id = config->nodes[i].id;
+        if (id != node_id() && !health->peers[id].is_down)
+            replicas[count++] = &config->nodes[i];
     }
-    client_put_line(out, "role:slave\r\nmaster_link_status:%s\r\n",
-                    leader ? "up" : "down");
-    if (leader) {
-        at = client_address(leader, PORT_RESP);
-        client_put_line(out, "master_host:%s\r\nmaster_port:%d\r\n", at.host,
-                        at.port);
+    return count;
+}
+
+/* Whole seconds; -1 stays -1, which Redis uses for "never". */
+static int64_t to_seconds(int64_t ms)
+{
+    return ms < 0 ? -1 : ms / 1000;
+}
+
+static void put_as_master(struct buf *out, const struct client_health *health)
+{
+    const struct config_node *replicas[MAX_NODES];
+    int count = find_replicas(health, replicas);
+
+    client_put_line(out, "role:master\r\nconnected_slaves:%d\r\n", count);
+    for (int i = 0; i < count; i++) {
+        struct client_address at = client_address(replicas[i], PORT_RESP);
+        const struct client_peer *peer = &health->peers[replicas[i]->id];
+
+        if (peer->silent_ms >= 0) /* else its progress is not tracked */
+            client_put_line(out,
+                            "slave%d:ip=%s,port=%d,state=online,offset=%" PRIu64
+                            ",lag=%" PRId64 "\r\n",
+                            i, at.host, at.port, peer->offset,
+                            to_seconds(peer->silent_ms));
     }
 }
 
-/* ROLE: the same as an array. Of the others the leader says no more than where
- * they are: 0 is what Redis says of a replica that has confirmed nothing yet. */
+static void put_as_replica(struct buf *out, const struct client_health *health,
+                           const struct app_status *app)
+{
+    const struct config_node *leader = config_find(node_config(), app->leader);
+    int64_t silent_s = to_seconds(health->leader_silent_ms);
+
+    client_put_line(out, "role:slave\r\nmaster_link_status:%s\r\n",
+                    leader ? "up" : "down");
+    if (leader) {
+        struct client_address at = client_address(leader, PORT_RESP);
+        client_put_line(out, "master_host:%s\r\nmaster_port:%d\r\n", at.host,
+                        at.port);
+    }
+    if (silent_s >= 0)
+        client_put_line(out, "%s:%" PRId64 "\r\n",
+                        leader ? "master_last_io_seconds_ago"
+                               : "master_link_down_since_seconds",
+                        silent_s);
+    client_put_line(out, "slave_repl_offset:%" PRIu64 "\r\n",
+                    app->last_applied);
+    client_put_line(out, "slave_read_only:1\r\nconnected_slaves:0\r\n");
+}
+
+/* As Redis tells it: there are masters and slaves. Offsets count log entries. */
+static void put_replication(struct buf *out)
+{
+    struct client_health health = client_health();
+    struct app_status app = app_status();
+    bool leads = app.leader == node_id();
+
+    if (leads)
+        put_as_master(out, &health);
+    else
+        put_as_replica(out, &health, &app);
+    client_put_line(out, "master_repl_offset:%" PRIu64 "\r\n",
+                    leads ? app.commit_index : app.last_applied);
+}
+
+/* ROLE: the same as an array. */
 static void tell_role(struct client_request *request)
 {
-    const struct config *config = node_config();
+    const struct config_node *replicas[MAX_NODES];
+    struct client_health health = client_health();
     struct app_status app = app_status();
     struct buf *out = request->reply;
     struct client_address at = {{0}, 0};
 
     if (app.leader != node_id()) {
-        const struct config_node *leader = config_find(config, app.leader);
+        const struct config_node *leader = config_find(node_config(),
+                                                       app.leader);
         if (leader)
             at = client_address(leader, PORT_RESP);
         resp_array(out, 5);
@@ -107,29 +174,33 @@ static void tell_role(struct client_request *request)
         resp_int(out, (int64_t)app.last_applied);
         return;
     }
+    int count = find_replicas(&health, replicas);
     resp_array(out, 3);
     resp_text(out, "master");
-    resp_int(out, (int64_t)app.last_applied);
-    resp_array(out, config->node_count - 1);
-    for (int i = 0; i < config->node_count; i++) {
-        char port[8];
-        if (config->nodes[i].id == node_id())
-            continue;
-        at = client_address(&config->nodes[i], PORT_RESP);
-        snprintf(port, sizeof port, "%d", at.port);
+    resp_int(out, (int64_t)app.commit_index);
+    resp_array(out, count);
+    for (int i = 0; i < count; i++) {
+        char number[24];
+        at = client_address(replicas[i], PORT_RESP);
         resp_array(out, 3);
         resp_text(out, at.host);
-        resp_text(out, port);
-        resp_text(out, "0");
+        snprintf(number, sizeof number, "%d", at.port);
+        resp_text(out, number);
+        snprintf(number, sizeof number, "%" PRIu64,
+                 health.peers[replicas[i]->id].offset);
+        resp_text(out, number);
     }
 }
 
-/* Behind Replication: who reads all of INFO into a table finds this role. */
+/* Clients read INFO into a table, so no field may occur twice. Raft's role has the
+ * name `role` only in a reply without the Replication section. */
 static void put_raft(struct buf *out)
 {
     struct app_status app = app_status();
 
-    client_put_line(out, "role:%s\r\n", app.role);
+    client_put_line(out, "raft_role:%s\r\n", app.role);
+    if (!has_redis_role)
+        client_put_line(out, "role:%s\r\n", app.role);
     client_put_line(out, "term:%" PRIu64 "\r\n", app.term);
     client_put_line(out, "leader:%d\r\n", app.leader);
     client_put_line(out, "commit:%" PRIu64 "\r\n", app.commit_index);
@@ -181,6 +252,7 @@ static void info(struct client_request *request)
 {
     struct buf text = {0};
 
+    has_redis_role = is_wanted(request, "Replication");
     for (const struct section *at = sections; at->name; at++) {
         if (!is_wanted(request, at->name))
             continue;
@@ -213,6 +285,7 @@ void client_put_facts(struct client *client, void *lines)
 
 void client_info_start(void)
 {
+    started_us = node_upcall_us();
     client_command("INFO", 1, 0, info);
     client_command("ROLE", 1, 1, tell_role);
 }

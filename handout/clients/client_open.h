@@ -25,13 +25,14 @@ struct client {
     struct list link;                   /* in the table */
     struct list stall;                  /* in stalled */
     struct client_run *batch;           /* a batch command under way, or NULL */
-    bool is_stalled; /* something keeps unparsed from being taken */
-    bool is_blocked; /* the host did not take all of the first reply */
-    bool is_unread;  /* the host does not read from it */
-    bool has_ended;  /* sends no more: closes when all it sent is answered */
-    bool is_ending;  /* takes nothing more, closes when all is answered */
-    bool is_gone;    /* closed; replies are dropped */
-    int moved_count; /* how often it was told of the leader in a row, */
+    bool is_stalled;    /* something keeps unparsed from being taken */
+    bool is_blocked;    /* the host did not take all of the first reply */
+    bool is_unread;     /* the host does not read from it */
+    bool has_ended;     /* sends no more: closes when all it sent is answered */
+    bool is_ending;     /* takes nothing more, closes when all is answered */
+    bool is_gone;       /* closed; replies are dropped */
+    bool is_of_deposed; /* it is older than this node's loss of leadership */
+    int moved_count;    /* how often it was told of the leader in a row, */
     uint64_t first_moved_us; /* since when, */
     uint64_t last_moved_us;  /* and when last */
 };

@@ -6,11 +6,14 @@
  * node is such a Sentinel, at its clients' port. There is one master, and any name
  * is its name; where nodes tell it, it is MASTER_NAME.
  */
+#include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "app.h"
 #include "client_cluster.h"
 #include "client_commands.h"
+#include "client_health.h"
 #include "node.h"
 
 #define MASTER_NAME "mymaster" /* as in Redis's own examples */
@@ -21,43 +24,107 @@ static const struct config_node *find_leader(void)
     return config_find(node_config(), app_status().leader);
 }
 
-/* What is told of a node, as pairs. */
+/* The listed nodes of this group but one, which may be NULL. Returns how many. */
+static int find_others(const struct config_node *but,
+                       const struct config_node *others[MAX_NODES])
+{
+    const struct config *config = node_config();
+    int count = 0;
+
+    for (int i = 0; i < config->node_count; i++)
+        if (&config->nodes[i] != but && client_is_listed(&config->nodes[i]))
+            others[count++] = &config->nodes[i];
+    return count;
+}
+
+/* Names and values of a reply that is being collected. */
+struct fields {
+    struct buf bytes;
+    int count;
+};
+
+static void add_text(struct fields *fields, const char *name, const char *value)
+{
+    resp_text(&fields->bytes, name);
+    resp_text(&fields->bytes, value);
+    fields->count++;
+}
+
+static void add_number(struct fields *fields, const char *name, uint64_t value)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRIu64, value);
+    add_text(fields, name, text);
+}
+
+static void add_master_fields(struct fields *fields,
+                              const struct config_node *master)
+{
+    const struct config_node *others[MAX_NODES];
+    const struct config_node *self = config_find(node_config(), node_id());
+
+    add_text(fields, "role-reported", "master");
+    add_number(fields, "config-epoch", app_status().term);
+    add_number(fields, "num-slaves", (uint64_t)find_others(master, others));
+    add_number(fields, "num-other-sentinels",
+               (uint64_t)find_others(self, others));
+    add_number(fields, "quorum", (uint64_t)find_others(NULL, others) / 2 + 1);
+}
+
+static void add_replica_fields(struct fields *fields,
+                               const struct client_peer *peer)
+{
+    const struct config_node *leader = find_leader();
+
+    add_text(fields, "role-reported", "slave");
+    add_text(fields, "master-link-status",
+             leader && !peer->is_down ? "ok" : "err");
+    if (leader) {
+        struct client_address at = client_address(leader, PORT_RESP);
+        add_text(fields, "master-host", at.host);
+        add_number(fields, "master-port", (uint64_t)at.port);
+    }
+    add_number(fields, "slave-repl-offset", peer->offset);
+}
+
+/* What is told of a node in a role: "master", "slave" or "sentinel". */
 static void put_node(struct client_request *request,
-                     const struct config_node *node, const char *flags)
+                     const struct config_node *node, const char *role)
 {
     struct client_address at = client_address(node, PORT_RESP);
-    bool is_master = node == find_leader();
-    char name[MAX_ADDRESS_BYTES + 12], port[12], others[12];
+    struct client_peer peer = client_health().peers[node->id];
+    bool is_master = strcmp(role, "master") == 0;
+    struct fields fields = {0};
+    char text[MAX_ADDRESS_BYTES + 12];
 
-    snprintf(port, sizeof port, "%d", at.port);
-    snprintf(name, sizeof name, "%s:%s", at.host, port);
-    snprintf(others, sizeof others, "%d", node_config()->node_count - 1);
-    const char *const pairs[][2] = {
-        {"name", is_master ? MASTER_NAME : name},
-        {"ip", at.host},
-        {"port", port},
-        {"runid", name},
-        {"flags", flags},
-        {"num-slaves", others},
-        {"num-other-sentinels", others},
-    };
-    client_put_map(request, sizeof pairs / sizeof pairs[0]);
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        resp_text(request->reply, pairs[i][0]);
-        resp_text(request->reply, pairs[i][1]);
-    }
+    snprintf(text, sizeof text, "%s:%d", at.host, at.port);
+    add_text(&fields, "name", is_master ? MASTER_NAME : text);
+    add_text(&fields, "ip", at.host);
+    add_number(&fields, "port", (uint64_t)at.port);
+    client_node_name(node, text);
+    add_text(&fields, "runid", text);
+    snprintf(text, sizeof text, "s_down,%s,disconnected", role);
+    add_text(&fields, "flags", peer.is_down ? text : role);
+    if (is_master)
+        add_master_fields(&fields, node);
+    else if (strcmp(role, "slave") == 0)
+        add_replica_fields(&fields, &peer);
+    client_put_map(request, fields.count);
+    put_bytes(request->reply, buf_span(&fields.bytes));
+    buf_free(&fields.bytes);
 }
 
 /* All nodes but one. */
 static void put_others(struct client_request *request,
-                       const struct config_node *but, const char *flags)
+                       const struct config_node *but, const char *role)
 {
-    const struct config *config = node_config();
+    const struct config_node *others[MAX_NODES];
+    int count = find_others(but, others);
 
-    resp_array(request->reply, config->node_count - (but != NULL));
-    for (int i = 0; i < config->node_count; i++)
-        if (&config->nodes[i] != but)
-            put_node(request, &config->nodes[i], flags);
+    resp_array(request->reply, count);
+    for (int i = 0; i < count; i++)
+        put_node(request, others[i], role);
 }
 
 static void tell_address(struct client_request *request)

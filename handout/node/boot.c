@@ -5,6 +5,8 @@
 
 #include "app.h"
 #include "boot_handover.h"
+#include "boot_health.h"
+#include "boot_history.h"
 #include "boot_prevote.h"
 #include "boot_recall.h"
 #include "client.h"
@@ -31,14 +33,22 @@ static void boot(void *arg)
         outcome = await_snapshot_open();
     }
     if (outcome != OK)
-        node_fatal("the store does not open: %s; remove the node's data "
-                   "folder, or repair its disk, and start it again",
+        node_fatal("cannot open the log or the snapshot: %s. Repair the disk, "
+                   "or start this node on an empty data directory while the "
+                   "other nodes are running",
                    outcome_name(outcome));
+    if (node_task() != NODE_TASK_SERVE) {
+        await_app_task();
+        node_task_done();
+        return;
+    }
     LOG("raft", "%d nodes have a vote", members_count(members_voters()));
     raft_tell_stored();
     disk_room_start();
     prevote_start();
+    boot_health_start();
     recall_start();
+    boot_history_start();
     handover_start();
     elective_start();
     replication_start();

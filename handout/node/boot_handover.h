@@ -2,11 +2,17 @@
  * boot_handover.h - a leader that is asked to end hands over first (Ongaro's
  * thesis, section 3.10). With `pre_vote 1` in the configuration, else nothing.
  *
- *     leader     begins no more requests, and ends those that it has
- *                TimeoutNow, to one peer after the other ----+
+ *     leader     starts no more requests, finishes those in flight, and waits
+ *                until a voter has its whole log. Then it steps down
+ *                Release, to all voters: its lease is over
+ *     voters     no longer keep the promise that they made to this leader
+ *     leader     TimeoutNow, to one voter after the other
  *     follower   whose log is the leader's: campaigns at once, without PreVote
- *     leader     steps down, votes, hears the new one; what clients sent meanwhile
- *                is answered by -MOVED
+ *     leader     votes, hears the new one; what clients sent meanwhile is answered
+ *                by -MOVED
+ *
+ * Leases stay safe: a promise protects the reads of one leader, and is dropped only
+ * after that leader has stepped down. A promise to any later leader is kept.
  *
  * That takes a few messages and two syncs, where an election takes a timeout.
  */
@@ -14,11 +20,12 @@
 #define CONCLAVE_HANDOVER_H
 
 #define METHOD_TIMEOUT_NOW 5 /* body and reply are RequestVote's */
+#define METHOD_RELEASE     8 /* body: the term, u64; empty reply */
 
-/* Called once, before election_start. */
+/* Called once, directly before elective_start. */
 void handover_start(void);
 
-/* A coroutine: a leader stands for election again, and leads the next term. Clients
+/* A coroutine: a leader stands for election again, and leads a later term. Clients
  * wait for that. */
 void handover_renew(void *unused);
 

@@ -59,8 +59,8 @@ static void begin_again(int peer)
     if (renewed_term == raft.current_term)
         return;
     renewed_term = raft.current_term;
-    LOG("role", "node %d has lost its log: it is sent again in the next term",
-        peer);
+    LOG("role",
+        "node %d has lost its log: starting a new term to send it again", peer);
     co_spawn("lead the next term", handover_renew, NULL);
 }
 
@@ -163,10 +163,11 @@ static void check_folder(void)
     if (is_new || (own.index <= store_last_index() && own.term <= store_term()))
         return;
     node_fatal(
-        "the data folder is an old copy: it ends with entry %llu in term "
-        "%llu, and this node has acknowledged entry %llu and term %llu. "
-        "Start it on the latest folder; if that is lost, on an empty one, "
-        "while all others run",
+        "the data directory is an old copy: it ends with entry %llu in term "
+        "%llu, but this node has acknowledged entry %llu and term %llu. "
+        "Start it on its latest directory or, if that is lost, on an empty "
+        "data "
+        "directory while the other nodes are running",
         (unsigned long long)store_last_index(),
         (unsigned long long)store_term(), (unsigned long long)own.index,
         (unsigned long long)own.term);
@@ -234,8 +235,8 @@ static int await_serving(void *arg, struct rpc_chain rest,
         return RPC_CANCELLED;
     if (is_vote && !may_vote(request->body)) {
         LOG("vote",
-            "refused to %d: this node's new folder has not what it "
-            "promised",
+            "refused to %d: this node lost its data, and the vote could "
+            "contradict what it acknowledged before",
             request->from);
         put_vote_reply(reply, &(struct vote_reply){0});
         return OK;

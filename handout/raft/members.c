@@ -62,9 +62,10 @@ void members_must_stay(void)
 
     if (members_first() != configured())
         node_fatal(
-            "the data folder began with the voters %s, and the "
-            "configuration names %s: two majorities of which neither knows "
-            "the other would lose writes. Start it with the nodes that it "
-            "had; only node-membership can change them",
+            "the data directory was created with the voters %s, and the "
+            "configuration names %s. Two disjoint majorities could lose "
+            "writes. "
+            "Use the original list of nodes; only node-membership can change "
+            "the voters",
             list(members_first(), before), list(configured(), now));
 }

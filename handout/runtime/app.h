@@ -28,6 +28,10 @@ void app_start(void);
 void app_has_begun(void);
 int await_app_begun(void);
 
+/* Set by app_start if the app can do the offline tasks (enum node_task in host.h).
+ * It is called once the store and the snapshot are open, in place of the stages. */
+extern void (*await_app_task)(void);
+
 /* What the node is up to now. */
 struct app_status app_status(void);
 

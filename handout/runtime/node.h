@@ -53,6 +53,14 @@ void node_opened(const struct stored *stored);
  * those that the configuration names now. */
 uint32_t node_first_voters(uint32_t voters);
 
+/* The host's note (host.h), for boot_compare.c alone. */
+size_t node_read_note(void *data, size_t size_bytes);
+void node_write_note(struct bytes note);
+
+/* What this node was started for; and the end of a task other than serving. */
+enum node_task node_task(void);
+void node_task_done(void);
+
 /* The acts of the state machine, for machine.c alone: entry index of term takes
  * effect. */
 void node_apply(uint64_t index, uint64_t term, struct bytes data);

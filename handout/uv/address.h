@@ -12,8 +12,9 @@
  * or NULL if there is none. */
 const char *address_split(const char *text, char host[MAX_HOST_BYTES]);
 
-/* Finds a machine; asks the name service if it must, and waits for it: only before
- * the loop runs. Returns 0 or a negative error of libuv. */
+/* Finds the first address of a name that this machine has; failing that, its first
+ * one. Asks the name service if it must, and waits for it. Returns 0 or a negative
+ * error of libuv. */
 int address_resolve(const char *text, struct sockaddr_storage *address);
 
 #endif

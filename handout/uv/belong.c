@@ -137,6 +137,7 @@ bool belong_admits(struct host *host, struct peer *peer,
     }
     known->starts = told.starts;
     known->is_agreed = true;
+    known->is_foreign = false;
     return true;
 }
 
@@ -221,27 +222,64 @@ static void put_sentence(const struct host *host, const struct preface *denial,
     case DENIED_SECOND:
         snprintf(
             sentence, MAX_SENTENCE,
-            "node %u refuses this one: another process runs as node %d. Stop "
-            "one of them, or give this one a line and a number of its own",
+            "node %u refuses this node: another process runs as node %d. Stop "
+            "one of them, or give this one another id",
             denial->from, host->self->id);
         break;
     case DENIED_OLD:
         snprintf(
             sentence, MAX_SENTENCE,
-            "node %u refuses this one: its data folder is an old copy, node "
-            "%d has been started since. Start it on the latest one; if that "
-            "is lost, on an empty one, while all others run",
+            "node %u refuses this node: its data directory is an old copy, "
+            "because node %d has been started since the copy was made. Start "
+            "it "
+            "on its latest directory or, if that is lost, on an empty data "
+            "directory while the other nodes are running",
             denial->from, host->self->id);
         break;
     default:
         snprintf(
             sentence, MAX_SENTENCE,
-            "node %u refuses this one: it began with the voters %s, and this "
-            "data folder with %s. All nodes need the same configuration; one "
-            "that began with a wrong one needs an empty folder, too",
+            "node %u refuses this node: it was first started with the voters "
+            "%s, "
+            "and this node with %s. All nodes need the same configuration. A "
+            "node that was first started with a wrong one also needs an empty "
+            "data directory",
             denial->from, list(identity_of(denial).voters, theirs),
             list(host->notes.voters, ours));
     }
+}
+
+/* One such peer may be a leftover from before a restore. A node exits only when
+ * the rest of the voters are not a majority. */
+static void take_foreign_denial(struct peer *peer, const struct preface *denial)
+{
+    struct host *host = peer->host;
+    char sentence[MAX_SENTENCE];
+    int count = 0, foreign = 0;
+
+    snprintf(
+        sentence, sizeof sentence,
+        "node %d at %.120s belongs to cluster %llu, and this node to cluster "
+        "%llu. After a restore, stop all old nodes, and start each node "
+        "with the configuration and the directory that --restore wrote",
+        peer->node->id, peer->node->dial, (unsigned long long)denial->cluster,
+        (unsigned long long)host->config.cluster);
+    if (!peer->known.is_foreign)
+        trace_say("host", "%s", sentence);
+    peer->known.is_foreign = true;
+    peer->known.is_agreed = false;
+    for (int i = 0; i < host->peers.count; i++)
+        if (host->peers.peer[i].known.is_agreed)
+            return; /* voters may have changed; it still has a cluster */
+    for (int id = 0; id < MAX_NODES; id++) {
+        const struct peer *voter = peers_find(host, id);
+        if (!(host->notes.voters >> id & 1))
+            continue;
+        count++;
+        foreign += voter && voter->known.is_foreign;
+    }
+    if (foreign > 0 && count - foreign <= count / 2)
+        host_fatal(host, sentence);
 }
 
 bool belong_takes(struct stream *stream, const uint8_t *data, size_t len)
@@ -252,6 +290,10 @@ bool belong_takes(struct stream *stream, const uint8_t *data, size_t len)
 
     if (len != PREFACE_BYTES || get_denial(bytes_of(data, len), &denial) != OK)
         return false;
+    if (denial.cluster != host->config.cluster) {
+        take_foreign_denial(stream->peer, &denial);
+        return true;
+    }
     put_sentence(host, &denial, sentence);
     if (identity_of(&denial).starts != DENIED_LIST || !host->notes.is_settled)
         host_fatal(host, sentence);

@@ -31,6 +31,7 @@ struct known {
     uint32_t folder;     /* number of its data folder; 0: it has told none */
     uint32_t starts;     /* of that folder */
     bool is_agreed;      /* it has dialled, and began with the same voters */
+    bool is_foreign;     /* it last answered as a node of another cluster */
     uint64_t doubted_ms; /* when it came with another folder; 0: never */
     uint64_t proven_ms;  /* when the known one came again; 0: it has not */
 };

@@ -90,7 +90,7 @@ async function untilDone(what) {
 async function leader() {
   for (const port of ports) {
     const store = await user.connect([port]);
-    if (/role:leader/.test(await store.info())) return store;
+    if (/role:master/.test(await store.info())) return store;
   }
 }
 

@@ -26,7 +26,7 @@ end
 nodes = ARGV.map { |port| "redis://127.0.0.1:#{port}" }
 store = Redis.new(cluster: nodes)
 basics(store)
-leader = nodes.find { |url| Redis.new(url: url).info["role"] == "leader" }
+leader = nodes.find { |url| Redis.new(url: url).info["role"] == "master" }
 basics(Redis.new(url: leader))
 basics(Redis.new(url: "redis://mymaster", sentinels: ARGV.map { |port|
   { host: "127.0.0.1", port: port.to_i }

@@ -265,7 +265,7 @@ static void second_starts(void)
     close(peer_listener);
     start_node();
     check_number("exit code of a second node", EXIT_START, end_node());
-    check_errors("is in use by another node that still runs");
+    check_errors("is in use by a running node");
     kill(first, SIGKILL);
     waitpid(first, NULL, 0);
     fclose(first_lines);

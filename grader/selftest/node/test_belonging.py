@@ -61,7 +61,7 @@ class Belonging(RealCluster):
             self.cluster.stop(3)
             other = self.other_config("other.conf", (1, 2, 3), (4, 5))
             said = self.refusal(3, other, "3")
-            self.assertIn("began with the voters 1 2 3, and the configuration "
+            self.assertIn("with the voters 1 2 3, and the configuration "
                           "names 1 2 3 4 5", said)
             self.cluster.start(3)
             self.set(2)
@@ -77,8 +77,8 @@ class Belonging(RealCluster):
                 for node in (4, 5)]
             for one in both:
                 said = one.communicate(timeout=LIMIT_S)[1]
-                self.assertIn("node 3 refuses this one: it began with the "
-                              "voters 1 2 3, and this data folder with 3 4 5",
+                self.assertIn("node 3 refuses this node: it was first started "
+                              "with the voters 1 2 3, and this node with 3 4 5",
                               said)
             self.set(2)
 
@@ -139,19 +139,19 @@ class Belonging(RealCluster):
                 self.set(value)
                 self.arrives(2, value)
                 self.cluster.stop(2)
-            self.assertIn("its data folder is an old copy",
+            self.assertIn("its data directory is an old copy",
                           self.refusal(2, self.given(), "copy"))
             self.cluster.start(2)
             self.set(3)
 
-    def test_a_backup_of_all_nodes_is_restored(self):
+    def test_copies_of_a_stopped_cluster_are_restored(self):
+        """This is how a sharded cluster is backed up."""
         with self.cluster:
             self.set("kept")
-            for node in self.cluster.clients:
-                self.cluster.stop(node)
-                shutil.copytree(self.where / str(node),
-                                self.where / f"copy-{node}")
-                self.cluster.start(node)
+        for node in self.cluster.clients:
+            shutil.copytree(self.where / str(node),
+                            self.where / f"copy-{node}")
+        with self.cluster:
             self.set("gone")
         for node in self.cluster.clients:
             shutil.rmtree(self.where / str(node))
@@ -174,7 +174,7 @@ class Belonging(RealCluster):
                 self.set(value)
             self.cluster.stop(node)
             said = self.refusal(node, self.given(), "copy")
-            self.assertIn("the data folder is an old copy: it ends with entry",
+            self.assertIn("directory is an old copy: it ends with entry",
                           said)
             self.cluster.start(node)
             self.set("last")

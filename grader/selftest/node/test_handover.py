@@ -3,6 +3,7 @@ and no election timeout passes."""
 
 import signal
 import socket
+import time
 
 from real_cluster import RealCluster
 from cluster_bench import info
@@ -18,17 +19,20 @@ class Handover(RealCluster):
 
     def test_who_asks_on_and_on_is_closed(self):
         """A library that follows a master of Redis looks for the next one when
-        its connection ends."""
+        its connection ends, however rarely it sends."""
         with self.cluster as cluster:
             port = cluster.clients[cluster.leader() % 3 + 1]
             with socket.create_connection((ports.HOST, port)) as sock, \
                     sock.makefile("rb") as replies:
                 sock.sendall(b"SET a 1\r\n")
                 heard = 0
-                while replies.readline().startswith(b"-MOVED "):
+                while replies.readline().startswith(
+                        (b"-MOVED ", b"-CLUSTERDOWN ")):
                     heard += 1
+                    time.sleep(1.1)
                     sock.sendall(b"SET a 1\r\n")
-        self.assertGreaterEqual(heard, 100)
+                    self.assertLessEqual(heard, 2)
+        self.assertEqual(heard, 2)
 
     def follow(self, cluster):
         former = cluster.leader()

@@ -74,7 +74,7 @@ class Start(unittest.TestCase):
                  "--data", self.where / "data"]
         port = self.block.ports[1]
         with started(*words):
-            while info(port)["role"] != "leader":
+            while info(port)["raft_role"] != "leader":
                 time.sleep(0.05)
             for first in range(0, 20_000, 1000):
                 ask(port, "MSET " + " ".join(
@@ -86,6 +86,6 @@ class Start(unittest.TestCase):
     def test_a_peer_that_nobody_knows_stops_nobody(self):
         with started(*self.words(1, data="1", three="nowhere.invalid:1")), \
                 started(*self.words(2, data="2", three="nowhere.invalid:1")):
-            while not any(info(port)["role"] == "leader" for port in (
+            while not any(info(port)["raft_role"] == "leader" for port in (
                     self.block.ports[1], self.block.ports[3])):
                 time.sleep(0.05)

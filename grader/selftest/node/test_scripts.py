@@ -6,8 +6,8 @@ import socket
 import threading
 
 from real_cluster import RealCluster
+from store_client import Store
 from conclave.common import ports
-from conclave.common.resp import encode_command
 
 LIMIT_S = 200
 RELEASE = """
@@ -18,27 +18,6 @@ RELEASE = """
         return 0
     end"""
 EXTEND = RELEASE.replace("'del', KEYS[1]", "'pexpire', KEYS[1], ARGV[2]")
-
-
-class Store:
-    """A connection that is asked one thing at a time."""
-
-    def __init__(self, port):
-        self.sock = socket.create_connection((ports.HOST, port), LIMIT_S)
-        self.replies = self.sock.makefile("rb")
-
-    def __call__(self, *words):
-        self.sock.sendall(encode_command(*words))
-        return self.reply()
-
-    def reply(self):
-        line = self.replies.readline().decode().strip()
-        if line[:1] == "$":
-            return (self.replies.read(int(line[1:]) + 2)[:-2].decode()
-                    if line != "$-1" else None)
-        if line[:1] == "*":
-            return [self.reply() for _ in range(int(line[1:]))]
-        return int(line[1:]) if line[:1] == ":" else line
 
 
 class Scripts(RealCluster):

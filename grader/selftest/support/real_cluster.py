@@ -11,6 +11,7 @@ from sim_world import real_node
 
 
 class RealCluster(unittest.TestCase):
+    lab = "kv"
     nodes = 3
     under = ()   # a command that runs the nodes' one
     config = {"heartbeat_ms": 100, "election_min_ms": 600,
@@ -18,7 +19,7 @@ class RealCluster(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.node = real_node()
+        cls.node = real_node(cls.lab)
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

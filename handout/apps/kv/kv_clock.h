@@ -28,4 +28,14 @@
 /* The same machine, whose entries kv_now_ms takes note of. Called once. */
 const struct machine *kv_clock_watch(const struct machine *machine);
 
+/*
+ * The wall clock's time minus the state's, for commands that name a point in time.
+ * It changes only when the two have moved apart by more than a millisecond, so that
+ * a point which is converted there and back stays the same.
+ */
+int64_t kv_wall_offset_ms(void);
+
+/* The state's time at which the answers that are being replied were made. */
+extern uint64_t kv_answered_ms;
+
 #endif

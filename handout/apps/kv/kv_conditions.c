@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "kv_ask.h"
+#include "kv_clock.h"
 #include "kv_expiry.h"
 #include "map.h"
 #include "node.h"
@@ -172,6 +173,18 @@ static void make_entry(struct plan *plan, const struct kv_list *list)
         *kv_add(&nobody, &plan->list, KV_TICK, NULL, 0) = list->all[i];
 }
 
+/* An entry is stamped when it is proposed; reads are answered after their wait. */
+static enum proposed await_commands(const struct kv_list *list,
+                                    struct buf *answers)
+{
+    uint64_t proposed_ms = kv_now_ms();
+    enum proposed proposed = kv_below.await(list->all, list->count, answers);
+
+    kv_answered_ms = kv_is_read(list->all, list->count) ? kv_now_ms()
+                                                        : proposed_ms;
+    return proposed;
+}
+
 /* One try. *is_stale: a key was written meanwhile, and nothing is done. */
 static enum proposed await_try(const struct kv_list *list, struct buf *answers,
                                bool *is_stale)
@@ -183,7 +196,7 @@ static enum proposed await_try(const struct kv_list *list, struct buf *answers,
     make_entry(&plan, list);
     decide_all(&plan);
     if (proposed == PROPOSED_OK)
-        proposed = kv_below.await(plan.list.all, plan.list.count, answers);
+        proposed = await_commands(&plan.list, answers);
     struct wire_in in = wire_in(buf_span(answers));
     *is_stale = false;
     for (uint32_t i = 0; i < plan.count && proposed == PROPOSED_OK; i++)
@@ -204,7 +217,7 @@ enum proposed kv_await_list(const struct kv_list *list, struct buf *answers)
     while (i < list->count && !kv_has_condition(&list->all[i]))
         i++;
     if (i == list->count)
-        return kv_below.await(list->all, list->count, answers);
+        return await_commands(list, answers);
     do
         proposed = await_try(list, answers, &is_stale);
     while (proposed == PROPOSED_OK && is_stale);

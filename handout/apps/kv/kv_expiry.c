@@ -3,6 +3,7 @@
  */
 #include "kv_expiry.h"
 
+#include "kv_clock.h"
 #include "node.h"
 
 #define LONGEST_MS (INT64_MAX / 4) /* longer ones are cut: no sum overflows */
@@ -28,8 +29,11 @@ static const char *read_time(struct bytes word, struct unit unit,
     int64_t left_ms = count * unit.ms;
     if (!unit.is_point && left_ms > INT64_MAX - now_ms)
         return INVALID;
-    if (unit.is_point)
+    if (unit.is_point) {
+        now_ms = kv_wall_offset_ms(); /* first: it may set the state's time */
+        now_ms += (int64_t)kv_now_ms();
         left_ms = left_ms > 0 ? left_ms - now_ms : -1;
+    }
     expiry->is_past = left_ms <= 0;
     expiry->in_ms = left_ms <= 0           ? 0
                     : left_ms > LONGEST_MS ? (uint64_t)LONGEST_MS

@@ -20,6 +20,7 @@
 #include "co.h"
 #include "event.h"
 #include "kv_ask.h"
+#include "kv_clock.h"
 #include "kv_front.h"
 #include "kv_pairs.h"
 #include "node.h"
@@ -48,7 +49,7 @@ static size_t length_of(struct bytes key)
 static void read_here(const struct kv_command commands[], uint32_t count,
                       struct buf *answers)
 {
-    uint64_t now_ms = kv_now_ms();
+    uint64_t now_ms = kv_answered_ms = kv_now_ms();
 
     for (uint32_t i = 0; i < count; i++)
         state_read(&commands[i], now_ms, answers);

@@ -9,6 +9,7 @@
 #include "boot.h"
 #include "client_cluster.h"
 #include "kv_ask.h"
+#include "kv_clock.h"
 #include "node.h"
 
 void kv_put_null(const struct kv_ask *ask, struct buf *out)
@@ -40,14 +41,15 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
 
     if (proposed == PROPOSED_NOT_LEADER && node && leader != node_id()) {
         client_put_moved(out, node, has_key ? ask->argv[1] : bytes_text(""));
-        if (ask->request)
-            client_was_moved(ask->request->client);
     } else if (proposed == PROPOSED_BUSY && kv_lacks_room()) {
         resp_error(out, "MISCONF too few nodes can store anything: are their "
                         "disks full? Writes go on when there is room");
     } else {
         boot_answer_refusal(out, proposed);
     }
+    if (ask->request && proposed == PROPOSED_NOT_LEADER &&
+        leader != node_id() && (node || node_config()->pre_vote))
+        client_was_moved(ask->request->client);
 }
 
 bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
@@ -245,7 +247,7 @@ void kv_reply_time(const struct kv_ask *ask, struct wire_in *answers,
     int64_t ms = get_kv_answer(answers).number;
 
     if (ms >= 0 && name[is_ms] == 'e')
-        ms += node_wall_us() / 1000;
+        ms += (int64_t)kv_answered_ms + kv_wall_offset_ms();
     resp_int(out, ms < 0 || is_ms ? ms : (ms + 500) / 1000);
 }
 

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "app.h"
 #include "client.h"
 #include "client_cluster.h"
 #include "co.h"
@@ -139,7 +140,7 @@ static void put_refusal(struct buf *out, enum proposed proposed)
         text_line(out, "ERR_CMD_ERR");
     else
         put_redirect(out, proposed == PROPOSED_NOT_LEADER
-                              ? config_find(node_config(), raft.leader)
+                              ? config_find(node_config(), app_status().leader)
                               : NULL);
 }
 

@@ -7,6 +7,7 @@
  * node looks at it again.
  */
 #include "client_cluster.h"
+#include "client_health.h"
 #include "kv_ask.h"
 #include "node.h"
 #include "shard.h"
@@ -17,6 +18,22 @@
 static int own_group(void)
 {
     return config_find(node_config(), node_id())->group;
+}
+
+/* Where a group's clients are sent. The last known leader may have died since;
+ * any node of its group that is up knows better. */
+static const struct config_node *contact_of(int group)
+{
+    const struct config *all = node_directory();
+    const struct config_node *leader = group_leader(group);
+
+    if (!all->pre_vote)
+        return leader;
+    struct client_health health = client_health();
+    for (int i = 0; i < all->node_count; i++)
+        if (health.peers[leader->id].is_down && all->nodes[i].group == group)
+            leader = &all->nodes[i];
+    return leader;
 }
 
 /* The shards of all keys of a request, a bit for each. */
@@ -68,8 +85,7 @@ static void put_elsewhere(const struct kv_ask *ask, struct buf *out)
     if (is_moving || group == 0 || group == own_group())
         resp_error(out, "TRYAGAIN the key's shard is on its way");
     else
-        client_put_moved(out, group_leader(group),
-                         ask->argv[ask->word->keys[0]]);
+        client_put_moved(out, contact_of(group), ask->argv[ask->word->keys[0]]);
 }
 
 /* Runs of slots that one group serves (client_cluster.h). */
@@ -90,7 +106,7 @@ static int ranges(struct client_range found[], int room)
             .first = last + 1 - CLIENT_SLOTS / SHARDS,
             .last = last,
             .group = map->to[i],
-            .leader = group_leader(map->to[i])->id};
+            .leader = contact_of(map->to[i])->id};
     }
     return count;
 }

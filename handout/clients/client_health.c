@@ -1,0 +1,41 @@
+/*
+ * client_health.c - see client_health.h.
+ */
+#include "client_health.h"
+
+#include <stdio.h>
+
+#include "app.h"
+#include "node.h"
+
+void (*client_health_source)(struct client_health *health);
+
+struct client_health client_health(void)
+{
+    struct client_health health = {.leader_silent_ms = -1};
+
+    for (int id = 0; id < MAX_NODES; id++)
+        health.peers[id].silent_ms = -1;
+    if (client_health_source)
+        client_health_source(&health);
+    health.peers[node_id()] = (struct client_peer){
+        .offset = app_status().last_applied};
+    return health;
+}
+
+/* The voters of other groups are known only from the configuration. */
+bool client_is_listed(const struct config_node *node)
+{
+    struct app_status app = app_status();
+
+    if (node->group != config_find(node_config(), node_id())->group)
+        return !node->is_spare;
+    return app.voters == 0 || node->id == app.leader ||
+           (app.voters >> node->id & 1) != 0;
+}
+
+void client_node_name(const struct config_node *node,
+                      char name[CLIENT_NODE_NAME_BYTES])
+{
+    snprintf(name, CLIENT_NODE_NAME_BYTES, "%040d", node->id);
+}

@@ -1,0 +1,289 @@
+/*
+ * boot_compare.c - see boot_compare.h; docs/protocol.md has the bytes.
+ */
+#include "boot_compare.h"
+
+#include <string.h>
+
+#include "node.h"
+#include "raft.h"
+#include "store.h"
+
+#define MAX_LEADERSHIPS  256 /* the latest that are recorded */
+#define LEADERSHIP_BYTES 16
+#define MAX_SAMPLES      16 /* entries whose contents are compared */
+#define SAMPLE_BYTES     24
+#define SAMPLED_BYTES    256 /* of each entry */
+
+struct leadership {
+    uint64_t term;
+    uint64_t number; /* random */
+};
+
+/* In the order of their terms. */
+static struct leadership leaderships[MAX_LEADERSHIPS];
+static int leadership_count;
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* ---- Leaderships --------------------------------------------------------- */
+
+static struct leadership get_leadership(struct wire_in *in)
+{
+    struct leadership one = {.term = get_u64(in)};
+
+    one.number = get_u64(in);
+    return one;
+}
+
+static void put_leaderships(struct buf *out, uint64_t from_term)
+{
+    for (int i = 0; i < leadership_count; i++) {
+        if (leaderships[i].term < from_term)
+            continue;
+        put_u64(out, leaderships[i].term);
+        put_u64(out, leaderships[i].number);
+    }
+}
+
+static uint64_t latest_term(void)
+{
+    return leadership_count ? leaderships[leadership_count - 1].term : 0;
+}
+
+/* Adds a leadership that is later than all recorded ones. */
+static bool add_leadership(struct leadership one)
+{
+    if (one.term <= latest_term())
+        return false;
+    if (leadership_count == MAX_LEADERSHIPS)
+        memmove(leaderships, leaderships + 1,
+                (size_t)--leadership_count * sizeof one);
+    leaderships[leadership_count++] = one;
+    return true;
+}
+
+static bool add_leaderships(struct bytes list)
+{
+    bool has_added = false;
+
+    for (struct wire_in in = wire_in(list); in.left >= LEADERSHIP_BYTES;)
+        has_added |= add_leadership(get_leadership(&in));
+    return has_added;
+}
+
+static void save(void)
+{
+    struct buf note = {0};
+
+    put_leaderships(&note, 0);
+    put_u64(&note, bytes_hash(0, buf_span(&note)));
+    node_write_note(buf_span(&note));
+    buf_free(&note);
+}
+
+void history_load(void)
+{
+    static uint8_t note[MAX_LEADERSHIPS * LEADERSHIP_BYTES + 8];
+    size_t len = node_read_note(note, sizeof note);
+    struct wire_in in = wire_in(bytes_of(note, len));
+    struct bytes list = get_bytes(&in, len < 8 ? 0 : len - 8);
+
+    if (get_u64(&in) == bytes_hash(0, list) && wire_end(&in) == OK)
+        add_leaderships(list);
+}
+
+void history_note_leadership(void)
+{
+    if (raft.role == LEADER && raft.current_term > latest_term() &&
+        add_leadership((struct leadership){raft.current_term, node_random()}))
+        save();
+}
+
+static bool has_other_leadership(struct bytes list)
+{
+    for (struct wire_in in = wire_in(list); in.left >= LEADERSHIP_BYTES;) {
+        struct leadership theirs = get_leadership(&in);
+
+        for (int i = 0; i < leadership_count; i++)
+            if (leaderships[i].term == theirs.term &&
+                leaderships[i].number != theirs.number)
+                return true;
+    }
+    return false;
+}
+
+/* ---- The log ------------------------------------------------------------- */
+
+/* The term of an entry. For an entry before the base only a bound is known. */
+struct term_bound {
+    uint64_t term; /* 0: nothing is known */
+    bool is_exact; /* else the entry's term is at most this */
+};
+
+static struct term_bound bound_at(uint64_t index)
+{
+    uint64_t base = store_base_index();
+
+    return (struct term_bound){store_term_at(index < base ? base : index),
+                               index >= base};
+}
+
+static void put_bound(struct buf *out, uint64_t index)
+{
+    struct term_bound bound = bound_at(index);
+
+    put_u64(out, bound.term);
+    put_u8(out, bound.is_exact);
+}
+
+/* Reads the peer's term at an index; returns whether this node's differs. */
+static bool get_difference(struct wire_in *in, uint64_t index)
+{
+    struct term_bound own = bound_at(index);
+    struct term_bound theirs = {.term = get_u64(in)};
+
+    theirs.is_exact = get_bool(in);
+    return index > 0 && own.term > 0 && theirs.term > 0 &&
+           ((own.is_exact && own.term > theirs.term) ||
+            (theirs.is_exact && theirs.term > own.term));
+}
+
+static uint64_t digest_at(uint64_t index)
+{
+    struct bytes data = store_entry(index).data;
+
+    return bytes_hash(data.len,
+                      bytes_of(data.data, lower(data.len, SAMPLED_BYTES)));
+}
+
+/* Describes the last entries that the asker may have too. */
+static void put_samples(struct buf *out, const struct history_summary *asker)
+{
+    uint64_t base = store_base_index();
+    uint64_t low = base;
+    uint64_t high = lower(asker->last_index, store_last_index());
+
+    while (low < high) { /* terms never decrease along a log */
+        uint64_t middle = high - (high - low) / 2;
+
+        if (store_term_at(middle) <= asker->last_term)
+            low = middle;
+        else
+            high = middle - 1;
+    }
+    for (uint64_t at = low; at > base && low - at < MAX_SAMPLES; at--) {
+        put_u64(out, at);
+        put_u64(out, store_term_at(at));
+        put_u64(out, digest_at(at));
+    }
+}
+
+static bool has_other_entry(struct bytes samples)
+{
+    for (struct wire_in in = wire_in(samples); in.left >= SAMPLE_BYTES;) {
+        uint64_t index = get_u64(&in);
+        uint64_t term = get_u64(&in);
+        uint64_t digest = get_u64(&in);
+
+        if (index > store_base_index() && index <= store_last_index() &&
+            store_term_at(index) == term && digest_at(index) != digest)
+            return true;
+    }
+    return false;
+}
+
+/* ---- The exchange -------------------------------------------------------- */
+
+struct history_summary history_summarize(bool is_verified)
+{
+    uint64_t last_index = store_last_index();
+
+    return (struct history_summary){.term = raft.current_term,
+                                    .commit_index = raft.commit_index,
+                                    .last_index = last_index,
+                                    .last_term = store_term_at(last_index),
+                                    .from_term = is_verified ? latest_term()
+                                                             : 0};
+}
+
+void history_put_request(struct buf *out, const struct history_summary *own)
+{
+    put_u64(out, own->term);
+    put_u64(out, own->commit_index);
+    put_u64(out, own->last_index);
+    put_u64(out, own->last_term);
+    put_u64(out, own->from_term);
+}
+
+int history_put_reply(struct buf *out, struct bytes request,
+                      uint64_t *their_term)
+{
+    struct wire_in in = wire_in(request);
+    struct history_summary asker;
+    struct buf list = {0};
+
+    asker.term = *their_term = get_u64(&in);
+    asker.commit_index = get_u64(&in);
+    asker.last_index = get_u64(&in);
+    asker.last_term = get_u64(&in);
+    asker.from_term = get_u64(&in);
+    if (wire_end(&in) != OK)
+        return BAD_BYTES;
+    history_note_leadership();
+    put_u64(out, raft.current_term);
+    put_u8(out, raft.role == LEADER);
+    put_u64(out, raft.commit_index);
+    put_u64(out, store_last_index());
+    put_bound(out, lower(asker.commit_index, raft.commit_index));
+    put_bound(out, asker.commit_index);
+    put_bound(out, lower(asker.last_index, raft.commit_index));
+    put_leaderships(&list, asker.from_term);
+    put_span(out, buf_span(&list));
+    buf_clear(&list);
+    put_samples(&list, &asker);
+    put_span(out, buf_span(&list));
+    buf_free(&list);
+    return OK;
+}
+
+int history_compare(const struct history_summary *own, struct bytes reply,
+                    struct history_verdict *verdict)
+{
+    struct wire_in in = wire_in(reply);
+    uint64_t term = get_u64(&in);
+    bool is_leader = get_bool(&in);
+    uint64_t commit = get_u64(&in);
+    uint64_t last = get_u64(&in);
+    bool commits_differ = get_difference(&in, lower(own->commit_index, commit));
+    bool lacks_commit = get_difference(&in, own->commit_index) ||
+                        last < own->commit_index;
+    bool log_differs = get_difference(&in, lower(own->last_index, commit));
+    struct bytes list = get_span(&in);
+    struct bytes samples = get_span(&in);
+    /* Uncommitted entries may have been replaced during the call. */
+    bool is_log_kept = store_term_at(own->last_index) == own->last_term;
+    const char *found = NULL;
+
+    if (in.bad)
+        return BAD_BYTES;
+    if (has_other_leadership(list))
+        found = "one term had two different leaderships";
+    else if (has_other_entry(samples))
+        found = "entries with the same index and term differ";
+    else if (commits_differ)
+        found = "committed entries differ";
+    else if (is_leader && term >= own->term && lacks_commit)
+        found = "this node has committed entries that the leader lacks";
+    else if (is_leader && term == own->last_term && last < own->last_index)
+        found = "this node has more entries of a term than its leader";
+    else if (is_log_kept && own->last_term >= term && log_differs)
+        found = "this node's log conflicts with committed entries";
+    if (!found && is_leader && add_leaderships(list))
+        save();
+    *verdict = (struct history_verdict){term, is_leader, found, get_rest(&in)};
+    return OK;
+}

@@ -1,0 +1,30 @@
+/*
+ * boot_history.h - a node whose history contradicts the cluster's exits. With
+ * `pre_vote 1` in the configuration, else nothing.
+ *
+ * Raft assumes that no node forgets what it has stored. If a majority is started
+ * on old copies of their directories, it can elect a second leader for a term that
+ * another node has already seen. Both logs then hold different entries under the
+ * same index and term, and AppendEntries cannot tell them apart.
+ *
+ * So nodes compare their histories (boot_compare.h):
+ *
+ *     after a start    a node accepts entries only from a leader that it has
+ *                      compared itself with, and stands for election only if a
+ *                      majority agrees with it
+ *     as a follower    it compares itself with the leader twice per
+ *                      election_max_ms. The reply also carries the leader's view
+ *                      of its peers (boot_health.h)
+ *
+ * A node exits if it contradicts a leader, or so many voters that the others are
+ * not a majority. Nodes of kits before 1.3 cannot be asked, and count as agreeing.
+ */
+#ifndef CONCLAVE_BOOT_HISTORY_H
+#define CONCLAVE_BOOT_HISTORY_H
+
+#define METHOD_HISTORY 7 /* docs/protocol.md has its bytes */
+
+/* Called once, after prevote_start and before election_start. */
+void boot_history_start(void);
+
+#endif

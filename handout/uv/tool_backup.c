@@ -1,0 +1,241 @@
+/*
+ * tool_backup.c - `--backup FILE`: fetches a backup from the leader; see tool.h.
+ *
+ * The nodes are asked in turn until one leads and sends a whole backup
+ * (kv_backup.h). FILE gets its name only when it is verified and durable, so a
+ * failed attempt never harms an earlier backup.
+ */
+#define _GNU_SOURCE
+
+#include <errno.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/time.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "address.h"
+#include "client_cluster.h"
+#include "outcome.h"
+#include "tool.h"
+#include "word.h"
+
+#define LEAST_PATIENCE_MS \
+    10000 /* for a leader; at least ten election timeouts */
+#define CONNECT_LIMIT_MS 2000
+#define REPLY_LIMIT_MS   3000 /* and two election timeouts */
+#define PAUSE_MS         100  /* between two rounds over the nodes */
+#define MAX_LINE_BYTES   512
+#define MAX_CHUNK_BYTES  (1u << 30)
+
+static struct config config;
+static char partial[TOOL_PATH_BYTES]; /* the file until it is complete */
+static int partial_fd;
+static char problems[MAX_NODES][MAX_LINE_BYTES]; /* the last one, by node id */
+
+static void remove_partial(void)
+{
+    (void)unlink(partial);
+}
+
+static void set_limit(int fd, int option, uint32_t limit_ms)
+{
+    struct timeval limit = {.tv_sec = limit_ms / 1000,
+                            .tv_usec = limit_ms % 1000 * 1000};
+
+    setsockopt(fd, SOL_SOCKET, option, &limit, sizeof limit);
+}
+
+/* Tries every address of a host. A socket, or -1 with the reason in problem. */
+static int connect_to(const char *host, const char *port, char *problem)
+{
+    struct addrinfo wanted = {.ai_socktype = SOCK_STREAM,
+                              .ai_flags = AI_NUMERICSERV};
+    struct addrinfo *found;
+    int code = getaddrinfo(host[0] ? host : NULL, port, &wanted, &found);
+    const char *reason = gai_strerror(code);
+    int fd = -1;
+
+    for (struct addrinfo *at = code ? NULL : found; at && fd < 0;
+         at = at->ai_next) {
+        fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd >= 0) {
+            set_limit(fd, SO_SNDTIMEO, CONNECT_LIMIT_MS);
+            if (connect(fd, at->ai_addr, at->ai_addrlen) == 0)
+                break;
+        }
+        reason = strerror(errno == EINPROGRESS ? ETIMEDOUT : errno);
+        if (fd >= 0)
+            close(fd);
+        fd = -1;
+    }
+    if (code == 0)
+        freeaddrinfo(found);
+    if (fd < 0)
+        snprintf(problem, MAX_LINE_BYTES, "cannot connect to %.272s:%s: %s",
+                 host, port, reason);
+    return fd;
+}
+
+/* Connects as a client would; failing that, to where the node listens. */
+static FILE *connect_to_node(const struct config_node *node, char *problem)
+{
+    struct client_address announced = client_address(node, PORT_RESP);
+    char host[MAX_HOST_BYTES], port[12];
+
+    snprintf(port, sizeof port, "%d", announced.port);
+    int fd = connect_to(announced.host, port, problem);
+    if (fd < 0 && node->announce[0]) {
+        const char *listening_port = address_split(node->client, host);
+        fd = connect_to(host, listening_port, problem);
+    }
+    if (fd < 0)
+        return NULL;
+    set_limit(fd, SO_RCVTIMEO, REPLY_LIMIT_MS + 2 * config.election_max_ms);
+    FILE *stream = fdopen(fd, "r");
+    if (!stream)
+        abort(); /* out of memory */
+    return stream;
+}
+
+/* Sends a command, and reads the first line of the reply. Returns whether that
+ * starts with kind; if not, line says what went wrong. */
+static bool ask(FILE *stream, const char *command, char kind,
+                char line[MAX_LINE_BYTES])
+{
+    if (send(fileno(stream), command, strlen(command), MSG_NOSIGNAL) < 0 ||
+        !fgets(line, MAX_LINE_BYTES, stream)) {
+        snprintf(line, MAX_LINE_BYTES, "no reply");
+        return false;
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    return line[0] == kind;
+}
+
+static void check_cluster(const struct config_node *node, struct bytes start)
+{
+    struct backup_file_header header;
+
+    if (backup_file_get_header(start, &header) == OK &&
+        header.cluster != config.cluster)
+        tool_fail("node %d belongs to cluster %" PRIu64
+                  ", but the configuration "
+                  "says cluster %" PRIu64 "; use the file that the nodes use",
+                  node->id, header.cluster, config.cluster);
+}
+
+/* Receives a backup that has been started. */
+static bool receive(const struct config_node *node, FILE *stream, char *line)
+{
+    struct buf chunk = {0};
+    bool is_complete = false;
+    uint64_t len;
+
+    if (ftruncate(partial_fd, 0) != 0 || lseek(partial_fd, 0, SEEK_SET) != 0)
+        tool_fail("cannot write %s: %s", partial, strerror(errno));
+    for (bool is_first = true;
+         !is_complete && ask(stream, "BACKUP NEXT\r\n", '$', line) &&
+         word_to_uint(bytes_text(line + 1), &len) == OK &&
+         len <= MAX_CHUNK_BYTES;
+         is_first = false) {
+        uint8_t *data = buf_room(&chunk, len + 2); /* with its CRLF */
+
+        if (fread(data, 1, len + 2, stream) != len + 2) {
+            snprintf(line, MAX_LINE_BYTES, "the transfer was interrupted");
+            break;
+        }
+        if (is_first)
+            check_cluster(node, bytes_of(data, len));
+        tool_write(partial_fd, bytes_of(data, len), partial);
+        is_complete = len == 0;
+    }
+    buf_free(&chunk);
+    return is_complete;
+}
+
+static bool fetch_from(const struct config_node *node)
+{
+    char *line = problems[node->id];
+    FILE *stream = connect_to_node(node, line);
+
+    if (!stream)
+        return false;
+    bool is_fetched = ask(stream, "BACKUP START\r\n", '+', line) &&
+                      receive(node, stream, line);
+    fclose(stream);
+    if (strncmp(line, "-ERR unknown", 12) == 0)
+        snprintf(line, MAX_LINE_BYTES,
+                 "it has no BACKUP command (it must run node-kv, node-lease or "
+                 "node-membership of kit 1.3 or later)");
+    return is_fetched;
+}
+
+static const struct config_node *fetch(void)
+{
+    uint64_t patience_ms = 10 * (uint64_t)config.election_max_ms;
+    uint64_t end_ns = 0;
+    bool is_last_round = false;
+
+    if (patience_ms < LEAST_PATIENCE_MS)
+        patience_ms = LEAST_PATIENCE_MS;
+    while (!is_last_round) {
+        is_last_round = end_ns != 0 && uv_hrtime() >= end_ns;
+        for (int i = 0; i < config.node_count; i++) {
+            if (fetch_from(&config.nodes[i]))
+                return &config.nodes[i];
+            tool_check_signals();
+            /* A leader that is writing a large snapshot is worth waiting for. */
+            if (end_ns == 0 ||
+                strncmp(problems[config.nodes[i].id], "-BUSY a snap", 12) == 0)
+                end_ns = uv_hrtime() + patience_ms * 1000000;
+        }
+        usleep(PAUSE_MS * 1000);
+    }
+    for (int i = 0; i < config.node_count; i++) {
+        const char *problem = problems[config.nodes[i].id];
+        fprintf(stderr, "node %d: %s\n", config.nodes[i].id,
+                problem + (problem[0] == '-'));
+    }
+    tool_fail("no backup was taken, because no leader sent one. If the cluster "
+              "cannot elect a leader, stop a node and copy its data directory; "
+              "--restore accepts that too");
+}
+
+int tool_backup(const char *config_path, const char *path)
+{
+    char parent[TOOL_PATH_BYTES];
+    struct stat facts;
+
+    free(tool_read_config(config_path, &config));
+    if (stat(path, &facts) == 0 &&
+        (!S_ISREG(facts.st_mode) ||
+         (facts.st_size > 0 && !tool_is_backup(path))))
+        tool_fail("%s exists and is not a backup; choose another name", path);
+    if (snprintf(partial, sizeof partial, "%s.partial-XXXXXX", path) >=
+        (int)sizeof partial)
+        tool_fail("the path %.60s... is too long", path);
+    partial_fd = mkstemp(partial);
+    if (partial_fd < 0)
+        tool_fail("cannot create %s: %s", path, strerror(errno));
+    tool_on_failure(remove_partial);
+
+    const struct config_node *leader = fetch();
+    if (fsync(partial_fd) != 0 || fstat(partial_fd, &facts) != 0 ||
+        close(partial_fd) != 0)
+        tool_fail("cannot write %s: %s", path, strerror(errno));
+    struct backup_file_header header = tool_verify(partial,
+                                                   "the received data");
+    if (rename(partial, path) != 0)
+        tool_fail("cannot create %s: %s", path, strerror(errno));
+    memcpy(parent, partial, sizeof parent);
+    tool_sync(dirname(parent));
+    printf("Saved %s: %lld bytes, the state after entry %" PRIu64
+           ", from node %d.\n",
+           path, (long long)facts.st_size, header.index, leader->id);
+    return 0;
+}
