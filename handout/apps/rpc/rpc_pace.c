@@ -136,7 +136,8 @@ static void await_ticks_command(struct client_request *request)
         pace_over(pace);
         steps_answer(&pace->steps, request, outcome_name(outcome));
     } else if (request->reply->len == 0) {
-        resp_error(request->reply, "ERR slow_tick and cancel_at are numbers");
+        resp_error(request->reply,
+                   "ERR slow_tick and cancel_at must be numbers");
     }
     pace_release(pace);
 }
@@ -178,8 +179,8 @@ static bool read_outcomes(struct client_request *request, struct pace *pace)
     if (pace->count >= 0 &&
         word_to_int(request->argv[5], &pace->cancel_at) == OK)
         return true;
-    resp_error(request->reply, "ERR outcomes are numbers with commas between, "
-                               "cancel_at is a number");
+    resp_error(request->reply, "ERR outcomes must be comma-separated numbers, "
+                               "and cancel_at must be a number");
     return false;
 }
 

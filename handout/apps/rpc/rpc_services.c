@@ -8,6 +8,7 @@
  *
  *     SERVICE.GATE CLOSED|OPEN
  *     SERVICE.FORWARD peer [after_ms]   echo asks there; -1: nobody
+ *     SERVICE.PAD bytes                 echo appends this many zeros
  *     SERVICE.SERVED method             begun, ended, cut short
  *     SERVICE.COUNTER                   what add has added up
  *     SERVICE.BUSY                      requests being served
@@ -37,6 +38,7 @@ static struct cond gate;          /* broadcast when it opens */
 static uint64_t counter;          /* add's */
 static int forward_to = NO_NODE;  /* whom echo asks */
 static uint64_t forward_after_ms; /* how long it waits before */
+static uint64_t padding_bytes;    /* zeros that echo adds to its reply */
 
 static int await_gate(void)
 {
@@ -66,6 +68,8 @@ static int await_echo(void *arg, const struct rpc_request *request,
     if (forward_to != NO_NODE)
         return await_forward(request->body, reply);
     put_bytes(reply, request->body);
+    for (uint64_t i = 0; i < padding_bytes; i++)
+        put_u8(reply, 0);
     return OK;
 }
 
@@ -155,7 +159,7 @@ static void await_gate_command(struct client_request *request)
     bool is_closed = word_is(request->argv[1], "CLOSED");
 
     if (!is_closed && !word_is(request->argv[1], "OPEN")) {
-        resp_error(request->reply, "ERR a gate is OPEN or CLOSED");
+        resp_error(request->reply, "ERR the gate must be OPEN or CLOSED");
         return;
     }
     is_gate_closed = is_closed;
@@ -171,13 +175,24 @@ static void await_forward_command(struct client_request *request)
 
     if (word_to_int(request->argv[1], &peer) != OK || peer < NO_NODE ||
         peer >= MAX_NODES) {
-        resp_error(request->reply, "ERR the peer is a node's id, or -1");
+        resp_error(request->reply, "ERR the peer must be a node id or -1");
         return;
     }
     if (request->argc > 2 && !app_number(request, 2, UINT32_MAX, &after_ms))
         return;
     forward_to = (int)peer;
     forward_after_ms = after_ms;
+    resp_simple(request->reply, "OK");
+}
+
+/* SERVICE.PAD bytes */
+static void await_pad_command(struct client_request *request)
+{
+    uint64_t count;
+
+    if (!app_number(request, 1, RPC_MAX_BODY_BYTES, &count))
+        return;
+    padding_bytes = count;
     resp_simple(request->reply, "OK");
 }
 
@@ -213,6 +228,7 @@ void rpc_services_start(void)
         rpc_handle(services[i].method, await_service, &services[i]);
     client_command("SERVICE.GATE", 2, 2, await_gate_command);
     client_command("SERVICE.FORWARD", 2, 3, await_forward_command);
+    client_command("SERVICE.PAD", 2, 2, await_pad_command);
     client_command("SERVICE.SERVED", 2, 2, await_served);
     client_command("SERVICE.COUNTER", 1, 1, await_counter);
     client_command("SERVICE.BUSY", 1, 1, await_busy);

@@ -73,8 +73,8 @@ static bool read_outcomes(struct client_request *request, struct play *play,
         (cancel_place >= request->argc ||
          word_to_int(request->argv[cancel_place], &play->cancel_at) == OK))
         return true;
-    resp_error(request->reply, "ERR outcomes are numbers with commas between, "
-                               "cancel_at is a number");
+    resp_error(request->reply, "ERR outcomes must be comma-separated numbers, "
+                               "and cancel_at must be a number");
     return false;
 }
 
@@ -95,7 +95,7 @@ static bool read_order(struct client_request *request, struct play *play)
         play->place[order[i]] = i;
     }
     if (count < 0)
-        resp_error(request->reply, "ERR order lists pieces by number");
+        resp_error(request->reply, "ERR order must be a list of job numbers");
     return count >= 0;
 }
 
@@ -124,7 +124,7 @@ static int await_piece(void *arg, int number)
     struct play *play = arg;
 
     if (number < 0 || number >= play->count) {
-        step(&play->steps, "no piece has the number %d", number);
+        step(&play->steps, "unknown job number %d", number);
         return RPC_FAILED;
     }
     play->users++;
@@ -227,14 +227,14 @@ static void await_owner(struct play *play)
     struct cancel scope;
 
     future_start(&play->future, await_work, play);
-    step(&play->steps, "owner goes on");
+    step(&play->steps, "owner continues");
     play->users++;
     co_spawn("a future's neighbour", wait_beside, play);
     await_yield();
 
     cancel_open(&scope);
     cancel_after(&scope, 1);
-    await_and_tell(play, "owner in a hurry");
+    await_and_tell(play, "owner with a timeout");
     cancel_close(&scope);
 
     step(&play->steps, "work may end");

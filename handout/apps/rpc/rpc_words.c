@@ -40,7 +40,7 @@ bool app_number(struct client_request *request, int place, uint64_t max,
 
     if (word_to_uint(word, value) == OK && *value <= max)
         return true;
-    resp_error(request->reply, "ERR '%.*s' is no whole number up to %llu",
+    resp_error(request->reply, "ERR '%.*s' is not an integer from 0 to %llu",
                (int)word.len, (const char *)word.data, (unsigned long long)max);
     return false;
 }
@@ -72,7 +72,7 @@ static bool take_option(struct client_request *request, int place,
         options->is_picky = true;
         return true;
     }
-    resp_error(request->reply, "ERR no option is called '%.*s'", (int)name.len,
+    resp_error(request->reply, "ERR unknown option '%.*s'", (int)name.len,
                (const char *)name.data);
     return false;
 }

@@ -11,20 +11,19 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (warmup, frames, calls, retry,
-               once, drawn, service, many,
-               endings)
+from . import (warmup, first_steps, frames, calls, retry, once, drawn, service,
+               many, endings)
 from .messages import MESSAGES
 from .rules import RULES
 
 LAB = Lab(
     title="Lab 1: RPC", hours="18-26",
-    parts={"warmup": "five shapes that coroutines take",
-           "A": "one call: frames, replies, deadlines, cancelling",
-           "B": "a call that counts once: interceptors, retries, sessions",
-           "C": "many peers, and a server that lasts: groups, overload, drain"},
+    parts={"warmup": "five coroutine patterns",
+           "A": "single calls: frames, replies, deadlines, cancellation",
+           "B": "at-most-once calls: interceptors, retries, sessions",
+           "C": "group calls, admission control, keepalive, draining"},
     messages=MESSAGES, rules=RULES)
 
 # In the order of the parts.
-FILES = (warmup, frames, calls, retry,
+FILES = (warmup, first_steps, frames, calls, retry,
          once, drawn, service, many, endings)

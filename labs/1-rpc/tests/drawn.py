@@ -26,19 +26,22 @@ def check_adds(c: Any, told: Told, total: int) -> None:
     for add, (name, found) in told.items():
         times = total >> 2 * add & 3
         c.check(times == 1 or times == 0 and found is None,
-                expected=f"{name} counts " + (
-                    "once: it was answered" if found is not None else
-                    "at most once: its caller has given up"),
-                observed=f"it counts {times} times",
-                hint="It was given another one's answer: two operations had "
-                     "the same client and sequence." if times == 0 else None)
+                expected=f"{name} is executed " + (
+                    "exactly once, because it returned "
+                    "OK" if found is not None else
+                    "at most once, because its caller timed out"),
+                observed=f"it was executed {times} times",
+                hint="The add received another operation's reply. Check that "
+                     "no two operations have the same client and "
+                     "sequence." if times == 0 else None)
     before = 0
     for found, add, name in sorted((found, add, name) for add, (name, found)
                                    in told.items() if found is not None):
-        c.check(before & ~found == 0, expected="each add finds in the counter "
-                "what those before it have left there",
-                observed=f"{name} found {found}, when there had been "
-                         f"{before}")
+        c.check(before & ~found == 0, expected="each add returns a counter "
+                                               "value that includes all "
+                                               "earlier adds",
+                observed=f"{name} returned {found}, but the counter had "
+                         f"already reached {before}")
         before = found | 1 << 2 * add
 
 
@@ -59,22 +62,26 @@ async def add_all(c: Any, sessions: int, times_ms: Sequence[int],
         found = await orders[node].answer(40)
         gave_up = time_ms < LONG_MS and failed(found, "RPC_TIMEOUT")
         c.check(type(found) is int or gave_up, observed=short(found),
-                expected=f"session {session} of node {node} is told the value "
-                         f"before its add of {1 << 2 * add}")
-        told[add] = (f"the add of {1 << 2 * add}, session {session} of node "
-                     f"{node},", None if gave_up else found)
+                expected=f"session {session} of node {node} receives the "
+                         "counter's value from before its add of "
+                         f"{1 << 2 * add}")
+        told[add] = (f"the add of {1 << 2 * add} (session {session} of node "
+                     f"{node})",
+                     None if gave_up else found)
     await c.heal()
     check_adds(c, told, await c.cmd(3, "SERVICE.COUNTER"))
 
 
-@cluster_test("An update counts once, whatever the network does", part="B",
+@cluster_test("Updates execute exactly once over an unreliable network",
+              part="B",
               points=2, nodes=3, rule=ONCE, needs="echo",
-              hint="A retry looks like a new request unless the server knows "
-                   "its client and sequence, and the answer that it gave.")
+              hint="To recognize a retry, the server must remember each "
+                   "client's latest sequence and the reply that it sent.")
 async def exactly_once(c):
-    """Nodes 1 and 2, four sessions each, add numbers to node 3's counter while
-    frames are lost, doubled, late and out of order. Each must count once. So
-    must node 3's call to itself, which takes longer than an attempt."""
+    """Four sessions on each of nodes 1 and 2 add numbers to node 3's counter
+    while frames are lost, duplicated, delayed and reordered. Each add must be
+    executed exactly once. So must a call from node 3 to itself that takes
+    longer than one attempt."""
     await linked(c, 1, 3)
     await linked(c, 2, 3)
     await c.link("*", "*", loss=0.12, dup=0.25, jitter_ms=3,
@@ -84,22 +91,25 @@ async def exactly_once(c):
                 "SESSION", "own")
     begun = (await served(c, 3, "hold"))[0]
     c.check(begun == 1, observed=f"it was executed {begun} times",
-            expected="a session's call to its own node is executed once",
-            hint="Client and sequence reach the server on every link, also "
-                 "on that to the node itself.")
+            expected="a session's call to its own node is executed exactly "
+                     "once",
+            hint="Pass client and sequence on every link, including the link "
+                 "to the node itself.")
 
 
-@cluster_test("Updates count once, whatever is drawn", part="B", points=3,
+@cluster_test("Updates execute at most once under random faults",
+              part="B", points=3,
               nodes=3, seeds=14, rule=ONCE, needs="echo",
-              hint="`--replay` shows which frames were lost, doubled or late "
-                   "in this seed: follow one session's sequence through them.")
+              hint="Run the replay command to see which frames were lost, "
+                   "duplicated or delayed. Follow the client and sequence of "
+                   "one session through them.")
 async def drawn_faults(c):
-    """Each seed draws kinds of faults, and when they strike: loss, copies,
-    delays, overtaking, pieces, cuts of one direction, resets, pauses, a server
-    that is slow. Two nodes add to the third's counter meanwhile, one of which
-    has done so in an earlier life; some calls have little time, and their
-    session goes on. All heals; then every add that was answered must count
-    once, any other at most once."""
+    """Each seed chooses which faults occur and when: loss, duplication, delay,
+    reordering, split frames, one-way cuts, resets, pauses and a slow server.
+    Meanwhile, two nodes add to a third node's counter; one of them also did so
+    before a restart. Some calls time out, and their sessions continue. After
+    the faults stop, every add that returned OK must have been executed exactly
+    once, and every other add at most once."""
     await linked(c, 1, 3)
     await c.cmd(1, "RPC.CALL", 3, "add", 0, "SESSION", "earlier")
     await c.restart(1)
@@ -215,16 +225,18 @@ class Clients:
             await self.ask(operation, streams[0])
 
 
-@peer_test("Whoever asks for what, and when: nothing is done twice", part="B",
+@peer_test("Overlapping retries from two clients never execute twice",
+           part="B",
            points=3, ids=[1, 2], peers=[2], seeds=4, rule=ONCE,
            needs="remembered",
-           hint="Draw a client's record: which sequence is running, which is "
-                "the latest, and what does each request change in it? (A "
-                "reply that is too long holds the answers of two.)")
+           hint="Check how each request changes its client's record: which "
+                "sequence is running, and which is the latest. A reply that "
+                "is too long contains the results of two executions.")
 async def two_clients(c):
-    """Two clients ask for their latest operation again, for the one before it
-    and for the next, while some take long; they cancel, have little time, and
-    lose a stream. None is executed twice, and each has one answer."""
+    """Two clients randomly send their latest operation, the previous one or
+    the next one, and some operations are slow. The clients cancel requests,
+    use short budgets and lose streams. No operation may be executed twice, and
+    all replies to one operation must be equal."""
     [seat] = await around(c, 1, 2)
     clients = Clients(c, seat)
     await clients.ask_about()
@@ -233,7 +245,8 @@ async def two_clients(c):
         reply = await seat.answered(call, stream)
         c.check(reply["outcome"] == 0 or reply["outcome"] == REFUSED
                 and sequence < clients.latest[client], observed=short(reply),
-                expected=f"sequence {sequence} of client {client} is answered")
+                expected=f"sequence {sequence} of client {client} receives "
+                         "its reply")
     await c.settle()
     told: Dict[Operation, Dict[str, Any]] = {}
     for frame in c.frames:
@@ -242,17 +255,20 @@ async def two_clients(c):
             operation = clients.asked[frame.call_id]
             first = told.setdefault(operation, reply)
             c.check(reply == first, observed=f"{short(reply)} in frame "
-                    f"{frame.n}", expected=f"sequence {operation[1]} of client"
-                    f" {operation[0]} has one answer: {short(first)}")
+                    f"{frame.n}", expected="every reply to sequence "
+                                           f"{operation[1]} of client "
+                                           f"{operation[0]} is the same: "
+                                           f"{short(first)}")
 
     adds: Told = {}
     for digit, (one, (method, _)) in enumerate(clients.operations.items()):
         if method is Service.ADD:
-            adds[digit] = (f"sequence {one[1]} of client {one[0]}, an add,",
+            adds[digit] = (f"the add with sequence {one[1]} of client "
+                           f"{one[0]}",
                            told.get(one, {}).get("previous"))
     check_adds(c, adds, await c.cmd(1, "SERVICE.COUNTER"))
     begun = (await served(c, 1, "hold"))[0]
     holds = len(clients.operations) - len(adds)
-    c.check(begun <= holds, observed=f"{begun} were executed",
-            expected=f"of {holds} operations that take a while each is "
-                     "executed once, at most")
+    c.check(begun <= holds, observed=f"there were {begun} executions",
+            expected=f"each of the {holds} slow operations is executed at "
+                     "most once")

@@ -26,21 +26,21 @@ LINK = "labs/1-rpc/link.h"
 KINDS = {
     "a call": (("RPC.CALL", 2, "echo"), ()),
     "a call with retries": (("RPC.CALL", 2, "echo"), ("ATTEMPT", LONG_MS)),
-    "a session's call": (("RPC.CALL", 2, "echo"), ("SESSION",)),
+    "a call in a session": (("RPC.CALL", 2, "echo"), ("SESSION",)),
     "a call to all members": (("GROUP.ALL", "echo"), ()),
     "a call to a quorum": (("GROUP.QUORUM", 1, "echo"), ()),
 }
 # An ending: the outcome of the call, and the options that prepare it.
 ENDINGS = {
     "that fails": ("RPC_FAILED", ()),
-    "of an unknown method": ("RPC_NO_METHOD", ()),
+    "to an unknown method": ("RPC_NO_METHOD", ()),
     "that is refused": ("RPC_REFUSED", ()),
     "that is cancelled": ("RPC_CANCELLED", ()),
-    "whose time is over": ("RPC_TIMEOUT", ("TIMEOUT", SHORT_MS)),
-    "whose caller's time is over": ("RPC_TIMEOUT", ("WITHIN", SHORT_MS)),
+    "that times out": ("RPC_TIMEOUT", ("TIMEOUT", SHORT_MS)),
+    "whose caller's deadline passes": ("RPC_TIMEOUT", ("WITHIN", SHORT_MS)),
     "whose stream is reset": ("RPC_UNREACHABLE", ()),
-    "whose stream brings garbage": ("RPC_UNREACHABLE", ()),
-    "whose stream brings no PONG": ("RPC_UNREACHABLE", ()),
+    "whose stream receives garbage": ("RPC_UNREACHABLE", ()),
+    "whose stream is closed after an unanswered PING": ("RPC_UNREACHABLE", ()),
 }
 ERRORS = {"RPC_FAILED": FAILED, "RPC_NO_METHOD": NO_METHOD,
           "RPC_REFUSED": REFUSED}
@@ -86,22 +86,24 @@ async def refuse_twice(c: Any, seat: Seat, call: Call) -> None:
 def check_same(c: Any, call: Call, request: Frame, when: str) -> None:
     """Another attempt names the same operation."""
     first, again = operation(c, call.request), operation(c, request)
-    c.check(again == first, rule=RETRIES, observed=f"it has {again}",
-            expected=f"an attempt {when} has the client and sequence of the "
-                     f"one before: {first}")
+    c.check(again == first, rule=RETRIES, observed="it has client and "
+                                                   f"sequence {again}",
+            expected=f"the attempt {when} has the same client and sequence as "
+                     f"the previous attempt: {first}")
 
 
 async def check_session(c: Any, seat: Seat, call: Call, ending: str) -> None:
     """The session of a call that has ended goes on with another operation."""
-    after = await start_call(c, seat, "a session's call", session=call.name)
+    after = await start_call(c, seat, "a call in a session", session=call.name)
     client, sequence = operation(c, call.request)
     seen = operation(c, after.request)
     c.check(seen[0] == client and seen[1] > sequence, rule=RETRIES,
-            expected=f"after a call {ending}, the session's next one has "
+            expected=f"after a call {ending}, the session's next call has "
                      f"client {client} and a sequence above {sequence}",
             observed=f"it has client {seen[0]} and sequence {seen[1]}",
-            hint="However a call has ended, the server may remember its "
-                 "sequence, and would answer the next call from memory.")
+            hint="Increase the sequence for every call, however the previous "
+                 "call ended. Otherwise the server may answer with the "
+                 "previous call's reply.")
     await seat.answer(after.request, body=b"")
     await after.order.answer()
 
@@ -112,13 +114,14 @@ async def outcome_of(call: Call, kind: str) -> str:
     answer = asyncio.ensure_future(call.order.answer())
     await asyncio.wait({answer}, timeout=2)
     if answer.cancel():
-        return "it still waits after 2 s"
+        return "the call has not returned after 2 s"
     reply = answer.result()
     if isinstance(reply, RespError):
         return reply.text.split(" ")[0]
     if isinstance(reply, list) and len(reply) == 5:
         if reply[3] == b"RPC_CANCELLED" and "quorum" in kind:
-            return "it returns OK, with a member that was cancelled"
+            return ("the call returns OK, although a member's call was "
+                    "cancelled")
         reply = reply[4] if reply[3] == b"OK" else reply[3]
     return reply.decode(errors="replace") if isinstance(reply, bytes) \
         else short(reply)
@@ -137,12 +140,16 @@ async def break_stream(c: Any, seat: Seat, ending: str) -> None:
         await seat.asked_on.closed(10)
     seat.asked_on = await seat.peer.accept(1, 10)
     await ping.answer()
+    if not c.kit_at_least("1.3"):  # older kits did not specify pending PINGs
+        return
     await c.sleep(SHORT_MS + SLACK_MS)
     c.check(not seat.asked_on.is_closed, rule=f"{LINK}, call_on_link_end",
-            expected="the next stream stays open: the PING was sent on the "
-                     "one before it", observed="node 1 has closed it",
-            hint="A PING ends with its stream, like a call. When its time is "
-                 "over, there may be a newer stream to that peer.")
+            expected="the new stream stays open, because the PING was sent on "
+                     "the previous stream",
+            observed="node 1 closed the stream",
+            hint="Fail a pending PING when its stream ends, like any other "
+                 "call. When its timeout expires, there may already be a "
+                 "newer stream to that peer.")
 
 
 async def end_call(c: Any, seat: Seat, kind: str, ending: str,
@@ -150,7 +157,8 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
     """Two calls of a kind are under way. One is ended, in its first attempt or
     a later one; the other is answered, unless the stream has gone."""
     wanted, options = ENDINGS[ending]
-    c.note(f"now {kind} {ending}, and another beside it")
+    c.note(f"next case: {kind} {ending}, while a second call of the same kind "
+           "is in flight")
     twin = await start_call(c, seat, kind) if c.rng.random() < 0.5 else None
     call = await start_call(c, seat, kind, options)
     twin = twin or await start_call(c, seat, kind)
@@ -158,7 +166,8 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
         await refuse_twice(c, seat, call)
     budget_ms = call.request.msg["budget_ms"]
     c.check(not options or budget_ms <= SHORT_MS, observed=f"{budget_ms} ms",
-            expected=f"{kind} of {SHORT_MS} ms sends a budget of no more")
+            expected=f"{kind} with a limit of {SHORT_MS} ms sends a budget of "
+                     "at most that")
     outcomes = {call.name: wanted, twin.name: twin.name}
     if wanted == "RPC_CANCELLED":
         await cancel(c, call, kind)
@@ -171,16 +180,17 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
     elif wanted in ERRORS:
         await seat.answer(call.request, text="no", outcome=ERRORS[wanted])
     for one, what in ((call, f"{kind} {ending}"),
-                      (twin, f"the call beside {kind} {ending}")):
+                      (twin,
+                       f"the second call, concurrent with {kind} {ending},")):
         if one is twin and wanted != "RPC_UNREACHABLE":
             await seat.answer(twin.request, body=twin.name.encode())
         seen = await outcome_of(one, kind)
         c.check(seen == outcomes[one.name], observed=seen,
-                expected=f"{what} ends with {outcomes[one.name]}",
+                expected=f"{what} returns {outcomes[one.name]}",
                 rule=GROUPS if "call to" in kind else
                 RETRIES if KINDS[kind][1] else CALLS)
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
-                 f"calls still pending after {kind} {ending}")
+                 f"number of pending calls after {kind} {ending}")
     if "session" in kind:
         await check_session(c, seat, call, ending)
 
@@ -193,11 +203,12 @@ async def cancel(c: Any, call: Call, kind: str) -> None:
     told = [one.call_id for one in c.frames[since:]
             if one.type == "CANCEL" and one.frm == 1]
     c.check(call.request.call_id in told, rule=CALLS,
-            expected=f"node 2 is told that {kind} is cancelled: a CANCEL with "
-                     f"call id {call.request.call_id}",
-            observed=f"CANCELs with call ids {told}" if told else "no CANCEL",
-            hint="The peer is told of every call whose token fires. What the "
-                 "server then stops is the server's decision.")
+            expected=f"when {kind} is cancelled, node 2 receives a CANCEL "
+                     f"with call id {call.request.call_id}",
+            observed="CANCEL frames with call ids "
+                     f"{told}" if told else "no CANCEL frame was sent",
+            hint="Send CANCEL for every call whose token fires. The server "
+                 "decides whether to stop the work.")
 
 
 async def answer_retries(c: Any, seat: Seat, calls: List[Call]) -> None:
@@ -210,7 +221,7 @@ async def answer_retries(c: Any, seat: Seat, calls: List[Call]) -> None:
             return  # their outcomes say more
         call = left.pop((request.msg or {}).get("body"), None)
         if call:
-            check_same(c, call, request, "on the next stream")
+            check_same(c, call, request, "on the new stream")
             await seat.answer(request, body=call.name.encode())
 
 
@@ -218,16 +229,19 @@ async def join_late(c: Any, seat: Seat) -> None:
     """Node 2 is silent at first. Then it joins, while node 1 leaves."""
     await c.cmd(1, "GROUP.ADD", 1)
     reply = await c.cmd(1, "GROUP.ADD", 2, "TIMEOUT", SHORT_MS)
-    check_answer(c, reply, "RPC_TIMEOUT", "a silent node does not join")
+    check_answer(c, reply, "RPC_TIMEOUT",
+                 "outcome of adding a node that does not reply")
     await seat.asked()
     order = await begin(c, 1, "GROUP.ADD", 2)
     request = await seat.asked()
     await c.cmd(1, "GROUP.REMOVE", 1)
     await seat.answer(request, status=1)
     await order.answer()
-    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [2], "the members, when "
-                 "node 1 has left while node 2 was asked for its health",
-                 hint="Look at the group when the answer is there.")
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [2],
+                 "the members, after node 1 was removed during node 2's "
+                 "health check",
+                 hint="The group can change during the health check. Read it "
+                      "again after the reply arrives.")
 
 
 async def fill_stream(c: Any) -> None:
@@ -236,23 +250,25 @@ async def fill_stream(c: Any) -> None:
     reply = await c.cmd(1, "RPC.MANY", 2, "echo", bytes(100_000), 170,
                         "WINDOW", 170, "TIMEOUT", SHORT_MS)
     c.check(isinstance(reply, list) and b"RPC_UNREACHABLE" in reply,
-            expected="of 170 calls of 100 kB, those that their stream does "
-                     "not take end with RPC_UNREACHABLE: it holds 16 MiB",
+            expected="of 170 calls of 100 kB each, the calls that exceed the "
+                     "stream's 16 MiB queue fail with RPC_UNREACHABLE",
             observed=short(reply), rule=f"{LINK}, link_send",
-            hint="stream_write may refuse. No reply will come to a request "
-                 "that was never sent.")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
+            hint="Check the result of stream_write. If it refuses the bytes, "
+                 "the request was not sent and no reply will arrive.")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
+                 "number of pending calls")
 
 
-@peer_test("Every kind of call ends as it must, however it ends", part="C",
+@peer_test("Every kind of call handles errors, timeouts and cancellation",
+           part="C",
            points=1, ids=[1, 2], peers=[2], worlds=("sim",), rule=CALLS,
            needs=("group_first", "same_operation", "keepalive"),
            behind=("cancel_is_told", "resets", "garbage", "group_members"))
 async def every_ending(c):
-    """Plain calls, calls with retries, of a session and to a group: each
-    fails, is cancelled, runs out of time and loses its stream, while another
-    of its kind is under way; a session then goes on. At last a body is too
-    large, and the stream takes no more."""
+    """Plain calls, calls with retries, calls in a session and group calls each
+    fail, are cancelled, time out and lose their stream, while a second call of
+    the same kind is in flight. A session must remain usable afterwards.
+    Finally, a body is too large, and a stream's queue fills up."""
     [seat] = await around(c, 1, 2)
     await join_late(c, seat)
     retrying = [kind for kind in KINDS if KINDS[kind][1]]
@@ -264,9 +280,10 @@ async def every_ending(c):
     [reply] = await all_at_once(c, 1, [(
         "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
         "TIMEOUT", SHORT_MS)])
-    check_answer(c, reply, "TOO_LARGE", "a call with retries whose body is "
-                 "too large", hint="Another attempt follows RPC_TIMEOUT, "
-                 "RPC_UNREACHABLE and RPC_REFUSED, and nothing else.")
+    check_answer(c, reply, "TOO_LARGE",
+                 "outcome of a call with retries whose body is too large",
+                 hint="Retry only after RPC_TIMEOUT, RPC_UNREACHABLE and "
+                      "RPC_REFUSED.")
     await fill_stream(c)
 
 
@@ -287,9 +304,10 @@ async def answer_pings(c: Any, seat: Seat, delay_ms: int,
 
 def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
     """A peer that answers in time keeps its stream, and is pinged."""
-    c.check(not seat.asked_on.is_closed, observed="node 1 has closed it",
-            expected=f"the stream to node {seat.id}, whose PONGs take "
-                     f"{delay_ms} ms of {PERIOD_MS}, stays open")
+    c.check(not seat.asked_on.is_closed, observed="node 1 closed the stream",
+            expected=f"the stream to node {seat.id} stays open, because its "
+                     f"PONGs take {delay_ms} ms and the limit is {PERIOD_MS} "
+                     "ms")
     times_ms = [one.time_us / 1000 for one in c.frames
                 if one.type == "PING" and one.to == seat.id]
     gaps_ms = [round(later - one) for one, later
@@ -297,8 +315,8 @@ def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
     c.check(len(gaps_ms) > 1 and min(gaps_ms[:-1]) >= PERIOD_MS / 2
             and max(gaps_ms) <= PERIOD_MS + delay_ms + SLACK_MS,
             expected=f"node {seat.id} is pinged every {PERIOD_MS} ms, "
-                     "whatever other peers do",
-            observed=f"{short(gaps_ms)} ms pass after its PINGs")
+                     "independently of other peers",
+            observed=f"the intervals after its PINGs are {short(gaps_ms)} ms")
 
 
 async def next_ping(c: Any, seat: Seat, before: str) -> None:
@@ -308,10 +326,10 @@ async def next_ping(c: Any, seat: Seat, before: str) -> None:
         await seat.asked_on.recv_of("PING", 2 * PERIOD_MS / 1000)
     except Failure:
         raise Failure(
-            f"node {seat.id} is pinged on its next stream, after {before}",
+            f"node {seat.id} is pinged on its new stream, after {before}",
             f"no PING within {2 * PERIOD_MS} ms", node=1,
-            hint="A peer's keepalive outlives its streams: go on, whatever "
-                 "became of a PING.") from None
+            hint="Keep a peer's keepalive loop running after its stream ends, "
+                 "whatever the outcome of the last PING.") from None
 
 
 async def only_replies(c: Any, seat: Seat) -> None:
@@ -320,14 +338,14 @@ async def only_replies(c: Any, seat: Seat) -> None:
     await seat.answer(await seat.asked(), body=b"alive")
     closed = asyncio.ensure_future(seat.asked_on.closed(60))
     await asyncio.wait({closed}, timeout=(PERIOD_MS + SLACK_MS) / 1000)
-    c.check(not closed.cancel(), observed="it is still open",
-            expected=f"the stream to node {seat.id}, which answers a call but "
-                     f"not the PING, is closed after {PERIOD_MS} ms",
-            hint="Only the PONG with its call id answers a PING.")
+    c.check(not closed.cancel(), observed="the stream is still open",
+            expected=f"the stream to node {seat.id}, which replies to a call "
+                     f"but not to the PING, is closed after {PERIOD_MS} ms",
+            hint="Only a PONG with the PING's call id answers a PING.")
 
 
-LOSSES = ("a reset while a PING waited", "garbage in place of a PONG",
-          "a reply in place of a PONG")
+LOSSES = ("a reset while a PING was pending", "garbage instead of a PONG",
+          "a reply instead of a PONG")
 
 
 async def lose_streams(c: Any, seat: Seat) -> None:
@@ -344,17 +362,20 @@ async def lose_streams(c: Any, seat: Seat) -> None:
         await next_ping(c, seat, loss)
 
 
-@peer_test("Each peer is pinged at its own pace", part="C", points=1,
+@peer_test("Each peer is pinged independently of the others",
+           part="C", points=1,
            ids=[0, 1, 3, 4, 7], peers=[0, 3, 4, 7], worlds=("sim",),
            needs="keepalive", config={"keepalive_ms": PERIOD_MS},
            rule=f"{SERVICE}, keepalive",
-           hint="One coroutine a peer: the wait for one PONG must not delay "
-                "the PINGs of others. A PONG has the call id of its PING.")
+           hint="Use one coroutine per peer, so that waiting for one PONG "
+                "does not delay other PINGs. Match each PONG to its PING by "
+                "call id.")
 async def keepalive_pace(c):
-    """Node 0 is silent, node 3 repeats its first PONG, node 4 answers late but
-    in time, node 7 at once. The first two lose their streams, the others are
-    pinged every keepalive_ms. Then node 7 loses one stream after the other,
-    each in another way, and is pinged on the next."""
+    """Node 0 is silent, node 3 keeps repeating its first PONG, node 4 replies
+    slowly but in time, and node 7 replies immediately. The streams to nodes 0
+    and 3 must be closed, and the other two nodes must be pinged every
+    keepalive_ms. Then node 7's stream ends several times in different ways,
+    and each new stream must be pinged."""
     zero, three, four, seven = await around(c, 1, 0, 3, 4, 7)
     delays_ms = {three: 0, four: PERIOD_MS * 3 // 4, seven: 0}
     tasks = [asyncio.ensure_future(answer_pings(c, seat, delay, seat is three))
@@ -363,9 +384,11 @@ async def keepalive_pace(c):
     try:
         for seat, periods in (zero, 2), (three, 1):
             await c.sleep(periods * PERIOD_MS + SLACK_MS)
-            c.check(seat.asked_on.is_closed, observed="it is still open",
+            c.check(seat.asked_on.is_closed, observed="the stream is still "
+                                                      "open",
                     expected=f"the stream to node {seat.id} is closed "
-                             f"{PERIOD_MS} ms after a PING without its PONG")
+                             f"{PERIOD_MS} ms after a PING that gets no "
+                             "matching PONG")
         await c.sleep(4 * PERIOD_MS)
     finally:
         for task in tasks:

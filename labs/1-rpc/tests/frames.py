@@ -15,27 +15,30 @@ from .words import (CALLS, CALM, FRAMES, MANY, MANY_MS, Seat,
                     short, timed_out)
 
 
-@test("A call is answered by the node that it names", part="A", points=2,
+@test("A call reaches the named node and returns its reply", part="A", points=2,
       nodes=2, config=CALM, rule=CALLS,
-      hint="Begin with frame_put_header and link_send; then read the frames "
-           "in rpc_stream_bytes. `--replay` shows every frame.")
+      hint="Follow one call through await_rpc_call, link_send, "
+           "rpc_stream_bytes, serve_on_request and call_on_reply. The replay "
+           "command shows every frame.")
 async def echo(c):
-    """Echoes in both directions, no faults."""
+    """Two nodes call each other's echo service. No faults are injected."""
     await linked(c, 1, 2)
     await linked(c, 2, 1)
     for caller, callee, text in (1, 2, "hello"), (2, 1, "and back"), (1, 2, ""):
         reply = await c.cmd(caller, "RPC.CALL", callee, "echo", text)
-        check_answer(c, reply, text.encode(), "the echo of what was sent")
+        check_answer(c, reply, text.encode(), "reply to the echo call")
 
 
-@cluster_test("Requests and replies carry what docs/protocol.md says", part="A",
+@cluster_test("Requests and replies have the format in docs/protocol.md",
+              part="A",
               points=1, nodes=2, rule=FRAMES,
-              hint="budget_ms is what is left of the call's time, in "
-                   "milliseconds; the reply goes back on the request's stream.",
+              hint="budget_ms is the call's remaining time in milliseconds. "
+                   "Send the reply on the request's stream.",
               about=("answers_name_their_call", "replies_have_an_outcome",
                      "requests_have_a_head"))
 async def frames_as_drawn(c):
-    """Three echoes, the last with 25 days' time, and a look at their frames."""
+    """The test makes three echo calls, the last with a timeout of 25 days, and
+    checks their frames."""
     await linked(c, 1, 2)
     await linked(c, 2, 1)
     times_ms = 20000, 20000, MANY_MS
@@ -44,16 +47,18 @@ async def frames_as_drawn(c):
                     time_ms)
     await c.settle()
     requests = [one for one in c.frames if one.type == "REQUEST"]
-    c.check(len(requests) == 3, rule=FRAMES, expected="3 requests, one a call",
+    c.check(len(requests) == 3, rule=FRAMES, expected="3 requests, one per "
+                                                      "call",
             observed=f"{len(requests)} requests")
     for request, time_ms in zip(requests, times_ms):
         c.check(request.method == Service.ECHO, rule=FRAMES,
-                expected=f"an echo is method {int(Service.ECHO)}, u16, "
-                         "little-endian", observed=f"method {request.method}")
+                expected=f"an echo request has method {int(Service.ECHO)} "
+                         "(u16, little-endian)",
+                observed=f"method {request.method}")
         budget_ms = fields(c, request)["budget_ms"]
         least_ms = max(1, time_ms - HOUR_MS)
         c.check(least_ms <= budget_ms <= time_ms, rule=FRAMES,
-                expected="budget_ms is the time that is left: "
+                expected="budget_ms is the call's remaining time, from "
                          f"{least_ms} to {time_ms}",
                 observed=f"budget_ms {budget_ms}")
     replies = [one for one in c.frames if one.type == "REPLY"]
@@ -61,13 +66,15 @@ async def frames_as_drawn(c):
             observed=f"{len(replies)} replies")
 
 
-@cluster_test("Frames survive being cut anywhere", part="A", points=3, nodes=2,
+@cluster_test("Frames are reassembled wherever the stream splits them",
+              part="A", points=2, nodes=2,
               rule=FRAMES,
-              hint="What rpc_stream_bytes gets may be a piece of a frame, or "
-                   "three frames and a half. Keep the rest for next time.")
+              hint="rpc_stream_bytes may receive part of a frame, or several "
+                   "frames and part of another. Keep an incomplete frame for "
+                   "the next call.")
 async def split_anywhere(c):
-    """Echoes of many sizes, several at once, while the network cuts all bytes
-    into pieces of 1 byte, up to 3, up to 64: a piece is not a frame."""
+    """Concurrent echo calls of many sizes run while the network splits the
+    stream into chunks of 1 byte, up to 3 bytes, and up to 64 bytes."""
     await linked(c, 1, 2)
     for size, chunk in (40, 1), (400, 3), (3000, 64):
         await c.link("*", "*", chunk=chunk)
@@ -75,37 +82,41 @@ async def split_anywhere(c):
         replies = await all_at_once(
             c, 1, [("RPC.CALL", 2, "echo", body) for body in bodies])
         for body, reply in zip(bodies, replies):
-            check_answer(c, reply, body, f"an echo in pieces of {chunk} bytes")
+            check_answer(c, reply, body,
+                         "reply to an echo call delivered in chunks of up to "
+                         f"{chunk} bytes")
     await c.settle()
     c.check(not c.proxy.record.garbage, rule=FRAMES,
-            expected="every byte on the wire belongs to a frame",
-            observed="bytes that do not decode")
+            expected="every byte that is sent belongs to a valid frame",
+            observed="some bytes do not decode as frames")
 
 
 HOUR_MS = 3_600_000  # no test takes so long
 BAD_HEADS = (
     ("a length of 0xFFFFFFFF", 0xFFFFFFFF, 0xC5, 1),
-    ("a length one above the limit", MAX_LENGTH + 1, 0xC5, 1),
+    ("a length one byte above the limit", MAX_LENGTH + 1, 0xC5, 1),
     ("a length of 0", 0, 0xC5, 1),
-    ("a length of 11, shorter than a header", 11, 0xC5, 1),
-    ("the wrong magic", 12, 0xC4, 1),
-    ("the wrong magic, and a length of 1000", 1000, 0xC4, 1),
-    ("the unknown type 6, and a length of 1000", 1000, 0xC5, 6),
+    ("a length of 11, which is too short for a header", 11, 0xC5, 1),
+    ("the wrong magic byte", 12, 0xC4, 1),
+    ("the wrong magic byte and a length of 1000", 1000, 0xC4, 1),
+    ("the unknown type 6 and a length of 1000", 1000, 0xC5, 6),
     ("the unknown type 0", 12, 0xC5, 0),
     ("the unknown type 6", 12, 0xC5, 6),
 )
 
 
-@peer_test("A stream with bytes that are no frame is closed", part="A",
-           points=4, ids=[1, 2], peers=[2], rule=FRAMES,
-           hint="Check length, magic and type of a header before you wait for "
-                "what follows it or make room for it; then link_close.")
+@peer_test("A stream that delivers an invalid header is closed", part="A",
+           points=3, ids=[1, 2], peers=[2], rule=FRAMES,
+           hint="Check a header's length, magic and type before you wait for "
+                "the payload or allocate memory for it. If the header is "
+                "invalid, call link_close.")
 async def garbage(c):
-    """Node 2's streams send headers that cannot be true, the first announcing
-    4 GiB, followed by a good request; whole, and in pieces. The stream is
-    closed at once, what came after is not believed, and another stream goes on
-    working. The stream that node 1 has dialled sends such a header, too, and is
-    dialled anew. Then a stream of each direction ends within a frame."""
+    """Node 2 sends invalid headers, the first with a length of 4 GiB, each
+    followed by a valid request. It sends them whole and in chunks. Node 1 must
+    close the stream immediately, ignore the request, and keep serving other
+    streams. The stream that node 1 dialled also delivers an invalid header, and
+    must be dialled again. Finally, one stream in each direction ends in the
+    middle of a frame."""
     [seat] = await around(c, 1, 2)
     late = encode_frame("REQUEST", Service.ADD, 99,
                         encode_request(Service.ADD, amount=1000))
@@ -113,28 +124,32 @@ async def garbage(c):
         await c.link(2, 1, chunk=chunk)
         stream = await seat.peer.dial(1)
         await seat.call(Service.ECHO, stream, body=b"all is well")
-        c.note(f"a stream of node 2 sends a header with {what}"
-               + ", in pieces" * bool(chunk))
+        c.note(f"node 2 sends a header with {what}"
+               + ", split into chunks" * bool(chunk))
         await stream.send_raw(length.to_bytes(4, "little")
                               + bytes([magic, kind, 33, 0])
                               + (7).to_bytes(8, "little") + late)
         await stream.closed(10)
         reply = await seat.call(Service.ECHO, body=b"still here")
         c.check(reply.get("body") == b"still here",
-                expected="the other stream still works", observed=short(reply))
+                expected="node 2's other stream still works",
+                observed=short(reply))
     await seat.asked_on.send_raw(bytes(16))
     await seat.asked_on.closed(10)
     seat.asked_on = await seat.peer.accept(1, 10)
     await half_frames(c, seat)
     counter = await c.cmd(1, "SERVICE.COUNTER")
-    c.check(counter == 0, expected="nothing behind a bad header is believed",
-            observed=f"add was executed: the counter is {short(counter)}")
+    c.check(counter == 0, expected="a request that follows an invalid header "
+                                   "is not executed",
+            observed="the add request was executed: the counter is "
+                     f"{short(counter)}")
 
 
 async def half_frames(c: Any, seat: Seat) -> None:
     """A stream of each direction ends within a frame. The next ones begin with a
     whole one, though another stream has stopped within a header."""
-    c.note("a stream of each direction ends within a frame; others follow")
+    c.note("one stream in each direction ends in the middle of a frame; new "
+           "streams follow")
     for stream in await seat.peer.dial(1), seat.asked_on:
         await stream.send_raw(encode_frame("PONG", 0, 7)[:11])
         await c.settle()
@@ -143,46 +158,50 @@ async def half_frames(c: Any, seat: Seat) -> None:
     await (await seat.peer.dial(1)).send_raw(bytes(11))
     await c.sleep(20)
     try:
-        with expecting("a good request on a new stream is answered"):
+        with expecting("a valid request on a new stream is answered"):
             await seat.call(Service.ECHO, await seat.peer.dial(1))
         seat.asked_on = await seat.peer.accept(1, 10)
         await linked(c, 1, 2)
         order = await begin(c, 1, "RPC.CALL", 2, "echo", "anew")
         await seat.answer(await seat.asked(), body=b"anew")
-        check_answer(c, await order.answer(), b"anew", "a call on a new stream")
+        check_answer(c, await order.answer(), b"anew",
+                     "reply to a call on a new stream")
     except Failure as failure:
-        failure.hint = ("What has come of a frame belongs to its stream, and "
-                        "goes with it: every stream has a reader of its own.")
+        failure.hint = ("Give every stream its own frame reader, and discard "
+                        "an incomplete frame when its stream ends.")
         raise
 
 
-@peer_test("Replies find their calls in any order", part="A", points=3,
+@peer_test("Replies are matched to calls in any order", part="A", points=3,
            ids=[1, 2], peers=[2], rule=CALLS,
-           hint="A reply belongs to the pending call with its call id, not to "
-                "the oldest one.")
+           hint="Match a reply to the pending call with the same call id, not "
+                "to the oldest call.")
 async def any_order(c):
-    """Twenty calls at once; node 2 answers them in a random order."""
+    """Node 1 makes twenty concurrent calls, and node 2 replies in a random
+    order."""
     [seat] = await around(c, 1, 2)
     order = await begin_all(c, 1, [("RPC.CALL", 2, "echo", f"call {i}")
                                    for i in range(20)])
     asked = [await seat.asked() for _ in range(20)]
     ids = {one.call_id for one in asked}
-    c.check(len(ids) == 20, rule=FRAMES, observed=f"{len(ids)} different ones",
-            expected="20 calls under way have 20 different call ids")
+    c.check(len(ids) == 20, rule=FRAMES, observed=f"{len(ids)} different call "
+                                                  "ids",
+            expected="20 calls in flight have 20 different call ids")
     c.rng.shuffle(asked)
     for request in asked:
         body = fields(c, request).get("body", b"")
         await seat.answer(request, body=body.upper())
     for i in range(20):
         check_answer(c, await order.answer(), f"CALL {i}".encode(),
-                     f"the reply to call {i}")
+                     f"reply to call {i}")
 
 
-@cluster_test("A hundred calls at once over a bad network", part="A", points=1,
+@cluster_test("100 concurrent calls succeed despite delays and reordering",
+              part="A", points=1,
               nodes=3, rule=CALLS)
 async def many_at_once(c):
-    """Two nodes call the third, 50 calls at once each, over links that delay
-    and reorder frames and cut them into pieces."""
+    """Two nodes each make 50 concurrent calls to a third, over links that delay
+    and reorder frames and split them into chunks."""
     await linked(c, 1, 3)
     await linked(c, 2, 3)
     await c.link("*", "*", jitter_ms=5, reorder=(0.3, 10), chunk=50)
@@ -192,18 +211,18 @@ async def many_at_once(c):
     for node, order in zip((1, 2), orders):
         for i in range(50):
             check_answer(c, await order.answer(30), f"{node}/{i}".encode(),
-                         f"the reply to call {i} of node {node}")
+                         f"reply to call {i} of node {node}")
 
 
-@peer_test("A reply that comes too late is dropped", part="A", points=3,
+@peer_test("A late or duplicate reply is dropped", part="A", points=3,
            ids=[1, 2], peers=[2], rule=CALLS,
-           hint="When a call ends, for whatever reason, it leaves the table; "
-                "a reply with an id that is not there is dropped.",
+           hint="Remove a call from the pending table when it ends, for any "
+                "reason. Drop a reply whose call id is not in the table.",
            about="call_ids_are_unique")
 async def late_reply(c):
-    """A call times out. While the next one waits, node 2 answers the first one,
-    then a call that never was, then the second, twice: node 1 is paused, and
-    finds both at once."""
+    """A call times out. While the next call waits, node 2 replies to the first
+    call, then to a call that was never made, and then twice to the second call.
+    Node 1 is paused, so it receives both of those replies at once."""
     [seat] = await around(c, 1, 2)
     first = await timed_out(c, 1, seat, "first", "TIMEOUT", 100)
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "second")
@@ -220,13 +239,14 @@ async def late_reply(c):
     await c.resume(1)
     reply = await order.answer()
     check_answer(c, reply, b"the answer to second",
-                 "the second call gets its own reply",
+                 "reply to the second call",
                  hint=None if reply == b"the answer to first" else
-                 "Compare the whole call id; a table's place may be another "
-                 "call's by now. What comes behind a call's reply is dropped.")
+                 "Compare the full 64-bit call id, because another call may "
+                 "now use the same slot of the table. After a call's first "
+                 "reply, drop any further reply.")
 
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "third")
     await seat.answer(await seat.asked(), body=b"the answer to third")
     check_answer(c, await order.answer(), b"the answer to third",
-                 "the third call gets its own reply")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
+                 "reply to the third call")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")

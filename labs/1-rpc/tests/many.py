@@ -17,50 +17,55 @@ from .words import (FAILED, GROUPS, LONG_MS, REFUSED, Order, Seat,
 async def join(c: Any, node: int, seats: Sequence[Seat]) -> None:
     """Makes a group of a node and seats."""
     check_answer(c, await c.cmd(node, "GROUP.ADD", node), b"OK",
-                 "node 1 joins its own group")
+                 "result of adding node 1 to its own group")
     for seat in seats:
         order = await begin(c, node, "GROUP.ADD", seat.id)
         await seat.answer(await seat.asked(), status=1)
-        check_answer(c, await order.answer(), b"OK", f"node {seat.id} joins")
+        check_answer(c, await order.answer(), b"OK",
+                     f"result of adding node {seat.id}")
 
 
-@peer_test("Members are verified when they join", part="C", points=3,
+@peer_test("A node joins a group only after a health check", part="C", points=3,
            ids=[1, 2, 3, 7], peers=[2, 3, 7], needs="health",
            rule=f"{GROUPS}, await_group_add",
-           hint="Call the health method first; look at the group again when "
-                "its answer is there.")
+           hint="Call the health method first. Read the group again after the "
+                "reply arrives, because it may have changed.")
 async def group_members(c):
-    """Node 2 is well and is added twice at the same time; node 3 refuses to
-    say, and does later; nobody sits in node 7's place; node 4 does not exist.
-    Then two members leave while a call is under way."""
+    """Node 2 is healthy and is added twice concurrently. Node 3 refuses its
+    first health check and passes the second. Node 7 is not running, and node 4
+    does not exist. Then two members are removed while a call is in flight."""
     two, three = await around(c, 1, 2, 3)
     await c.cmd(1, "GROUP.ADD", 1)
     await c.cmd(1, "GROUP.REMOVE", 3)
-    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1], "the members, when "
-                 "node 3, which is none, has been removed")
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1],
+                 "the members after removing node 3, which is not a member")
     orders = [await begin(c, 1, "GROUP.ADD", 2) for _ in range(2)]
 
     async def is_well(_: int, request: Frame) -> None:
         c.check(request.method == Method.HEALTH, observed=str(request.method),
-                expected="node 2 is asked for its health")
+                expected="node 2 receives a call to the health method")
         await c.sleep(50)  # by now the other order asks, too, or waits for this
         await two.answer(request, status=1)
 
     for order in orders:
         reply = await two.answers(order, is_well)
-        check_answer(c, reply, b"OK", "node 2 joins")
+        check_answer(c, reply, b"OK", "result of adding node 2")
     order = await begin(c, 1, "GROUP.ADD", 3)
     request = await three.asked()
-    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1, 2], "the members, "
-                 "while node 3 has not answered")
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1, 2],
+                 "the members while node 3's health check is pending")
     await three.answer(request, outcome=REFUSED, text="leave me")
-    check_answer(c, await order.answer(), "RPC_REFUSED", "node 3 does not join")
-    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1, 2], "the members")
+    check_answer(c, await order.answer(), "RPC_REFUSED",
+                 "result of adding node 3, which refuses the health check")
+    check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [1, 2],
+                 "the members after node 3's health check failed")
     reply = await c.cmd(1, "GROUP.ADD", 7, "TIMEOUT", LONG_MS)
-    check_answer(c, reply, "RPC_UNREACHABLE", "node 7 is not there")
+    check_answer(c, reply, "RPC_UNREACHABLE",
+                 "result of adding node 7, which is not running")
     for node in 4, 1000:
         check_answer(c, await c.cmd(1, "GROUP.ADD", node), "BAD_BYTES",
-                     f"node {node} is not of the configuration")
+                     f"result of adding node {node}, which is not in the "
+                     "configuration")
     order = await begin(c, 1, "GROUP.ADD", 3)
     await three.answer(await three.asked(), status=1)
     await order.answer()
@@ -76,19 +81,21 @@ async def group_members(c):
     result = result_of(c, await order.answer())
     wanted = {1: (b"OK", b"hi"), 2: (b"OK", b"2"), 3: (b"OK", b"3")}
     c.check(result == (b"YES", 3, wanted), rule=GROUPS, observed=f"{result}",
-            expected="YES by 1, 2 and 3: a call keeps the members that it "
-                     "began with, and each answer its member",
-            hint="Copy the list of members before you ask the first.")
+            expected="YES with replies from nodes 1, 2 and 3: a call keeps the "
+                     "members that it started with, and lists each reply under "
+                     "its member",
+            hint="Copy the list of members before you call the first member.")
 
 
-@cluster_test("A dead member keeps nobody from answering", part="C", points=2,
+@cluster_test("A crashed member does not block a group call",
+              part="C", points=2,
               nodes=4, needs="health", rule=GROUPS,
-              hint="Ask every member in a coroutine of its own. An error is "
-                   "an answer: it counts as a no.")
+              hint="Call each member in its own coroutine. Count a failed call "
+                   "as a no.")
 async def dead_members(c):
-    """Node 4 is the first of a group of four, and is killed; the other three
-    answer all the same. Then node 3 dies as well: three of four can no longer
-    agree, two still can."""
+    """Node 4, the first member of a group of four, is killed. The other three
+    must still reply. Then node 3 is killed too, so a quorum of three is
+    impossible but a quorum of two is possible."""
     for node in 2, 3, 4:
         await linked(c, 1, node)
     for node in 4, 1, 2, 3:
@@ -99,27 +106,29 @@ async def dead_members(c):
     verdict, agreed, answers = result_of(c, result)
     living = {node: answers.get(node) for node in (1, 2, 3)}
     c.check(all(one == (b"OK", b"hi") for one in living.values()),
-            expected="nodes 1, 2 and 3 answer hi", observed=f"{living}")
+            expected="nodes 1, 2 and 3 reply 'hi'", observed=f"{living}")
     c.check((verdict, agreed) == (b"NO", 3), observed=f"{verdict}, {agreed}",
-            expected="NO: three of four agreed")
+            expected="verdict NO, with 3 of 4 members agreeing")
     c.check(answers.get(4, (b"OK",))[0] != b"OK", observed=f"{answers.get(4)}",
-            expected="an error for node 4")
+            expected="an error outcome for node 4")
     await c.kill(3)
     for need, wanted in (3, b"NO"), (2, b"YES"):
         result = await c.cmd(1, "GROUP.QUORUM", need, "echo", "hi", "TIMEOUT",
                              LONG_MS)
         verdict, _, answers = result_of(c, result)
         c.check(verdict == wanted, observed=f"{verdict}: {answers}",
-                expected=f"{wanted.decode()} for {need} of 4, two of them dead")
+                expected=f"verdict {wanted.decode()} when {need} of 4 members "
+                         "must agree and 2 have crashed")
 
 
-@peer_test("The first answer ends the call", part="C", points=2,
+@peer_test("A call that needs one reply returns on the first reply",
+           part="C", points=2,
            ids=[1, 2, 3, 4], peers=[2, 3, 4], needs="health",
            rule=f"{GROUPS}, await_group_quorum")
 async def group_first(c):
-    """Three members are asked at once, by a caller who has less time than the
-    call; only node 3 ever answers. The others' calls are cancelled, and they
-    are told."""
+    """Three members are called at once, from a scope whose deadline is earlier
+    than the call's timeout. Only node 3 replies. The other two calls must be
+    cancelled, and their servers must receive CANCEL."""
     seats = await around(c, 1, 2, 3, 4)
     await join(c, 1, seats)
     await c.cmd(1, "GROUP.REMOVE", 1)
@@ -128,13 +137,15 @@ async def group_first(c):
     asked = [await seat.asked() for seat in seats]
     budgets = [fields(c, one)["budget_ms"] for one in asked]
     c.check(max(budgets) <= LONG_MS // 2, observed=f"budgets of {budgets} ms",
-            expected=f"budgets of at most {LONG_MS // 2} ms: the caller's "
-                     "deadline holds for its group's calls",
-            hint="Start the members' calls under a scope of the caller's.")
+            expected=f"budgets of at most {LONG_MS // 2} ms, because the "
+                     "caller's deadline applies to every member's call",
+            hint="Spawn the members' calls under a scope that the caller "
+                 "opened.")
     await seats[1].answer(asked[1], body=b"me")
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed, answers.get(3)) == (b"YES", 1, (b"OK", b"me")),
-            expected="YES by one: node 3's answer, me",
+            expected="verdict YES with 1 member agreeing, and node 3's reply, "
+                     "'me'",
             observed=f"{verdict}, {agreed}, {answers}")
     c.check({answers.get(one, [b"none"])[0] for one in (2, 4)}
             == {b"RPC_CANCELLED"}, observed=f"{answers}",
@@ -142,17 +153,19 @@ async def group_first(c):
     for seat, request in (seats[0], asked[0]), (seats[2], asked[2]):
         frame = await seat.asked_on.recv_of("CANCEL", 10)
         c.check(frame.call_id == request.call_id, observed=f"{frame.call_id}",
-                expected=f"a CANCEL of node {seat.id}'s call")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
+                expected=f"node {seat.id} receives a CANCEL with its call's id")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
 
 
-@peer_test("Enough agree, though some are silent", part="C", points=2,
+@peer_test("A quorum call returns YES without waiting for silent members",
+           part="C", points=2,
            ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
            rule=f"{GROUPS}, await_group_quorum",
-           hint="Wait for the quorum's event, not for every member.")
+           hint="Wait for the quorum's verdict, not for every member.")
 async def quorum_yes(c):
-    """Three of five must say yes: node 1 itself and node 3 do, node 2 says no,
-    and with node 5's yes it is decided; node 4 never answers."""
+    """Three of five members must say yes. Node 1 (the caller) and node 3 say
+    yes, node 2 says no, and node 5's yes decides the call. Node 4 never
+    replies."""
     seats = await around(c, 1, 2, 3, 4, 5)
     await join(c, 1, seats)
     order = await begin(c, 1, "GROUP.QUORUM", 3, "echo", "yes", "AGREE", "yes",
@@ -164,19 +177,21 @@ async def quorum_yes(c):
         await seats[place].answer(asked[place], body=b"yes")
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed) == (b"YES", 3), observed=f"{verdict}, {agreed}",
-            expected="YES by three")
+            expected="verdict YES with 3 members agreeing")
     c.check(answers.get(2) == (b"OK", b"no"), observed=f"{answers.get(2)}",
-            expected="node 2's reply is there as well: no")
+            expected="the result includes node 2's reply, 'no'")
 
 
-@peer_test("Enough refuse, though some are silent", part="C", points=3,
+@peer_test("A quorum call returns NO as soon as YES is impossible",
+           part="C", points=3,
            ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
            rule=f"{GROUPS}, await_group_quorum",
-           hint="NO as soon as need can no longer agree. A failed call is a "
-                "no, whatever the error and its text.")
+           hint="Return NO as soon as too few members remain to reach `need`. "
+                "Count a failed call as a no, whatever its outcome and text.")
 async def quorum_no(c):
-    """Three of five must say yes: node 2 says no, node 3 fails with the text
-    "yes", node 4's stream breaks. That is a NO, though node 5 never answers."""
+    """Three of five members must say yes. Node 2 says no, node 3 fails with the
+    text "yes", and node 4's stream breaks. The verdict is NO, although node 5
+    never replies."""
     seats = await around(c, 1, 2, 3, 4, 5)
     await join(c, 1, seats)
     order = await begin(c, 1, "GROUP.QUORUM", 3, "echo", "yes", "AGREE", "yes",
@@ -189,15 +204,19 @@ async def quorum_no(c):
 
     async def has_ended() -> bool:
         return await c.cmd(1, "RPC.PENDING") == 0
-    await c.until(has_ended, "node 5 is not waited for: one no and two errors "
-                  "leave no three who could agree", limit_s=10)
+    await c.until(has_ended,
+                  "the call returns without waiting for node 5, because after "
+                  "one no and two errors 3 members can no longer agree",
+                  limit_s=10)
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed) == (b"NO", 1), observed=f"{verdict}, {agreed}",
-            expected="NO, by node 1's yes alone")
-    c.check(answers.get(2) == (b"OK", b"no"), expected="node 2's reply: no",
+            expected="verdict NO, with only node 1 agreeing")
+    c.check(answers.get(2) == (b"OK", b"no"), expected="the result includes "
+                                                       "node 2's reply, 'no'",
             observed=f"{answers.get(2)}")
     c.check(answers.get(3) == (b"RPC_FAILED", b"yes"),
-            expected="node 3's error: RPC_FAILED yes",
+            expected="the result includes node 3's error: RPC_FAILED with the "
+                     "text 'yes'",
             observed=f"{answers.get(3)}")
     c.check(answers.get(4, [b"none"])[0] == b"RPC_UNREACHABLE",
             expected="RPC_UNREACHABLE for node 4",
@@ -243,7 +262,8 @@ class Vote:
 
     def __str__(self) -> str:
         whom = f"{self.need} of" if self.need else "all of"
-        return f"the call to {whom} {self.members} ({told(self.answers)})"
+        return (f"the call to {whom} {self.members} (replies so far: "
+                f"{told(self.answers)})")
 
 
 async def start_vote(c: Any, seats: Sequence[Seat], members: List[int],
@@ -260,19 +280,21 @@ async def start_vote(c: Any, seats: Sequence[Seat], members: List[int],
 async def check_ended(c: Any, vote: Vote) -> None:
     """A call that is decided has the result that its answers make."""
     ended = asyncio.ensure_future(vote.order.answer())
-    await until_telling(c, ended.done, f"{vote} returns: its verdict is known",
-                        lambda: "it still waits")
+    await until_telling(c, ended.done,
+                        f"{vote} returns, because its verdict is decided",
+                        lambda: "the call is still waiting")
     verdict, agreed, answers = result_of(c, ended.result())
     wanted = "YES" if vote.agreed() >= (vote.need or len(vote.members)) \
         else "NO"
     c.check((verdict.decode(), agreed) == (wanted, vote.agreed()),
-            expected=f"{vote} says {wanted} by {vote.agreed()}",
-            observed=f"{verdict.decode()} by {agreed} ({told(answers)})")
+            expected=f"{vote} returns {wanted} with {vote.agreed()} agreeing",
+            observed=f"{verdict.decode()} with {agreed} agreeing "
+                     f"({told(answers)})")
     heard = {member: one for member, one in answers.items()
              if one[0] != b"RPC_CANCELLED"}
     c.check(list(answers) == vote.members and heard == vote.answers,
-            expected=f"{vote} has these answers in the group's order, and "
-                     "RPC_CANCELLED for any other member",
+            expected=f"{vote} lists these replies in the group's order, and "
+                     "RPC_CANCELLED for every other member",
             observed=told(answers))
 
 
@@ -298,9 +320,9 @@ async def change_members(c: Any, seats: Sequence[Seat], members: List[int]
                seats[node - 2].answers(order, tell))
         members += [node] * (is_well and node not in members)
     check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), members,
-                 f"the members, after {what}",
-                 hint="Members stand in the order in which they joined; to "
-                      "add one of them again changes nothing.")
+                 f"the members after {what}",
+                 hint="Keep members in the order in which they joined. Adding "
+                      "an existing member changes nothing.")
 
 
 async def drawn_votes(c: Any, seats: Sequence[Seat], members: List[int]
@@ -315,7 +337,9 @@ async def drawn_votes(c: Any, seats: Sequence[Seat], members: List[int]
         return await c.cmd(1, "RPC.PENDING") <= sum(
             len(one.waiting) for one in votes)
 
-    await c.until(has_counted, "node 1 has answered itself", limit_s=10)
+    await c.until(has_counted,
+                  "node 1 has replied to its own calls",
+                  limit_s=10)
     while votes:
         if c.rng.random() < 0.4:
             await change_members(c, seats, members)
@@ -326,21 +350,22 @@ async def drawn_votes(c: Any, seats: Sequence[Seat], members: List[int]
         votes = [one for one in votes if one.is_open()]
         if not vote.is_open():
             await check_ended(c, vote)
-        await c.until(has_counted, f"after {vote} has heard node {seat.id}, "
-                      "only calls that can still matter are pending",
+        await c.until(has_counted,
+                      f"after {vote} receives node {seat.id}'s reply, only "
+                      "calls that can still affect a verdict are pending",
                       limit_s=10)
 
 
-@peer_test("Each member counts once, the caller too", part="C",
+@peer_test("Each member has one vote, including the caller", part="C",
            points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], needs="health",
            rule=f"{GROUPS}, await_group_quorum; event.h, struct quorum",
-           hint="The caller is a member like any other: it is asked, and "
-                "has one vote. Each call has votes of its own, and keeps the "
-                "members that it began with.")
+           hint="Treat the caller like any other member: call it, and count "
+                "its vote once. Each group call needs its own vote count and "
+                "its own copy of the members.")
 async def even_sizes(c):
-    """Groups of two and of four, the caller among them, which always says yes:
-    2 of 2 and 3 of 4 are a majority, 1 of 2 and 2 of 4 are not. Then calls
-    and answers are drawn, two calls at once, while members come and go."""
+    """The caller is a member of groups of two and four, and always says yes. 2
+    of 2 and 3 of 4 are majorities; 1 of 2 and 2 of 4 are not. Then pairs of
+    concurrent calls get random replies while members are added and removed."""
     seats = await around(c, 1, 2, 3, 4)
 
     async def vote(need: int, words: Sequence[bytes]) -> Any:
@@ -353,23 +378,29 @@ async def even_sizes(c):
         return result_of(c, await order.answer())[:2]
 
     def check_vote(got: Any, verdict: bytes, agreed: int, what: str) -> None:
-        c.check(got == (verdict, agreed), observed=f"{got[0]} by {got[1]}",
-                expected=f"{verdict.decode()} by {agreed} for {what}")
+        c.check(got == (verdict, agreed), observed=f"{got[0]} with {got[1]} "
+                                                   "agreeing",
+                expected=f"{verdict.decode()} with {agreed} agreeing, for "
+                         f"{what}")
 
     result_of(c, await c.cmd(1, "GROUP.ALL", "echo", "nobody"))
     await join(c, 1, [])
     reply = await c.cmd(1, "GROUP.QUORUM", 2, "echo", "yes")
-    check_answer(c, result_of(c, reply)[0], b"NO", "two of a group of one")
+    check_answer(c, result_of(c, reply)[0], b"NO",
+                 "verdict when 2 members must agree in a group of 1")
     await join(c, 1, seats[:1])
-    check_vote(await vote(2, [b"no"]), b"NO", 1, "one no among two")
-    check_vote(await vote(2, [b"yes"]), b"YES", 2, "two of two")
+    check_vote(await vote(2, [b"no"]), b"NO", 1,
+               "a group of two in which one says no")
+    check_vote(await vote(2, [b"yes"]), b"YES", 2,
+               "a group of two in which both say yes")
     for seat in seats[1:]:
         order = await begin(c, 1, "GROUP.ADD", seat.id)
         await seat.answer(await seat.asked(), status=1)
         await order.answer()
-    check_vote(await vote(3, [b"no", b"yes", b"no"]), b"NO", 2, "two of four")
+    check_vote(await vote(3, [b"no", b"yes", b"no"]), b"NO", 2,
+               "a group of four in which two say yes")
     check_vote(await vote(3, [b"no", b"yes", b"yes"]), b"YES", 3,
-               "three of four")
+               "a group of four in which three say yes")
     members = [1, 2, 3, 4]
     veto = await start_vote(c, seats, members, 4)
     await until_pending(c, 1, 3)

@@ -13,41 +13,46 @@ from .words import (CALM, FAILED, LONG_MS, MANY, NO_METHOD, ONCE,
 LONG_BYTES = 10000  # of a reply that has to be remembered whole
 
 
-@peer_test("What was done is answered, not done again", part="B", points=2,
+@peer_test("A repeated request gets the saved reply and is not executed",
+           part="B", points=2,
            ids=[1, 2], peers=[2], rule=ONCE,
-           hint="Keep the latest sequence of each client with its outcome and "
-                "reply; an error is an answer too.")
+           hint="Save each client's latest sequence with its outcome and "
+                "reply. Save errors too.")
 async def remembered(c):
-    """Node 2 asks for the same operation again, on the same stream and on
-    another; for the next one; for the old one; and for one that fails, while an
-    interceptor puts brackets around the answer. Requests without a sequence are
-    executed each time. At last operations end in every way, and are asked for
-    again while they run and when they have ended."""
+    """Node 2 repeats an operation on the same stream and on another. It then
+    sends the next operation, the old one again, and one that fails while an
+    interceptor wraps the reply. Requests with sequence 0 must be executed every
+    time. Finally, operations with various outcomes are repeated during and
+    after their execution."""
     [seat] = await around(c, 1, 2)
     other = await seat.peer.dial(1)
     one = {"client": 99, "sequence": 3, "amount": 5}
     for stream in None, None, other:
         reply = await seat.call(Service.ADD, stream, **one)
         c.check(reply.get("previous") == 0, observed=short(reply),
-                expected="the same operation gets the same answer: 0")
-    check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 5, "the counter")
+                expected="a repeated request gets the same reply: 0")
+    check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 5,
+                 "value of the counter")
     reply = await seat.call(Service.ADD, client=99, sequence=MANY + 2, amount=1)
     c.check(reply.get("previous") == 5, observed=short(reply),
-            expected=f"a later operation, number {MANY + 2}, finds 5")
+            expected=f"a later operation, with sequence {MANY + 2}, returns 5")
     reply = await seat.call(Service.ADD, **one)
     c.check(reply.get("outcome") == REFUSED, observed=short(reply),
-            expected="an old sequence is refused: RPC_REFUSED")
+            expected="a request with an older sequence returns RPC_REFUSED")
     reply = await seat.call(Service.ADD, client=MANY + 99, sequence=3, amount=1)
     c.check(reply.get("previous") == 6, observed=short(reply),
-            expected=f"sequence 3 of client {MANY + 99} is another operation")
+            expected=f"sequence 3 of client {MANY + 99} is executed as a new "
+                     "operation")
     await c.cmd(1, "INTERCEPT", "server-outer", "MARK")
     for _ in range(2):
         reply = await seat.call(Service.FAIL, client=97, sequence=1, body=b"no")
         c.check((reply.get("outcome"), reply.get("text"))
                 == (FAILED, "server-outer(no)"), observed=short(reply),
-                expected="RPC_FAILED server-outer(no), both times",
-                hint="Remember what the rest of the chain has appended to "
-                     "reply, not what an interceptor before you had put there."
+                expected="RPC_FAILED with the text 'server-outer(no)' for both "
+                         "requests",
+                hint="Save only the bytes that the rest of the chain appended "
+                     "to reply, not the bytes that an earlier interceptor put "
+                     "there."
                 if str(reply.get("text")).count("server") > 1 else None)
     await seat.call(Service.ECHO, client=97, body=b"")
     await seat.call(Service.ECHO, client=97, body=b"")
@@ -71,38 +76,42 @@ async def check_remembered(c: Any, seat: Seat, sequence: int,
     A second execution would not ask, and answer with its own body."""
     one = {"client": 97, "sequence": sequence, "body": b"executed again"}
     await c.cmd(1, "SERVICE.FORWARD", seat.id)
-    calls = {"its first request": await seat.ask(Service.ECHO, **one)}
+    calls = {"the first request": await seat.ask(Service.ECHO, **one)}
     nested = await seat.asked()
     await c.cmd(1, "SERVICE.FORWARD", -1)
-    calls["a copy that waited for it"] = await seat.ask(Service.ECHO, **one)
+    calls["a duplicate that arrived during the "
+          "execution"] = await seat.ask(Service.ECHO, **one)
     await c.sleep(50)
     await seat.answer(nested, **answer)
     replies = {who: await seat.answered(call) for who, call in calls.items()}
     old = await seat.call(Service.ECHO, **{**one, "sequence": sequence - 1})
     await seat.call(Service.ECHO, client=97)
-    replies["a copy that comes later"] = await seat.call(Service.ECHO, **one)
+    replies["a duplicate that arrived after the "
+            "execution"] = await seat.call(Service.ECHO, **one)
     for who, reply in replies.items():
         size = len(reply.get("body", b""))
         c.check(reply == answer, observed=f"{who} gets {short(reply)}"
-                + f", {size} bytes of {LONG_BYTES}" * (size > 100),
-                expected=f"sequence {sequence} has one answer, that of its "
-                         f"execution: {short(answer)}",
-                hint="Every outcome is remembered, with all of its reply. "
-                     "Only a later sequence changes the client's record.")
+                + f" ({size} of {LONG_BYTES} bytes)" * (size > 100),
+                expected=f"every request with sequence {sequence} gets the "
+                         f"result of its one execution: {short(answer)}",
+                hint="Save every outcome with its complete reply. Only a "
+                     "higher sequence may change the client's record.")
     c.check(old["outcome"] == REFUSED, observed=short(old),
-            expected=f"sequence {sequence - 1} is refused, after sequence "
-                     f"{sequence} has ended with {short(answer)}")
+            expected=f"sequence {sequence - 1} is refused after sequence "
+                     f"{sequence} has completed with {short(answer)}")
 
 
-@peer_test("A duplicate waits for the first execution", part="B", points=2,
+@peer_test("A duplicate request waits for the first execution",
+           part="B", points=2,
            ids=[1, 2], peers=[2], rule=ONCE,
-           hint="Remember the operation before you run it; run it under no "
-                "token; who asks again meanwhile waits for its end.")
+           hint="Record the operation before you run it, and run it under no "
+                "token (co_use(NULL)). Make duplicates wait until it "
+                "completes.")
 async def duplicate_waits(c):
-    """While an add waits at the gate, the same request arrives twice more, once
-    on another stream, and the stream of the first one breaks. Another add's
-    deadline passes while it waits at the gate: that one is run to its end too.
-    """
+    """While an add is blocked, the same request arrives twice more, once on
+    another stream, and the first request's stream breaks. The deadline of
+    another add passes while it is blocked. Both adds must run to completion,
+    once each."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
     first = await seat.peer.dial(1)
@@ -110,68 +119,77 @@ async def duplicate_waits(c):
     one = {"client": 7, "sequence": 1, "amount": 5}
     two = {"client": 8, "sequence": 1, "amount": 3}
     await seat.ask(Service.ADD, first, **one)
-    await until_served(c, 1, "add", [1, 0, 0], "the first execution begins")
+    await until_served(c, 1, "add", [1, 0, 0], "the first execution starts")
     again = [await seat.ask(Service.ADD, **one), await seat.ask(
         Service.ADD, other, **one)]
 
     async def another_begins() -> bool:
         await seat.ask(Service.ADD, budget_ms=100, **two)
         return await served(c, 1, "add") != [1, 0, 0]
-    await c.until(another_begins, "another client's add begins", limit_s=10)
+    await c.until(another_begins, "another client's add starts", limit_s=10)
     check_answer(c, await served(c, 1, "add"), [2, 0, 0],
-                 "executions of add: the duplicates wait")
+                 "executions of add (started, finished, cancelled) while the "
+                 "duplicates wait")
     first.reset()
     await c.sleep(150)
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     for call, stream in zip(again, (None, other)):
         reply = await seat.answered(call, stream)
         c.check(reply.get("previous") == 0, observed=short(reply),
-                expected="a duplicate gets the first execution's answer: 0")
+                expected="a duplicate gets the reply of the first execution: 0")
     reply = await seat.call(Service.ADD, **two)
     c.check(reply.get("previous") == 5, observed=short(reply),
-            expected="the add whose deadline had passed was executed to its "
-                     "end, after the first one: 5")
-    await until_served(c, 1, "add", [2, 2, 0], "two executions in all")
-    check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 8, "the counter")
+            expected="the add whose deadline passed still ran to completion "
+                     "after the first add, and returns 5")
+    await until_served(c, 1, "add", [2, 2, 0], "two executions in total")
+    check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 8,
+                 "value of the counter")
 
 
-@peer_test("A full table refuses, it does not forget", part="B", points=2,
+@peer_test("A full client table refuses new clients and evicts none",
+           part="B", points=2,
            ids=[1, 2], peers=[2], config={**CALM, "once_max": 8,
                                           "once_keep_ms": 3600000}, rule=ONCE,
-           hint="Only a client that has been silent for once_keep_ms may be "
-                "forgotten; while there is none, a new one must wait.")
+           hint="Evict a client only after it has been silent for "
+                "once_keep_ms. If no client qualifies, refuse the new client.")
 async def table_full(c):
-    """The table holds eight clients, to be kept for an hour. Eight come, then
-    twelve more; then the first eight retry, slow as they are."""
+    """The table holds eight clients and keeps each for an hour. Eight clients
+    arrive, and then twelve more. Then the first eight retry their requests."""
     [seat] = await around(c, 1, 2)
     for client in range(1, 9):
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)
     for client in range(9, 21):
         reply = await seat.call(Service.ADD, client=client, sequence=1, amount=1)
         c.check(reply.get("outcome") == REFUSED, observed=short(reply),
-                expected=f"client {client} is refused: the table is full")
-    check_answer(c, await c.cmd(1, "ONCE.COUNT"), 8, "clients remembered")
+                expected=f"client {client} is refused, because the table is "
+                         "full")
+    check_answer(c, await c.cmd(1, "ONCE.COUNT"), 8,
+                 "number of clients in the table")
     reply = await seat.call(Service.ECHO, client=21, body=b"in")
     c.check(reply.get("body") == b"in", observed=short(reply),
-            expected="a request with sequence 0 is served: it needs no place")
+            expected="a request with sequence 0 is served, because it needs no "
+                     "table entry")
     for client in range(1, 9):
         reply = await seat.call(Service.ADD, client=client, sequence=1, amount=1)
         c.check(reply.get("previous") == client - 1, observed=short(reply),
-                expected=f"client {client} retries and gets its answer: "
+                expected=f"client {client} retries and gets its saved reply: "
                          f"{client - 1}")
     reply = await seat.call(Service.ADD, client=3, sequence=2, amount=1)
     c.check(reply.get("previous") == 8, observed=short(reply),
-            expected="client 3's next add is the ninth to be executed")
+            expected="client 3's next add is the ninth to be executed, and "
+                     "returns 8")
 
 
-@peer_test("A client that has fallen silent makes room", part="B", points=1,
+@peer_test("A silent client is evicted to admit a new client",
+           part="B", points=1,
            ids=[1, 2], peers=[2], config={**CALM, "once_max": 2,
                                           "once_keep_ms": 100}, rule=ONCE)
 async def makes_room(c):
-    """Two clients fill the table and are not heard of again; a third one tries
-    until it is served. The table never holds more than two. Then the requests
-    of a client end in every way; two new ones must get both places. The first
-    of them stays at work, and the second makes room for others."""
+    """Two clients fill the table and fall silent. A third retries until it is
+    served. The table must never hold more than two clients. Then a client's
+    requests end in every possible way, and two new clients must get both
+    entries. The first stays active, and the second is evicted for later
+    clients."""
     [seat] = await around(c, 1, 2)
     for client in 1, 2:
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)
@@ -179,10 +197,12 @@ async def makes_room(c):
     async def has_room() -> bool:
         reply = await seat.call(Service.ADD, client=3, sequence=1, amount=1)
         return reply.get("previous") == 2
-    await c.until(has_room, "a third client is served", limit_s=10)
+    await c.until(has_room,
+                  "a third client is served after the first two fall silent",
+                  limit_s=10)
     count = await c.cmd(1, "ONCE.COUNT")
     c.check(count in (1, 2), observed=f"{short(count)}",
-            expected="one or two clients remembered")
+            expected="the table holds one or two clients")
     await end_in_every_way(c, seat, client=3)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
 
@@ -192,10 +212,12 @@ async def makes_room(c):
                            delay_ms=LONG_MS * (client == 4), budget_ms=100)
         await c.sleep(50)
         return (await served(c, 1, "hold"))[0] >= 2
-    await c.until(both_have_room, "two new clients are served at once: client "
-                  "3 is silent, and none of its requests is under way",
-                  limit_s=10, hint="A request that waited for another and gave "
-                  "up, or was refused, holds its client's record no longer.")
+    await c.until(both_have_room,
+                  "two new clients are served concurrently, because client 3 "
+                  "is silent and has no request in progress",
+                  limit_s=10, hint="Release the client's record when a waiting "
+                                   "duplicate times out or is cancelled, and "
+                                   "when a request is refused.")
     await c.sleep(150)  # client 4's copies have given up
     await c.cmd(1, "SERVICE.GATE", "OPEN")
 
@@ -206,10 +228,11 @@ async def makes_room(c):
         return reply["outcome"] == 0
     for client in 6, 7:
         await c.until(lambda: is_served(client, client == 7),
-                      f"client {client} is served in the place of client "
-                      f"{client - 1}, which is silent", limit_s=10,
-                      hint="Client 4 came first and has to stay. That is no "
-                           "reason to keep those that came after it.")
+                      f"client {client} is served after the silent client "
+                      f"{client - 1} is evicted",
+                      limit_s=10,
+                      hint="Client 4 is the oldest client but is still active. "
+                           "Skip it and evict a newer client that is silent.")
 
 
 async def end_in_every_way(c: Any, seat: Seat, client: int) -> None:
@@ -231,43 +254,49 @@ async def end_in_every_way(c: Any, seat: Seat, client: int) -> None:
         await seat.call(Service.FAIL, client=client, sequence=sequence)
 
 
-@peer_test("A client that is being served is not forgotten", part="B",
+@peer_test("A client is not evicted while its request is executing", part="B",
            points=1, ids=[1, 2], peers=[2],
            config={**CALM, "once_max": 1, "once_keep_ms": 50}, rule=ONCE,
-           hint="A record that a coroutine holds must stay, however old.")
+           hint="Never evict a record that a coroutine is still using, however "
+                "old it is.")
 async def busy_is_kept(c):
-    """The table holds one client, whose add waits at the gate for longer than
-    once_keep_ms. Another client is refused meanwhile; then the first one's
-    add ends, once."""
+    """The table holds one client, whose add is blocked for longer than
+    once_keep_ms. Another client must be refused meanwhile. Then the add
+    completes, exactly once."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
     call = await seat.ask(Service.ADD, client=1, sequence=1, amount=5)
-    await until_served(c, 1, "add", [1, 0, 0], "the first add is at the gate")
+    await until_served(c, 1, "add", [1, 0, 0],
+                       "the first add has started and is waiting")
     await c.sleep(150)
     other = await seat.ask(Service.ADD, client=2, sequence=1, amount=1,
                            budget_ms=300)
     await c.sleep(100)
     begun = (await served(c, 1, "add"))[0]
     c.check(begun == 1, observed=f"{begun} adds are being executed",
-            expected="client 2's add is not executed beside client 1's")
+            expected="client 2's add is not executed while client 1's add is "
+                     "running")
     reply = await seat.answered(other)
     c.check(reply.get("outcome") == REFUSED, observed=short(reply),
-            expected="client 2 is refused: client 1 is being served")
+            expected="client 2 is refused, because client 1's request is still "
+                     "executing")
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     reply = await seat.answered(call)
     c.check(reply.get("previous") == 0, observed=short(reply),
-            expected="client 1's add finds 0")
-    check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 5, "the counter")
+            expected="client 1's add returns 0")
+    check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 5,
+                 "value of the counter")
 
 
-@peer_test("A client that gave up gets the answer to its next request",
+@peer_test("A client's newest request gets its own reply, not an older one",
            part="B", points=1, ids=[1, 2, 3], peers=[2], rule=ONCE,
-           hint="Who has waited for an execution to end looks again whether "
-                "another has begun since: while, not if.")
+           hint="After waiting for an execution to finish, check whether "
+                "another one has started. Wait in a while loop, not an if.")
 async def gave_up(c):
-    """Three requests of one client come while the first is being executed: its
-    caller has given up twice. The last gets its own answer, by way of the
-    interceptor behind the one in which it has waited."""
+    """A client sends three requests with increasing sequences while the first
+    is still executing, as it would after two timeouts. The last must get its
+    own reply, and must pass through the interceptors after the one in which it
+    waited."""
     [seat] = await around(c, 1, 2)
     await linked(c, 1, 3)
     await c.cmd(1, "SERVICE.FORWARD", 3, 30)
@@ -277,8 +306,8 @@ async def gave_up(c):
              for number in (1, 2, 3)]
     reply = await seat.answered(calls[-1])
     c.check(reply.get("body") == b"server-inner(request 3)",
-            expected="request 3 is answered by what it has asked: "
-                     "server-inner(request 3)", observed=short(reply))
+            expected="request 3 gets its own reply, 'server-inner(request 3)'",
+            observed=short(reply))
 
 
 PLACES = 6  # once_max of asks_again
@@ -296,16 +325,17 @@ async def ask_adds(c: Any, seat: Seat, sequences: Dict[int, int],
 
 
 # In the simulated world only: it must not fall silent for once_keep_ms.
-@peer_test("A client that asks again is not forgotten", part="B", points=1,
+@peer_test("A client that keeps retrying is not evicted", part="B", points=1,
            ids=[1, 2], peers=[2], worlds=("sim",), rule=ONCE,
            config={**CALM, "once_max": PLACES, "once_keep_ms": 100},
-           hint="A request that comes again shows, too, that its client "
-                "waits: once_keep_ms begin anew. When a silent client is "
-                "forgotten, all others must still be found.")
+           hint="Restart a client's once_keep_ms period on every request, "
+                "including duplicates. Check that evicting one client does not "
+                "hide others from the lookup.")
 async def asks_again(c):
-    """Six clients fill the table. Every 85 ms each repeats its add, or an
-    older one, and new clients try. Now and then some fall silent and are
-    replaced. Those that ask keep their places and their answers."""
+    """Six clients fill the table. Every 85 ms, each repeats its latest add or
+    an older one, and new clients try to get in. Occasionally some clients fall
+    silent and are replaced. Clients that keep sending must keep their entries
+    and their saved replies."""
     [seat] = await around(c, 1, 2)
     # Six after six, they have the same place in a table of any usual size.
     numbers = [3 * MANY * high + 7 * (high // PLACES)
@@ -324,31 +354,36 @@ async def asks_again(c):
             reply = await seat.answered(call)
             wanted = found[client] if repeats[client] == 2 else None
             c.check(reply.get("previous") == wanted, observed=short(reply),
-                    expected=f"client {client}, heard within 100 ms, is "
-                             f"remembered: sequence {repeats[client]} " + (
+                    expected=f"client {client} was active within 100 ms and is "
+                             "still in the table, so sequence "
+                             f"{repeats[client]} " + (
                                  "is refused" if wanted is None else
-                                 f"has found {wanted}"))
+                                 f"returns {wanted}"))
         for client, call in tries.items():
             reply = await seat.answered(call)
             if reply["outcome"] != REFUSED:
                 heard.append(client)
                 c.check(len(heard) <= PLACES, observed=short(reply),
-                        expected=f"client {client} is refused: {PLACES} "
-                                 f"others were heard within 100 ms")
+                        expected=f"client {client} is refused, because "
+                                 f"{PLACES} other clients were active within "
+                                 "100 ms")
                 found[client] = reply.get("previous")
                 repeats[client] = 1 if len(found) % 3 == 0 else 2
         heard = list(repeats)
     c.check(len(found) >= PLACES, observed=f"{len(found)} were served",
-            expected=f"at least {PLACES} clients are served: there is room")
+            expected=f"at least {PLACES} clients are served, because the table "
+                     "has that many entries")
 
 
-@cluster_test("A restarted node is another client", part="B", points=1, nodes=3,
+@cluster_test("Sessions get new client numbers after a restart",
+              part="B", points=1, nodes=3,
               rule="labs/1-rpc/retry.h, struct rpc_session",
               needs="echo",
-              hint="Make the number of node_id, node_incarnation and a count.")
+              hint="Build the client number from node_id, node_incarnation and "
+                   "a counter.")
 async def another_client(c):
-    """Sessions of two nodes, before and after a restart, each add 1: none may
-    be taken for a retry of another's."""
+    """Sessions on two nodes each add 1, before and after the nodes restart. The
+    server must not mistake any add for a retry from another session."""
     count = 0
     for round_ in range(2):
         for node in 1, 2:
@@ -356,7 +391,8 @@ async def another_client(c):
             for session in "ab":
                 reply = await c.cmd(node, "RPC.CALL", 3, "add", 1, "ATTEMPT",
                                     5000, "SESSION", session)
-                check_answer(c, reply, count, "the add finds the counter at")
+                check_answer(c, reply, count,
+                             "counter value that the add returns")
                 count += 1
         if round_ == 0:
             await c.restart(1)
@@ -365,4 +401,4 @@ async def another_client(c):
     clients = {operation(c, one)[0] for one in c.frames
                if one.type == "REQUEST" and one.method == Service.ADD}
     c.check(len(clients) == 8, observed=f"{len(clients)}",
-            expected="8 sessions, 8 client numbers")
+            expected="8 sessions use 8 different client numbers")

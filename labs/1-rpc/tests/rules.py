@@ -28,8 +28,9 @@ def sent(c: Any, *types: str) -> Iterator[Frame]:
             and one.frm in nodes and one.stream not in unread)
 
 
-@rule(source=FRAMES, hint="Requests leave on the stream that you dialled, "
-                          "replies on the one that their request came on.")
+@rule(source=FRAMES, hint="Send each request on the stream that your node "
+                          "dialled. Send each reply on the stream that its "
+                          "request arrived on.")
 def streams_have_directions(c: Any) -> Optional[Breach]:
     """A request travels on the stream that its sender dialled, and its reply
     returns on the same stream."""
@@ -43,11 +44,11 @@ def streams_have_directions(c: Any) -> Optional[Breach]:
     return None
 
 
-@rule(source=FRAMES, hint="What does a reply take over from its request's "
-                          "header?")
+@rule(source=FRAMES, hint="Copy the call id and the method from the request's "
+                          "header into the reply.")
 def answers_name_their_call(c: Any) -> Optional[Breach]:
-    """A REPLY has the call id and the method of its request, a PONG the call
-    id of its PING."""
+    """A REPLY has the call id and the method of its request. A PONG has the
+    call id of its PING."""
     asked: Dict[Tuple[int, int, int, str], Frame] = {}
     unread = {one.stream for one in c.proxy.record.garbage}
     for one in c.frames:
@@ -60,21 +61,23 @@ def answers_name_their_call(c: Any) -> Optional[Breach]:
             call = asked.get((one.stream, one.to, one.call_id, one.type))
             if call is None:
                 return Breach(
-                    f"a {one.type} has the call id of what it answers",
-                    f"node {one.frm} sent one with call id {one.call_id} in "
-                    f"frame {one.n}; node {one.to} has asked nothing by that "
-                    "id on this stream", frames=[one.n], node=one.frm)
+                    f"a {one.type} has the call id of the frame that it "
+                    "answers",
+                    f"node {one.frm} sent call id {one.call_id} in frame "
+                    f"{one.n}, but node {one.to} sent no request or PING with "
+                    "that id on this stream",
+                    frames=[one.n], node=one.frm)
             if one.type == "REPLY" and one.method != call.method:
                 return Breach(
-                    f"the reply to frame {call.n} has its method, "
-                    f"{call.method} ({method_name(call.method)})",
-                    f"in frame {one.n} it has method {one.method}",
+                    f"the reply to frame {call.n} has the same method as the "
+                    f"request, {call.method} ({method_name(call.method)})",
+                    f"the reply in frame {one.n} has method {one.method}",
                     frames=[call.n, one.n], node=one.frm)
     return None
 
 
-@rule(source=FRAMES, hint="A reply that comes late must not find the next "
-                          "call: count up, and never give an id twice.")
+@rule(source=FRAMES, hint="Take call ids from a counter and never reuse one. "
+                          "Otherwise a late reply can match a newer call.")
 def call_ids_are_unique(c: Any) -> Optional[Breach]:
     """Call ids are unique among the calls of a stream."""
     known: Dict[Tuple[int, int, int], Frame] = {}
@@ -82,16 +85,16 @@ def call_ids_are_unique(c: Any) -> Optional[Breach]:
         first = known.setdefault((one.stream, one.frm, one.call_id), one)
         if first is not one:
             return Breach(
-                "each call of a stream has a call id of its own",
-                f"node {one.frm} gave {one.call_id} to the calls of frame "
-                f"{first.n} and frame {one.n}", frames=[first.n, one.n],
+                "each call on a stream has a different call id",
+                f"node {one.frm} used call id {one.call_id} for both frame "
+                f"{first.n} and frame {one.n}",
+                frames=[first.n, one.n],
                 node=one.frm)
     return None
 
 
-@rule(source=FRAMES, hint="Count the bytes from the front of the payload: "
-                          "budget u32, client u64, sequence u64, then the "
-                          "body.")
+@rule(source=FRAMES, hint="Check the layout of the payload: budget_ms (u32), "
+                          "client (u64), sequence (u64), then the body.")
 def requests_have_a_head(c: Any) -> Optional[Breach]:
     """A request's payload begins with budget_ms (at least 1), client and
     sequence."""
@@ -99,9 +102,10 @@ def requests_have_a_head(c: Any) -> Optional[Breach]:
         budget_ms = int.from_bytes(one.payload[:4], "little")
         if one.size < HEAD_BYTES or budget_ms < 1:
             return Breach(
-                f"the payload of frame {one.n} has a head of {HEAD_BYTES} "
-                "bytes, and a budget_ms of at least 1",
-                f"it has {one.size} bytes, and a budget_ms of {budget_ms}"
+                f"the payload of frame {one.n} starts with a {HEAD_BYTES}-byte "
+                "request header, and budget_ms is at least 1",
+                f"the payload has {one.size} bytes, and budget_ms is "
+                f"{budget_ms}"
                 + _misplaced(one), frames=[one.n], node=one.frm)
     return None
 
@@ -114,11 +118,11 @@ def _misplaced(request: Frame) -> str:
     for at in range(8, 16):
         if 0 < int.from_bytes(raw[at:at + 4], "little") < LONGEST_MS \
                 and raw[at + 4:at + 20] == bytes(16):
-            return (f"; {_too_short(16 - at)} (before what looks like the "
-                    f"budget there are {at} bytes, and should be 16)")
+            return (f"; {_too_short(16 - at)} (the value that looks like "
+                    f"budget_ms is at offset {at}, but should be at offset 16)")
     if request.size < HEAD_BYTES and raw[16:20] != bytes(4):
-        return ("; its length counts the payload alone, and should count magic, "
-                "type, method and call id, too")
+        return ("; the length field counts only the payload, but must also "
+                "count magic, type, method and call id")
     return ""
 
 
@@ -126,20 +130,21 @@ def _too_short(missing: int) -> str:
     """The field of a header that most likely lacks so many bytes."""
     name, wanted = ("method", 2) if missing <= 2 else ("call id", 8)
     left = wanted - missing
-    return (f"the {name} has {left} byte{'s' * (left != 1)}, and should have "
-            f"{wanted}")
+    return (f"the {name} field has {left} byte{'s' * (left != 1)}, but should "
+            f"have {wanted}")
 
 
-@rule(source=FRAMES, hint="A reply's payload begins with the outcome, an i32, "
-                          "whatever it is; then comes the body, or the text.")
+@rule(source=FRAMES, hint="Every reply's payload starts with the outcome (an "
+                          "i32), even on success. The body or the error text "
+                          "follows.")
 def replies_have_an_outcome(c: Any) -> Optional[Breach]:
-    """A reply's payload begins with an outcome; that of an error goes on with
-    a text, UTF-8 of at most 512 bytes."""
+    """A reply's payload begins with an outcome. After an error outcome comes a
+    UTF-8 text of at most 512 bytes."""
     for one in sent(c, "REPLY"):
         wrong = _wrong_reply(one)
         if wrong:
-            return Breach(f"frame {one.n} begins with an outcome, 0 to -6, and "
-                          "then has the body or an error's text", wrong,
+            return Breach(f"the payload of frame {one.n} is an outcome from 0 "
+                          "to -6, followed by the body or an error text", wrong,
                           frames=[one.n], node=one.frm)
     return None
 
@@ -148,18 +153,19 @@ def _wrong_reply(reply: Frame) -> str:
     outcome = int.from_bytes(reply.payload[:OUTCOME_BYTES], "little",
                              signed=True)
     if reply.size < OUTCOME_BYTES:
-        return f"its payload has {reply.size} bytes"
+        return f"its payload has only {reply.size} bytes"
     if outcome not in OUTCOMES:
-        return (f"it begins with {reply.payload[:OUTCOME_BYTES].hex(' ')}, "
-                f"which is {outcome}")
+        return ("its payload begins with the bytes "
+                f"{reply.payload[:OUTCOME_BYTES].hex(' ')}, which is outcome "
+                f"{outcome}")
     if outcome == 0:
         return ""
     if reply.size > OUTCOME_BYTES + MAX_ERROR_BYTES:
-        return f"the error's text has {reply.size - OUTCOME_BYTES} bytes"
+        return f"the error text has {reply.size - OUTCOME_BYTES} bytes"
     try:
         reply.payload[OUTCOME_BYTES:].decode()
     except UnicodeDecodeError as error:
-        return f"the error's text is no UTF-8: {error.reason}"
+        return f"the error text is not valid UTF-8: {error.reason}"
     return ""
 
 

@@ -76,7 +76,8 @@ def short(value: Any) -> str:
         text = repr(value)[1:]
     else:
         text = value if isinstance(value, str) else repr(value)
-    return text if len(text) <= 120 else f"{text[:100]}... ({len(text)} long)"
+    return text if len(text) <= 120 else (f"{text[:100]}... ({len(text)} "
+                                          "characters)")
 
 
 class Order:
@@ -94,7 +95,8 @@ async def begin(c: Any, node: int, *words: Any) -> Order:
     """Gives a command and does not wait for its end."""
     client = await c.client(node)
     await client.send(encode_command(*words))
-    c.note(f"node {node}: {short(' '.join(str(one) for one in words))} begins")
+    c.note(f"node {node} starts the command "
+           f"{short(' '.join((str(one) for one in words)))}")
     return Order(client)
 
 
@@ -112,8 +114,8 @@ async def begin_all(c: Any, node: int, commands: Sequence[Sequence[Any]]
     await client.send(b"".join(encode_command(*one) for one in commands))
     words = (one[:200] if isinstance(one, bytes) else one
              for one in commands[0])
-    c.note(f"node {node}: {len(commands)} commands begin, the first: "
-           f"{short(' '.join(str(one) for one in words))}")
+    c.note(f"node {node} starts {len(commands)} commands; the first is "
+           f"{short(' '.join((str(one) for one in words)))}")
     return Order(client)
 
 
@@ -121,11 +123,12 @@ async def linked(c: Any, frm: int, to: int) -> None:
     """Waits until a node says that its stream to another is up."""
     async def is_up() -> bool:
         return await c.cmd(frm, "RPC.UP", to) == 1
-    await c.until(is_up, f"node {frm} has a stream to node {to}", limit_s=10,
+    await c.until(is_up, f"node {frm}'s stream to node {to} is up", limit_s=10,
                   rule="labs/1-rpc/rpc.h, rpc_start",
-                  hint="rpc_start dials every peer; rpc_stream_up says when a "
-                       "stream is up. One that ends, for its peer had not "
-                       "started yet, has to be dialled again.")
+                  hint="link_start must dial every peer, and rpc_stream_up "
+                       "reports when a stream is up. Dial again when a stream "
+                       "ends, which also happens if the peer has not started "
+                       "yet.")
 
 
 async def calls_again(c: Any, frm: int, to: int) -> None:
@@ -133,7 +136,7 @@ async def calls_again(c: Any, frm: int, to: int) -> None:
     async def comes_back() -> bool:
         return await c.cmd(frm, "RPC.CALL", to, "echo", "again") == b"again"
     await c.until(comes_back, f"node {frm} can call node {to} again",
-                  hint="When a stream is down the node must open a new one, "
+                  hint="When a stream that you dialled ends, open a new one, "
                        "and use it once it is up.")
 
 
@@ -141,7 +144,7 @@ async def until_pending(c: Any, node: int, count: int) -> None:
     """Waits until a node waits for so many replies: the others are there."""
     async def is_so() -> bool:
         return await c.cmd(node, "RPC.PENDING") == count
-    await c.until(is_so, f"node {node} waits for {count} more replies",
+    await c.until(is_so, f"node {node} has {count} pending calls",
                   limit_s=10, rule=CALLS)
 
 
@@ -162,8 +165,8 @@ async def until_served(c: Any, node: int, method: str, wanted: List[int],
             now > end for now, end in zip(seen, wanted))
 
     def counts() -> str:
-        return (f"{method} on node {node}: {seen[0]} begun, {seen[1]} ended, "
-                f"{seen[2]} of them cut short")
+        return (f"{method} handlers on node {node}: {seen[0]} started, "
+                f"{seen[1]} finished, {seen[2]} of them cancelled")
     await until_telling(c, is_so, what, counts, rule=HANDLERS, hint=hint)
     c.check(seen == wanted, rule=HANDLERS, hint=hint, expected=what,
             observed=counts())
@@ -194,8 +197,8 @@ def expecting(what: str) -> Iterator[None]:
 def fields(c: Any, frame: Frame) -> Dict[str, Any]:
     """A frame's fields. A Failure if it does not decode."""
     c.check(frame.msg is not None, rule=FRAMES,
-            expected=f"a {frame.type} of method {frame.method} as "
-                     "docs/protocol.md draws it",
+            expected=f"a {frame.type} of method {frame.method} in the format "
+                     "of docs/protocol.md",
             observed=f"a payload of {frame.size} bytes that does not decode")
     return frame.msg or {}
 
@@ -277,7 +280,8 @@ async def timed_out(c: Any, node: int, seat: Seat, *words: Any) -> Frame:
     for _ in range(5):
         before = len(c.frames)
         reply = await c.cmd(node, "RPC.CALL", seat.id, "echo", *words)
-        check_answer(c, reply, "RPC_TIMEOUT", "a call that nobody answers")
+        check_answer(c, reply, "RPC_TIMEOUT",
+                     "outcome of a call that gets no reply")
         await c.settle()
         if any(one.type == "REQUEST" and one.to == seat.id
                for one in c.frames[before:]):
@@ -314,7 +318,7 @@ def cluster_test(title: str, **spec: Any) -> Callable[[Any], Any]:
 def result_of(c: Any, reply: Any) -> Any:
     """A group call's answer: verdict, agreed, {member: (outcome, reply)}."""
     good = isinstance(reply, list) and len(reply) % 3 == 2
-    c.check(good, expected="a group call's result", observed=short(reply))
+    c.check(good, expected="the result of a group call", observed=short(reply))
     return reply[0], reply[1], {
         reply[at]: (reply[at + 1], reply[at + 2])
         for at in range(2, len(reply), 3)}

@@ -16,9 +16,9 @@ from . import (voter, candidate, timer, drawn,
 LAB = Lab(
     title="Lab 2: Election",
     hours="8-12",
-    parts={"A": "the voter: RequestVote as Figure 2 says",
-           "B": "the candidate: timeouts, campaigns, winning and yielding",
-           "C": "the cluster: one leader a term, whatever breaks"})
+    parts={"A": "the voter: RequestVote as specified in Figure 2",
+           "B": "the candidate: timeouts, elections, winning and stepping down",
+           "C": "the cluster: at most one leader per term under faults"})
 
 # In the order of the parts.
 FILES = (voter, candidate, timer, drawn,

@@ -13,54 +13,63 @@ from .words import (ALL, BRISK, CALM, CANDIDATES, DURABLE, FOLLOWERS,
                     requests, rounds_of_campaigns, sit, term_of)
 
 
-@test("A node that hears no leader stands for election", part="B", points=1,
+@test("A node that hears from no leader starts an election", part="B", points=1,
       **OF_FIVE, config=PATIENT, rule=FOLLOWERS + " 2",
-      hint="When the timer rings: next term, own vote, sync, and one coroutine "
-           "a peer that calls RequestVote.")
+      hint="When the election timeout expires, increment the term, vote for "
+           "yourself, sync the store, and call RequestVote in one coroutine "
+           "per peer.")
 async def stands(c):
-    """Nobody speaks. Somebody must be asked for a vote."""
+    """No peer sends anything. The node must send a RequestVote."""
     await sit(c, 2, 3)
-    await c.until(lambda: campaigns(c, 1), limit_s=SOON_S, what="a RequestVote")
+    await c.until(lambda: campaigns(c, 1), limit_s=SOON_S, what="node 1 sends "
+                                                                "a RequestVote")
 
 
-@test("The votes of a majority make a leader", part="B", points=3,
+@test("A candidate with a majority of the votes becomes leader",
+      part="B", points=3,
       **OF_FIVE, config=PATIENT, needs="stands",
       rule=CANDIDATES + " 2",
-      hint="Own vote and two more are three of five. The winner calls "
-           "replication_lead, once, and asks nobody any more.")
+      hint="The candidate's own vote and two more are a majority of five. The "
+           "winner calls replication_lead once and stops requesting votes.")
 async def majority_wins(c):
-    """Two of four peers grant; the others say nothing at all. Six heartbeats
-    take longer than any timeout: a leader does not campaign, and asks nobody."""
+    """Two of four peers grant their votes, and the other two are silent. The
+    test then watches six heartbeats, which take longer than any election
+    timeout. The leader must not start an election or request votes."""
     two, three, _ = await sit(c, 2, 3, 4)
     first, _ = await asyncio.gather(two.elect(), three.elect())
     await c.settle()
     c.check(term_of(first) in campaigns(c, 1),
-            expected="heartbeats of the term that was asked for",
-            observed=f"of term {term_of(first)}")
+            expected="the heartbeats carry a term in which node 1 requested "
+                     "votes",
+            observed=f"they carry term {term_of(first)}")
     for _ in range(6):
         await two.asked_on.reply(first, term=term_of(first), success=True)
         after = await two.asked()
         c.check(after.method == Method.APPEND_ENTRIES,
-                expected="only heartbeats from a leader that is obeyed",
+                expected="a leader whose heartbeats succeed sends only "
+                         "heartbeats",
                 observed=f"a RequestVote of term {term_of(after)} after a "
                          f"heartbeat of term {term_of(first)}")
         first = after
     led = next((one.n for one in heartbeats(c, 0) if one.to == 4), first.n)
     late = [one.n for one in requests(c, Method.REQUEST_VOTE)
             if one.to == 4 and one.n > led]
-    c.check(not late, expected="a leader asks nobody for a vote",
-            observed=f"it asks node 4 again, in frame {late and late[0]}",
+    c.check(not late, expected="a leader does not request votes",
+            observed="node 1 requests node 4's vote again in frame "
+                     f"{late and late[0]}",
             rule="labs/2-election/README.md, The message budget")
 
 
-@test("Half the votes are not a majority", part="B", points=1,
+@test("Half of the votes are not a majority", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=PATIENT,
       needs="stands", rule=SAFETY,
-      hint="A majority of 4 is 3. The own vote counts once, and so does each "
-           "peer's, however often it answers.", about="vote-quorum")
+      hint="A majority of 4 is 3. Count your own vote once, and count each "
+           "peer's vote once, however often it replies.",
+      about="vote-quorum")
 async def half_is_not_enough(c):
-    """One of three peers grants, twice if it is asked twice: with the own vote
-    two of four. Then a second one does."""
+    """One of three peers grants its vote, and sends each reply twice. With the
+    candidate's own vote, that is two of four. Then a second peer grants its
+    vote."""
     two, three, _ = await sit(c, 2, 3, 4)
     terms: Set[int] = set()
     while len(terms) < 3:
@@ -76,18 +85,20 @@ async def half_is_not_enough(c):
         helper.cancel()
 
 
-@test("A higher term in an answer ends a candidacy", part="B", points=4,
+@test("A candidate adopts a higher term from a RequestVote reply",
+      part="B", points=4,
       **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
       about="steps-down")
 async def higher_term_in_answer(c):
-    """A voter refuses and says that it is in term 1000."""
+    """A voter refuses its vote with a reply that carries term 1000."""
     two, _ = await sit(c, 2, 3)
     async def refuse_all():
         while True:
             await two.refuse(await two.asked_for_vote(), term=1000)
 
-    await until_above(c, 1000, refuse_all(), "requests for its vote",
-                      "election_saw_term is for replies as well as requests.")
+    await until_above(c, 1000, refuse_all(), "RequestVote calls",
+                      "Call election_saw_term for replies as well as for "
+                      "requests.")
 
 
 async def until_above(c: Any, term: int, answering: Any, what: str,
@@ -97,8 +108,10 @@ async def until_above(c: Any, term: int, answering: Any, what: str,
     task = asyncio.ensure_future(answering)
     try:
         await c.until(lambda: max(campaigns(c, 1), default=0) > term,
-                      f"once node 2 answers {what} in term {term}, a campaign "
-                      "in a later one", ALL, hint, SOON_S)
+                      f"after node 2 replies to {what} with term {term}, node "
+                      "1 adopts that term and later starts an election in a "
+                      "higher one",
+                      ALL, hint, SOON_S)
     finally:
         task.cancel()
 
@@ -109,21 +122,23 @@ OVERLAP = {"heartbeat_ms": 100, "election_min_ms": 220, "election_max_ms": 280,
            "rpc_timeout_ms": 99}
 
 
-@test("A vote of an earlier election does not count", part="B", points=2,
+@test("A vote from an earlier election is not counted", part="B", points=2,
       peers=[2, 3], config=OVERLAP, needs="stands", rule=SAFETY,
-      hint="Count votes in an object of one campaign, or compare the term "
-           "that was asked for with the current one when the answer comes.",
+      hint="Count votes in a separate object for each election, or check that "
+           "the request's term is still the current term when the reply "
+           "arrives.",
       about="vote-quorum")
 async def late_vote_not_counted(c):
-    """A voter keeps each request until the next term's arrives, and grants it
-    then. It never grants a current one."""
+    """A voter holds each RequestVote until the next term's request arrives, and
+    only then grants the old one. It never grants a vote in the current term."""
     two, _ = await sit(c, 2, 3)
     held = await two.asked_for_vote()
     for _ in range(8):
         request = await two.asked_for_vote()
         if term_of(request) > term_of(held):
             await two.grant(held)
-            c.note(f"node 2 grants term {term_of(held)}'s vote, too late")
+            c.note(f"node 2 grants its vote for term {term_of(held)}, after "
+                   "that election has ended")
         held = request
     await two.elect()
 
@@ -137,25 +152,29 @@ async def heard_in_its_own_term(c: Any, candidate_of: Seat, leader: Seat
         request = await candidate_of.asked_for_vote()
         answer = await leader.beat(term_of(request))
         if answer["success"] and answer["term"] == term_of(request):
-            c.note(f"node {leader.id} leads in term {answer['term']}, the "
-                   "term of the campaign, and is obeyed")
+            c.note(f"node {leader.id} sends a heartbeat in term "
+                   f"{answer['term']}, in which node 1 is a candidate; node 1 "
+                   "accepts it")
             return request
         # A later term's answer: the heartbeat was late, which a busy test is.
         turned_down += answer["term"] <= term_of(request)
-    c.check(False, expected="a candidate that accepts its own term's leader",
-            observed="20 heartbeats of its own term were turned down",
+    c.check(False, expected="a candidate accepts a heartbeat from the leader "
+                            "of its own term",
+            observed="node 1 rejected 20 such heartbeats",
             rule=CANDIDATES + " 3")
     raise AssertionError("not reached")
 
 
-@test("A candidate yields to the leader of its term", part="B", points=3,
+@test("A candidate becomes a follower when it hears its term's leader",
+      part="B", points=3,
       peers=[2, 3], config=PATIENT, needs="stands",
       rule=CANDIDATES + " 3",
-      hint="election_heard_leader turns a candidate into a follower, and a "
-           "campaign looks at the role again before it claims its victory.")
+      hint="election_heard_leader must turn a candidate into a follower. After "
+           "counting the votes, check that the node is still a candidate "
+           "before it becomes leader.")
 async def yields_to_leader(c):
-    """Node 3 has won the term in which the node stands; then the vote that the
-    node still waited for arrives."""
+    """Node 3 has won the term in which node 1 is a candidate. After node 3's
+    heartbeat, node 1 receives the last vote that it needed."""
     two, three = await sit(c, 2, 3)
     for _ in range(2):
         request = await heard_in_its_own_term(c, two, three)
@@ -165,37 +184,46 @@ async def yields_to_leader(c):
             later = await two.asked()
             c.check(later.method == Method.REQUEST_VOTE,
                     expected=f"no second leader in term {term_of(request)}",
-                    observed=f"AppendEntries of term {term_of(later)}")
+                    observed="node 1 sent AppendEntries in term "
+                             f"{term_of(later)}")
 
 
-@test("A follower knows its term's leader, and no other", part="B", points=1,
+@test("A follower knows the leader of its current term", part="B", points=1,
       peers=[2, 3], config=CALM, rule=LEADER_OF,
-      hint="A new term has no leader that anybody knows of; whoever heartbeats "
-           "in it is the one.")
+      hint="Set raft.leader to NO_NODE when a new term starts, and to the "
+           "sender when a heartbeat of the current term arrives.")
 async def knows_its_leader(c):
-    """A leader speaks, a new term begins, another leader speaks. Clients are
-    sent to whom the node names."""
+    """Node 2 sends a heartbeat, a new term starts, and another leader sends a
+    heartbeat. After each step the test reads raft.leader, which is where
+    clients are redirected."""
     two, three = await sit(c, 2, 3)
     for act, term, wanted in ((two.beat, 5, 2), (three.ask_vote, 6, -1),
                               (three.beat, 6, 3), (two.beat, 7, 2)):
-        await act(term)
+        found = (await act(term))["term"]
+        c.check(found == term, rule=ALL,
+                expected=f"node 1 adopts term {term} from the request",
+                observed=f"it replied with term {found}",
+                hint="Call election_saw_term with the term of every request, "
+                     "before anything else. It must adopt a higher term.")
         named = (await c.status(1))["leader"]
-        c.check(named == wanted, expected="node 1 names "
-                + (f"node {wanted}" if wanted >= 0 else "nobody (-1)"),
-                observed=f"it names {named}")
+        c.check(named == wanted, expected="node 1's raft.leader is "
+                + (f"node {wanted}" if wanted >= 0 else "NO_NODE (that is, "
+                                                        "-1)"),
+                observed=f"it is {named}")
 
 
 # In the simulated world only: it looks at when requests leave.
-@test("All peers are asked at the same time", part="B", points=1,
+@test("A candidate requests all votes in parallel", part="B", points=1,
       **OF_FIVE, config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
-      worlds=("sim",), rule="labs/2-election/README.md, Task 5",
-      hint="One coroutine a peer: who asks one after the other waits for the "
-           "dead, and the term is over before the living are asked. From a failed "
-           "call to the next one heartbeat_ms pass at least.")
+      worlds=("sim",), rule="labs/2-election/README.md, Task 4",
+      hint="Use one coroutine per peer. Sequential calls wait for crashed "
+           "peers, so the term can end before the live peers are asked. After "
+           "a failed call, wait at least heartbeat_ms before you call that "
+           "peer again.")
 async def asked_together(c):
-    """Four peers, of whom nobody answers. Who asks again waits first, also when
-    two of them come to answer with errors and to hang up, and can be called
-    again at once."""
+    """None of four peers replies. Later, one peer replies with errors and
+    another closes its stream, so their calls fail immediately. A candidate that
+    retries must still pause first."""
     *_, four, five = await sit(c, 2, 3, 4, 5)
     await rounds_of_campaigns(c, [1], 3, 0)
 
@@ -220,10 +248,10 @@ async def asked_together(c):
         first = frame.to not in asked_ms.setdefault(term_of(frame), {})
         pause_ms = now_ms - failed_ms.get(frame.to, 0)
         c.check(first or pause_ms >= c.config["heartbeat_ms"] - 1,
-                expected=f"a pause of {c.config['heartbeat_ms']} ms, once a "
-                         f"call has failed, before node {frame.to} is asked "
-                         f"again in term {term_of(frame)}",
-                observed=f"{pause_ms:.0f} ms after it failed",
+                expected="after a failed call, node 1 waits at least "
+                         f"{c.config['heartbeat_ms']} ms before it asks node "
+                         f"{frame.to} again in term {term_of(frame)}",
+                observed=f"it asked again {pause_ms:.0f} ms after the failure",
                 rule="labs/2-election/README.md, The message budget")
         failed_ms[frame.to] = now_ms
         if frame.to < 4:
@@ -232,21 +260,22 @@ async def asked_together(c):
     for term in sorted(asked_ms)[:2]:
         times = sorted(asked_ms[term].values())
         c.check(len(times) == 4 and times[-1] - times[0] <= 20,
-                expected=f"nodes 2 to 5 are asked together in term {term}",
-                observed=f"{len(times)} of them, the last "
-                         f"{times[-1] - times[0]:.0f} ms after the first")
+                expected="nodes 2 to 5 receive their RequestVote at the same "
+                         f"time in term {term}",
+                observed=f"{len(times)} of them were asked, and the last was "
+                         f"asked {times[-1] - times[0]:.0f} ms after the first")
 
 
 # In the simulated world only: a real node cannot be asked what it waits for.
-@test("A campaign that is over leaves nothing behind", part="B", points=1,
+@test("A finished election leaves no coroutine running", part="B", points=1,
       **OF_FIVE, config=RESTLESS, needs="stands", worlds=("sim",),
       rule="labs/2-election/README.md, Task 5",
-      hint="Every coroutine of a campaign ends, also when there is no verdict. "
-           "One that waits for ever costs its stack: after an hour alone the "
-           "node has no more.")
+      hint="Every coroutine of an election must exit, even if the election has "
+           "no result. A coroutine that waits forever keeps its stack, so an "
+           "isolated node eventually runs out of memory.")
 async def nothing_left_behind(c):
-    """A node campaigns in vain, sixty times. What runs in it does not become
-    more."""
+    """A node starts 60 elections and wins none. Its number of coroutines must
+    not keep growing."""
     await sit(c, 2, 3)
     await rounds_of_campaigns(c, [1], 10, 0)
     early = len(c.waits(1))
@@ -254,23 +283,26 @@ async def nothing_left_behind(c):
                         + c.config["election_max_ms"]) / 2)
     await rounds_of_campaigns(c, [1], 60, 0)
     late = len(c.waits(1))
-    c.check(late <= early + 20, expected="as many coroutines as after ten "
-            f"campaigns, which were {early}, or a few more",
-            observed=f"{late} after sixty", node=1)
+    # Older assignments did not state this requirement.
+    c.check(late <= early + 20 or not c.kit_at_least("1.3"),
+            expected="about as many coroutines as after 10 elections, when "
+                     f"there were {early}",
+            observed=f"{late} coroutines after 60 elections", node=1)
 
 
-@test("A candidate's own vote survives a crash", part="B", points=3,
+@test("A candidate's vote for itself survives a crash", part="B", points=3,
       **OF_FIVE, needs=("stands", "grants_a_vote"),
       config={"heartbeat_ms": 100, "election_min_ms": 500,
               "election_max_ms": 800, "rpc_timeout_ms": 90,
               "store_sync_ms": 200},
       rule=DURABLE,
-      hint="await_store_sync before the first RequestVote leaves.",
+      hint="Call await_store_sync before you send the first RequestVote.",
       about="durable")
 async def own_vote_survives_crash(c):
-    """A candidate is killed when its first request arrives. It has voted for
-    itself, and must not vote for another in that term when it is back. Its disk
-    is so slow at first that the next timeout comes before the vote is written."""
+    """A candidate is killed when its first RequestVote arrives. It has voted
+    for itself, so after the restart it must not vote for another node in that
+    term. At first its disk is so slow that the next timeout expires before the
+    vote is durable."""
     async def slow_at_first():
         await c.disk.set(1, sync_us=1_000_000)
         await c.sleep(c.config["election_max_ms"] + c.config["store_sync_ms"])
@@ -289,20 +321,23 @@ async def own_vote_survives_crash(c):
       peers=[2, 3], config=BRISK, needs=("stands", "grants_a_vote"),
       rule=ALL)
 async def leader_steps_down(c):
-    """It learns once from a candidate's request, once from the answer to a
-    heartbeat. Then it is silent until it stands in a later term."""
+    """The leader sees a higher term twice: first in a RequestVote, then in a
+    reply to a heartbeat. Each time it must stop sending heartbeats, and later
+    start an election in a higher term."""
     two, three = await sit(c, 2, 3)
     term = term_of(await two.elect())
     await three.ask_vote(term + 5)
     await c.settle()
     since = len(c.frames)
     await c.until(lambda: max(campaigns(c, 1, since), default=0) > term + 5,
-                  what=f"a campaign in a term above {term + 5}", rule=ALL)
+                  what=f"node 1 starts an election in a term above {term + 5}",
+                  rule=ALL)
     late = [one for one in heartbeats(c, term - 1, since)
             if term_of(one) == term and one.to == 2]
-    c.check(len(late) <= 3, expected=f"no heartbeats of term {term} once node "
-            f"1 has answered in term {term + 5}",
-            observed=f"{len(late)} of them")
+    c.check(len(late) <= 3, expected="node 1 stops sending heartbeats of term "
+                                     f"{term} after it has seen term "
+                                     f"{term + 5}",
+            observed=f"it sent {len(late)} more heartbeats")
 
     term = term_of(await two.elect(above_term=term + 5))
 
@@ -312,4 +347,5 @@ async def leader_steps_down(c):
             await two.asked_on.reply(request, term=term + 5, success=False)
 
     await until_above(c, term + 5, answer_all(), "heartbeats",
-                      "A leader looks at the terms of answers, too.")
+                      "A leader must also adopt a higher term that it sees in "
+                      "a reply.")

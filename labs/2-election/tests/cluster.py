@@ -12,30 +12,32 @@ from .words import (ALL, BRISK, LOG_CHECK, PROGRESS, SAFETY, SOON_S,
                     top_term)
 
 
-@test("One node is a majority of one", part="C", points=1, nodes=1,
+@test("A single node elects itself", part="C", points=1, nodes=1,
       config=BRISK, worlds=("sim",), rule=PROGRESS,
-      hint="Who counts the votes when there is no answer to wait for?")
+      hint="Check the vote count after the node votes for itself. In a cluster "
+           "of one, no reply will arrive to trigger that check.")
 async def alone(c):
-    """It has all the votes that there are."""
+    """The cluster has one node, so its own vote is a majority."""
     await c.until(lambda: leads(c, 1), limit_s=SOON_S,
-                  what="node 1, the whole cluster, leads")
+                  what="node 1, the only node, becomes leader")
 
 
 async def leads(c: Any, node: int) -> bool:
     return (await c.status(node))["leader"] == node
 
 
-@test("Three nodes choose one leader", part="C", points=2, nodes=3,
+@test("Three nodes elect one leader", part="C", points=2, nodes=3,
       config=BRISK, rule=PROGRESS)
 async def first_leader(c):
-    """Nothing is broken. All three end up behind one leader."""
+    """No faults are injected. All three nodes must agree on one leader."""
     await agree(c, limit_s=SOON_S)
 
 
-@test("A new leader after the old one has died", part="C", points=1, nodes=5,
+@test("The cluster elects a new leader after a leader crash",
+      part="C", points=1, nodes=5,
       config=BRISK, needs="first_leader", rule=PROGRESS)
 async def leader_killed(c):
-    """kill -9 of the leader; later it comes back, and follows."""
+    """The leader is killed. It later restarts and must rejoin the cluster."""
     old, term = await agree(c)
     await c.kill(old)
     _, later = await agree(c, others(c, old), above_term=term)
@@ -43,11 +45,11 @@ async def leader_killed(c):
     await agree(c, above_term=later - 1)
 
 
-@test("A new leader while the old one is cut off, and peace when it returns",
+@test("An isolated leader is replaced, and rejoins after the partition",
       part="C", points=1, nodes=5, config=BRISK, needs="first_leader",
       rule=PROGRESS)
 async def leader_cut_off(c):
-    """The leader is alone on its side of a partition, which then heals."""
+    """A partition isolates the leader and later heals."""
     old, term = await agree(c)
     await c.isolate(old)
     await agree(c, others(c, old), above_term=term)
@@ -55,33 +57,35 @@ async def leader_cut_off(c):
     await agree(c, above_term=term)
 
 
-@test("No leader without a majority", part="C", points=1, nodes=5,
+@test("No leader is elected without a majority", part="C", points=1, nodes=5,
       config=BRISK, start=False, needs="first_leader", rule=SAFETY)
 async def no_quorum(c):
-    """Two of five nodes run, and campaign in vain. A third comes, then all."""
+    """Only two of five nodes run, so their elections must fail. Then a third
+    node starts, and then the rest."""
     first = c.rng.sample(list(c.ids), 3)
     for node in first[:2]:
         await c.start(node)
     await rounds_of_campaigns(c, first[:2], 4, 0)
     await c.settle()
-    check_none_rose(c, 0, 0, "two of five nodes run")
+    check_none_rose(c, 0, 0, "only two of five nodes are running")
     await c.start(first[2])
     await agree(c, first)
     await c.start()
     await agree(c)
 
 
-@test("Two nodes need both votes", part="C", points=2, nodes=2, config=BRISK,
+@test("In a cluster of two, a leader needs both votes",
+      part="C", points=2, nodes=2, config=BRISK,
       start=False, needs="first_leader", rule=SAFETY)
 async def two_nodes(c):
-    """Each alone has half the votes. They meet and elect one of them, and are
-    parted again."""
+    """Each node alone has half of the votes. The two nodes are partitioned,
+    reconnected so that they elect a leader, and partitioned again."""
     await c.partition([1], [2])
     await c.start()
     await rounds_of_campaigns(c, [1], 3, 0)
     await rounds_of_campaigns(c, [2], 3, 0)
     await c.settle()
-    check_none_rose(c, 0, 0, "neither node hears the other")
+    check_none_rose(c, 0, 0, "the two nodes cannot reach each other")
     await c.heal()
     await agree(c)
     await c.partition([1], [2])
@@ -89,22 +93,23 @@ async def two_nodes(c):
     top = top_term(c)
     await rounds_of_campaigns(c, c.ids, 3, len(c.frames))
     await c.settle()
-    check_none_rose(c, top, 0, "neither node hears the other")
+    check_none_rose(c, top, 0, "the two nodes cannot reach each other")
     await c.heal()
     await agree(c, above_term=top)
 
 
-@test("Two halves elect nobody", part="C", points=2, nodes=4, config=BRISK,
+@test("Neither half of an evenly split cluster elects a leader",
+      part="C", points=2, nodes=4, config=BRISK,
       start=False, needs="first_leader", rule=SAFETY)
 async def even_halves(c):
-    """Four nodes start, two and two, who do not hear the others. They unite,
-    and then fall apart into four."""
+    """Four nodes start in two partitions of two. The partition heals, and then
+    every node is isolated."""
     await c.partition([1, 4], [2, 3])
     await c.start()
     await rounds_of_campaigns(c, [1, 4], 3, 0)
     await rounds_of_campaigns(c, [2, 3], 3, 0)
     await c.settle()
-    check_none_rose(c, 0, 0, "no side has three of four nodes")
+    check_none_rose(c, 0, 0, "neither side has three of the four nodes")
     await c.heal()
     await agree(c)
     await c.partition(*([node] for node in c.ids))
@@ -112,17 +117,18 @@ async def even_halves(c):
     top = top_term(c)
     await rounds_of_campaigns(c, c.ids, 3, len(c.frames))
     await c.settle()
-    check_none_rose(c, top, 0, "every node is alone")
+    check_none_rose(c, top, 0, "every node is isolated")
     await c.heal()
     await agree(c, above_term=top)
 
 
-@test("Seven nodes elect again and again", part="C", points=1,
+@test("Seven nodes elect a new leader after each partition", part="C", points=1,
       ids=[0, 2, 3, 5, 8, 11, 13], config=BRISK, needs="first_leader",
       rule=PROGRESS)
 async def seven_nodes(c):
-    """Five times three nodes are cut off, the leader always among them: alone,
-    or together. Their ids are as the configuration has them."""
+    """Five times, the leader and two other nodes are partitioned from the rest,
+    either together or each alone. The node ids are not consecutive and include
+    0."""
     leader, term = await agree(c)
     for number in range(5):
         away = [leader] + c.rng.sample(others(c, leader), 2)
@@ -136,17 +142,19 @@ async def seven_nodes(c):
     await agree(c, above_term=term - 1)
 
 
-@test("A leader that cannot send is replaced, and follows", part="C", points=2,
+@test("A leader that cannot send is replaced and steps down",
+      part="C", points=2,
       nodes=3, config=BRISK, needs="first_leader", rule=ALL)
 async def leader_cannot_send(c):
-    """All that the leader sends is lost; it hears the others well, so it learns
-    that its term is over."""
+    """Every message from the leader is lost. It still receives messages, so it
+    learns of the new term."""
     old, term = await agree(c)
     await c.cut_one_way(old, "*")
     await c.wait_for_leader(above_term=term, unlike=old)
     await c.until(lambda: is_silent(c, old, term), rule=ALL,
-                  what=f"node {old} sends no more heartbeats of term {term}",
-                  hint="It is asked for its vote in a higher term.")
+                  what=f"node {old} stops sending heartbeats of term {term}",
+                  hint="The old leader receives messages with a higher term, "
+                       "and must step down when it does.")
     await c.heal()
     await agree(c, above_term=term)
 
@@ -158,11 +166,12 @@ def is_silent(c: Any, node: int, term: int) -> bool:
     return c.now_ms() - last_us / 1000 > 10 * c.config["heartbeat_ms"]
 
 
-@test("A leader that cannot hear does no harm", part="C", points=3, nodes=3,
+@test("A leader that cannot receive does not violate safety",
+      part="C", points=3, nodes=3,
       config=BRISK, needs="first_leader", rule=SAFETY)
 async def leader_cannot_hear(c):
-    """All that is sent to the leader is lost; its heartbeats arrive. Whoever
-    leads in the meantime, one does when it can hear again."""
+    """Every message to the leader is lost, but its heartbeats arrive. After the
+    network heals, all nodes must agree on one leader."""
     old, term = await agree(c)
     for node in others(c, old):
         await c.cut_one_way(node, old)
@@ -171,11 +180,11 @@ async def leader_cannot_hear(c):
     await agree(c, above_term=term - 1)
 
 
-@test("Links that come and go do no lasting harm", part="C", points=1, nodes=5,
+@test("The cluster recovers from flapping links", part="C", points=1, nodes=5,
       config=BRISK, needs="first_leader", rule=SAFETY)
 async def flapping_links(c):
-    """Three links at a time are cut for a moment, in one direction or both,
-    fifteen times. Then all is well again."""
+    """Fifteen times, three links are cut briefly in one or both directions.
+    Then the network heals."""
     for _ in range(15):
         await c.heal()
         for _ in range(3):
@@ -188,13 +197,13 @@ async def flapping_links(c):
     await agree(c)
 
 
-@test("A leader that slept through its end follows when it wakes", part="C",
+@test("A paused leader steps down when it resumes", part="C",
       points=1, nodes=3, config=BRISK, needs="first_leader", rule=ALL,
       about="silence")
 async def paused_leader(c):
-    """The leader stands still while the others elect, and goes on as if no time
-    had passed. Twice. Then each follower does, while the leader speaks: it hears
-    that as soon as it wakes."""
+    """Twice, the leader is paused while the others elect a new one, and then
+    resumes. Then each follower is paused. When it resumes, it receives the
+    queued heartbeats immediately."""
     leader, term = await agree(c)
     for _ in range(2):
         await c.pause(leader)
@@ -210,12 +219,12 @@ async def paused_leader(c):
     await agree(c, above_term=term - 1)
 
 
-@test("A node that returns with a high term does not stop the rest", part="C",
+@test("The cluster recovers when a node rejoins with a high term", part="C",
       points=3, nodes=5, config=BRISK, start=False, needs="first_leader",
       rule=ALL)
 async def return_with_high_term(c):
-    """A node that has been alone from the start campaigns six times in vain,
-    and joins the others with a term that they have not heard of."""
+    """One node is isolated from the start and loses six elections. It then
+    joins the others with a term that they have not seen."""
     lonely = c.rng.choice(c.ids)
     await c.isolate(lonely)
     await c.start()
@@ -226,21 +235,25 @@ async def return_with_high_term(c):
     await agree(c, above_term=high - 1)
 
 
-@test("A long but old log never leads", part="C", points=1, nodes=3,
+@test("A node with a longer but outdated log never becomes leader",
+      part="C", points=1, nodes=3,
       config=BRISK, logs={1: [1] * 6, 2: [1, 2], 3: [1, 2]}, start=False,
       needs="first_leader", rule=LOG_CHECK,
-      hint="Node 1's last entry is of term 1, the others' of term 2. Length "
-           "counts only among equal last terms.")
+      hint="Node 1's last entry has term 1, and the other nodes' last entries "
+           "have term 2. Compare log lengths only when the last terms are "
+           "equal.")
 async def old_log_never_leads(c):
-    """Node 1 has missed what the majority stored. It takes part in four
-    elections in which every vote is needed, and must win none."""
+    """Node 1 lacks an entry that the majority stored. It takes part in four
+    elections in which every running node's vote is needed, and must win
+    none."""
     await c.start(1)
     await c.start(2)
     leader, term = await agree(c, [1, 2])
     await c.start(3)
     for _ in range(3):
-        c.check(leader != 1, expected="node 2 or 3 leads",
-                observed=f"node 1 leads in term {term}")
+        c.check(leader != 1 or was_sent_entries(c, 1),
+                expected="node 2 or node 3 is the leader",
+                observed=f"node 1 is the leader of term {term}")
         await agree(c, above_term=term - 1)
         await c.kill(leader)
         back = leader
@@ -250,8 +263,16 @@ async def old_log_never_leads(c):
     check_none_of(c, 1)
 
 
+def was_sent_entries(c: Any, node: int, before: float = float("inf")) -> bool:
+    """Whether a leader has updated the node's log, after which it may lead.
+    Only a node that is graded with --node replicates in this lab."""
+    return any(one.to == node and one.msg["entries"] and one.n < before
+               for one in heartbeats(c, 0))
+
+
 def check_none_of(c: Any, node: int) -> None:
     """This node has never led."""
-    led = [one for one in heartbeats(c, 0) if one.frm == node]
-    c.check(not led, expected=f"node {node} never leads",
-            observed=led and f"it sent AppendEntries of term {term_of(led[0])}")
+    led = [one for one in heartbeats(c, 0) if one.frm == node
+           and not was_sent_entries(c, node, before=one.n)]
+    c.check(not led, expected=f"node {node} never becomes leader",
+            observed=led and f"it sent AppendEntries in term {term_of(led[0])}")

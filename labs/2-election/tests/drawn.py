@@ -57,7 +57,7 @@ class Model:
         if self.leads:
             now_ms = self.c.now_ms()
             self.reigns[self.term] = self.reigns[self.term][0], now_ms
-            self.restart_timer(now_ms, "it was deposed")
+            self.restart_timer(now_ms, "it stepped down")
             self.from_ms = now_ms
         self.term, self.vote, self.leads = term, None, False
 
@@ -70,18 +70,19 @@ class Model:
                             if above is None else above)
         last = self.logs.setdefault((seat.id, term), self.rng.choice(LOGS))
         self.enter(term)
-        why, rule = "nobody has it yet", ALL
+        why, rule = "node 1 has not voted in this term", ALL
         if term < self.term:
-            why, rule = "the request's term is over", VOTE_1
+            why, rule = "the request's term is older than node 1's", VOTE_1
         elif self.vote not in (None, seat.id):
-            why, rule = f"node {self.vote} has the vote", VOTE_2
+            why, rule = f"node 1 already voted for node {self.vote}", VOTE_2
         elif last in BEHIND:
-            why, rule = "the candidate's log is behind", LOG_CHECK
+            why, rule = "the candidate's log is less up-to-date", LOG_CHECK
         granted = rule == ALL
         check_vote(self.c, await seat.ask_vote(term, *last), granted,
                    self.term, why, rule,
-                   hint="Term, votedFor and log decide, and nothing else: "
-                        "neither what the node is, nor whom it hears.")
+                   hint="Decide a vote only from the term, votedFor and the "
+                        "two logs. The node's role and its current leader do "
+                        "not matter.")
         if granted:
             may_run_on = self.from_ms if self.vote == seat.id else inf
             self.vote = seat.id
@@ -98,19 +99,23 @@ class Model:
         seat = next(one for one in self.seats if one.id == leader)
         self.enter(term)
         answer = await seat.beat(term)
-        self.c.note(f"node {leader} leads in term {term}: node 1 answers "
-                    f"{answer['success']}, in term {answer['term']}")
-        wanted = "success" if term == self.term else "no success"
+        self.c.note(f"node {leader} sends a heartbeat in term {term}; node 1 "
+                    f"replies success={answer['success']}, term "
+                    f"{answer['term']}")
+        wanted = "success" if term == self.term else "a rejection"
         self.c.check(answer["term"] == self.term
                      and answer["success"] == (term == self.term), rule=ALL,
-                     expected=f"{wanted}, in term {self.term}, for the leader "
-                              f"of term {term}",
-                     observed=f"success {answer['success']}, in term "
+                     expected=f"{wanted} with term {self.term} in reply to a "
+                              f"heartbeat of term {term}",
+                     observed=f"success={answer['success']} with term "
                               f"{answer['term']}",
-                     hint="election_saw_term is for every message, and only a "
-                          "higher term changes anything.")
+                     hint="Every message's term goes through "
+                          "election_saw_term. Only a higher term may change "
+                          "the node's state.")
         if term == self.term:
-            self.restart_timer(since_ms, f"it heard node {leader} lead")
+            self.restart_timer(since_ms,
+                               "it received a heartbeat from the leader, node "
+                               f"{leader}")
             self.yielded.setdefault(term, self.c.now_ms())
 
     async def ask_for_spent_vote(self) -> None:
@@ -135,8 +140,8 @@ class Model:
             one for one in requests(self.c, Method.REQUEST_VOTE, self.since)
             if one.frm == 1 and term_of(one) > self.term))
         self.term, self.vote = self.term + 1, 1
-        self.restart_timer(self.c.now_ms(), "it stood for election")
-        self.c.note(f"node 1 asks for votes in term {self.term}")
+        self.restart_timer(self.c.now_ms(), "it started its previous election")
+        self.c.note(f"node 1 requests votes in term {self.term}")
         await self.answer(asked)
 
     async def answer(self, asked: Dict[int, Frame]) -> None:
@@ -152,10 +157,11 @@ class Model:
             later = self.term + self.rng.choice((1, 2, JUMP, JUMP))
             told = 0 if is_lost else self.rng.choice((0, 0, 0, later))
             if not told and self.rng.random() < 0.1:
-                self.c.note(f"node {seat.id} answers with an error")
+                self.c.note(f"node {seat.id} replies with an error")
                 await seat.fail(asked[seat.id])
             elif told or is_lost or self.rng.random() < 0.25:
-                self.c.note(f"node {seat.id} refuses, in term {told or term}")
+                self.c.note(f"node {seat.id} refuses its vote, with term "
+                            f"{told or term}")
                 await seat.refuse(asked[seat.id], told)
             else:
                 self.c.note(f"node {seat.id} grants its vote")
@@ -179,12 +185,15 @@ class Model:
         if known == 1 and status["role"] != "leader":
             known = -1  # the last vote is still on its way
         self.c.check(status["term"] != self.term or status["leader"] == known,
-                     expected=f"in term {self.term} node 1 names as leader "
-                     + (f"node {known}" if known >= 0 else "nobody (-1)"),
-                     observed=f"it is {status['role']}, and names "
-                              f"{status['leader']}", rule=LEADER_OF,
-                     hint="However a term begins, it has no leader yet. From "
-                          "its first heartbeat on it has one.")
+                     expected=f"in term {self.term}, node 1's raft.leader is "
+                     + (f"node {known}" if known >= 0 else "NO_NODE (that is, "
+                                                           "-1)"),
+                     observed=f"its role is {status['role']}, and raft.leader "
+                              f"is {status['leader']}",
+                     rule=LEADER_OF,
+                     hint="Set raft.leader to NO_NODE whenever a new term "
+                          "starts, including by your own election. Set it "
+                          "when the first heartbeat of that term arrives.")
 
     def is_cancelled(self, request: Frame) -> bool:
         """Whether node 1 has taken a call back: then it hears no answer."""
@@ -197,25 +206,29 @@ class Model:
         at_ms, msg = frame.time_us / 1000, frame.msg or {}
         self.c.check(self.from_ms <= at_ms <= self.until_ms,
                      rule=FOLLOWERS + " 2",
-                     expected="node 1 stands for election when a timeout of "
+                     expected="node 1 starts an election "
                               f"{TIMES['election_min_ms']} to "
-                              f"{TIMES['election_max_ms']} ms is over, which "
-                              f"began when {self.why}",
-                     observed="it asks for votes after "
+                              f"{TIMES['election_max_ms']} ms after "
+                              f"{self.why}",
+                     observed="it requested votes after "
                               f"{at_ms - self.since_ms:.0f} ms",
-                     hint="Three things restart the timer: the current leader "
-                          "speaks, you grant a vote, you start a campaign. A "
-                          "request that you refuse does not, nor a new term, "
-                          "nor a campaign that is lost.")
+                     hint="Restart the timer only when you hear from the "
+                          "current leader, grant a vote, or start an "
+                          "election. Do not restart it when you refuse a "
+                          "vote, see a new term, or lose an election.")
         if "lead" in self.why:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]
         self.c.check(said == (self.term + 1, len(LOG), LOG[-1]),
                      rule=CANDIDATES + " 1",
-                     expected=f"a campaign in term {self.term + 1}; the last "
-                              f"entry is {len(LOG)}, of term {LOG[-1]}",
-                     observed="term {}, entry {} of term {}".format(*said),
-                     hint="store_last_index() and store_term_at() of it.")
+                     expected=f"a RequestVote with term {self.term + 1}, "
+                              f"last_log_index {len(LOG)} and last_log_term "
+                              f"{LOG[-1]}",
+                     observed="term {}, last_log_index {} and last_log_term "
+                              "{}".format(*said),
+                     hint="Each election increments the term by one. Take the "
+                          "last index from store_last_index() and its term "
+                          "from store_term_at().")
 
     def check_all_requests(self) -> None:
         """Of the whole test: who is led asks for no vote, who does not lead
@@ -226,40 +239,41 @@ class Model:
         for one in sent(Method.REQUEST_VOTE):
             late_ms = one.time_us / 1000 - self.yielded.get(term_of(one), inf)
             self.c.check(late_ms <= SLACK_MS, rule=CANDIDATES + " 3",
-                         expected="node 1 asks for no vote in a term whose "
-                                  "leader it has heard",
-                         observed=f"it does in frame {one.n}, "
+                         expected="node 1 stops requesting votes in a term "
+                                  "once it has heard from that term's leader",
+                         observed=f"it sent a RequestVote in frame {one.n}, "
                                   f"{late_ms:.0f} ms later",
-                         hint="Does a coroutine that asks again look whether "
-                              "the campaign goes on?")
+                         hint="Before you retry a RequestVote, check that the "
+                              "node is still a candidate in that term.")
         for one in sent(Method.APPEND_ENTRIES):
             first_ms, last_ms = self.reigns.get(term_of(one), (inf, 0))
             self.c.check(first_ms <= one.time_us / 1000 <= last_ms + SLACK_MS,
                          rule=CANDIDATES + " 2",
-                         expected="node 1 leads when three of five have "
-                                  "voted for it, until it hears of a later "
-                                  "term",
-                         observed=f"it sends frame {one.n} as leader of term "
+                         expected="node 1 acts as leader only after three of "
+                                  "five nodes voted for it, and only until it "
+                                  "sees a higher term",
+                         observed=f"it sent frame {one.n} as leader of term "
                                   f"{term_of(one)}",
-                         hint="election_saw_term is for late answers, too.")
+                         hint="Call election_saw_term for late replies too.")
         # Eight of 50 ms that are drawn lie within 5 once in a million times.
         waits_ms = sorted(self.waits_ms)
         self.c.check(len(waits_ms) < 8 or waits_ms[-1] - waits_ms[0] > 5,
-                     rule=SPLIT, expected="after a heartbeat, too, a timeout "
-                     f"of {TIMES['election_min_ms']} to "
-                     f"{TIMES['election_max_ms']} ms is drawn",
-                     observed="node 1 has stood after "
+                     rule=SPLIT, expected="after each heartbeat, node 1 "
+                                          "chooses a new random timeout of "
+                                          f"{TIMES['election_min_ms']} to "
+                                          f"{TIMES['election_max_ms']} ms",
+                     observed="its timeouts were "
                      + ", ".join(f"{one:.0f}" for one in waits_ms) + " ms")
 
 
-@test("Whatever it is and whatever comes, a node does what Figure 2 says",
+@test("A node follows Figure 2 for random sequences of messages",
       part="B", points=3, **OF_FIVE, config=TIMES, logs={1: LOG}, seeds=4,
       needs=("stands", "grants_a_vote"), worlds=("sim",), rule=ALL,
       about="vote-once")
 async def figure_two(c):
-    """Candidates and leaders of old, present and new terms speak. The node's
-    own requests are answered yes, no, in a later term, with an error, or not
-    at all."""
+    """The node receives RequestVote and AppendEntries with older, current and
+    newer terms. Its own requests are granted, refused, answered with a higher
+    term, answered with an error, or ignored."""
     model = Model(c, await sit(c, 2, 3, 4, 5))
     await model.beat(above=20)  # it may have stood before all were there
     for _ in range(85):

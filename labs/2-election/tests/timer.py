@@ -12,14 +12,15 @@ from .words import (BRISK, FOLLOWERS, LOG_CHECK, OF_FIVE, RESTLESS, SPLIT,
                     rounds_of_campaigns, sit, term_of)
 
 
-@test("A candidate tries again and again, each time after another timeout",
+@test("A candidate starts new elections after random timeouts",
       part="B", points=3, **OF_FIVE, config=RESTLESS, start=False,
       needs="stands", rule=SPLIT,
-      hint="Draw the timeout anew each time the timer starts, between "
-           "election_min_ms and election_max_ms.", about="drawn-timeouts")
+      hint="Choose a new random timeout between election_min_ms and "
+           "election_max_ms every time the timer restarts.",
+      about="drawn-timeouts")
 async def campaigns_again(c):
-    """Nobody ever grants. Eleven campaigns, not one of them too early, and not
-    all at the same distance."""
+    """No peer grants a vote. The node must start eleven elections, none too
+    early, and at varying intervals."""
     began_ms = c.now_ms()
     await c.start()
     await sit(c, 2, 3)
@@ -32,10 +33,10 @@ async def campaigns_again(c):
     least_ms = c.config["election_min_ms"]
     for term in terms:
         c.check(first_ms[term] - began_ms >= term * least_ms,
-                expected=f"a campaign a timeout, each at least {least_ms} ms: "
-                         f"term {term} no sooner than {term * least_ms} ms "
-                         "after the start",
-                observed=f"it came after {first_ms[term] - began_ms:.0f} ms")
+                expected=f"each timeout is at least {least_ms} ms, so the "
+                         f"election of term {term} starts at least "
+                         f"{term * least_ms} ms after the node starts",
+                observed=f"it started after {first_ms[term] - began_ms:.0f} ms")
     gaps = [first_ms[high] - first_ms[low]
             for low, high in zip(terms, terms[1:]) if high == low + 1]
     # One late moment makes one distance long and the next one short: these two
@@ -43,37 +44,39 @@ async def campaigns_again(c):
     middle = sorted(gaps)[1:-1]
     spread_ms = (c.config["election_max_ms"] - least_ms) / 20
     c.check(len(gaps) < 10 or middle[-1] - middle[0] > spread_ms,
-            expected=f"timeouts anywhere between {least_ms} and "
+            expected=f"timeouts are spread between {least_ms} and "
                      f"{c.config['election_max_ms']} ms",
-            observed="campaigns at distances of "
+            observed="the intervals between elections were "
                      + ", ".join(f"{gap:.0f}" for gap in gaps) + " ms")
 
 
-@test("The election timer does not run on the wall clock", part="B", points=2,
+@test("The election timer does not use the wall clock", part="B", points=2,
       **OF_FIVE, clocks={1: 10.0}, needs="stands",
       config={"heartbeat_ms": 50, "election_min_ms": 20000,
               "election_max_ms": 21000, "rpc_timeout_ms": 40},
       rule=TIMING,
-      hint="node_now_us never jumps; node_wall_us can be set by anybody.",
+      hint="Use node_now_us, which never jumps. node_wall_us changes whenever "
+           "the system time is set.",
       about="stands")
 async def not_on_the_wall_clock(c):
-    """The node's own clock runs ten times as fast as the wall clock, so its
-    timeout of 20 s is over in two. By the wall clock it would wait for 20."""
+    """The node's monotonic clock runs ten times as fast as the wall clock, so
+    its 20 s timeout expires after 2 s. A timer that uses the wall clock would
+    wait for 20 s."""
     await sit(c, 2, 3)
     await c.until(lambda: campaigns(c, 1), limit_s=12, rule=TIMING,
-                  what="a campaign after 20 s on the node's own clock, which "
-                       "are two on the wall's",
-                  hint="Deadlines are times of node_now_us.")
+                  what="node 1 starts an election after 20 s on its monotonic "
+                       "clock (2 s on the wall clock)",
+                  hint="Compute deadlines from node_now_us.")
 
 
-@test("Refused candidates do not keep a node quiet", part="B", points=3,
+@test("Refusing a vote does not restart the election timer", part="B", points=3,
       **OF_FIVE, config=BRISK, logs={1: [1, 2]},
       needs=("stands", "grants_a_vote"), rule=FOLLOWERS + " 2",
-      hint="The timer starts anew when the current leader speaks and when a "
-           "vote is granted; not for other requests, nor for a new term.")
+      hint="Restart the timer when you hear from the current leader or grant a "
+           "vote. Do not restart it for other requests or for a new term.")
 async def refusals_do_not_quiet(c):
-    """A node with an old log asks every 20 ms, in ever higher terms, and can
-    never win. Someone else must stand."""
+    """A node with an outdated log requests a vote every 20 ms, each time in a
+    higher term. It can never win, so node 1 must start an election."""
     two, = await sit(c, 2)
     term = 10
     for _ in range(250):
@@ -81,19 +84,22 @@ async def refusals_do_not_quiet(c):
             return
         term += 1
         msg = await two.ask(Method.REQUEST_VOTE, term=term, candidate=2)
-        c.check(not msg["granted"], expected="refused: its log is empty",
+        c.check(not msg["granted"], expected="the vote is refused, because the "
+                                             "candidate's log is empty",
                 observed="granted", rule=LOG_CHECK)
         await c.sleep(20)
-    c.check(False, expected="a campaign of node 1, whose timeout is at most "
-            f"{c.config['election_max_ms']} ms",
-            observed="none while it refused 250 requests, over 5 s")
+    c.check(False, expected="node 1 starts an election, because its timeout is "
+                            f"at most {c.config['election_max_ms']} ms",
+            observed="it started none in 5 s, while it refused 250 requests")
 
 
-@test("Heartbeats and granted votes keep a node quiet", part="B", points=2,
+@test("Heartbeats and granted votes restart the election timer",
+      part="B", points=2,
       **OF_FIVE, config=BRISK, needs=("stands", "grants_a_vote"),
       rule=FOLLOWERS + " 2", about="silence")
 async def heartbeats_keep_quiet(c):
-    """A leader speaks for a while, then candidates get votes, then silence."""
+    """The node receives heartbeats for a while, then grants votes, and then
+    receives nothing."""
     two, _ = await sit(c, 2, 3)
     term = 10
     for number in range(36):
@@ -103,22 +109,23 @@ async def heartbeats_keep_quiet(c):
             term += 1
             await two.ask(Method.REQUEST_VOTE, term=term, candidate=2)
         await c.sleep(40)
-    await c.until(lambda: campaigns(c, 1), what="a campaign after the silence",
+    await c.until(lambda: campaigns(c, 1), what="node 1 starts an election "
+                                                "after the messages stop",
                   rule=FOLLOWERS + " 2")
     await c.settle()
     check_campaigns_justified(c)
 
 
-@test("A campaign asks a peer once, and again only if it must", part="B",
+@test("A candidate stays within the RequestVote message budget", part="B",
       points=3, **OF_FIVE,
       config={"heartbeat_ms": 150, "election_min_ms": 450,
               "election_max_ms": 600, "rpc_timeout_ms": 60},
       needs="stands",
       rule="labs/2-election/README.md, The message budget",
-      hint="After a failed call wait a heartbeat interval before the next; "
-           "after an answer ask no more.")
+      hint="After a failed call, wait heartbeat_ms before you retry. After a "
+           "reply, do not ask that peer again in the same term.")
 async def campaign_budget(c):
-    """One peer refuses at once, the other never answers."""
+    """One peer refuses its vote immediately, and another never replies."""
     two, _ = await sit(c, 2, 3)
     terms: List[int] = []  # of the requests to node 2
     over: List[int] = []   # how often it was asked in each term that is over
@@ -133,9 +140,11 @@ async def campaign_budget(c):
                      for one in requests(c, Method.REQUEST_VOTE))
     most = 1 + c.config["election_max_ms"] // c.config["heartbeat_ms"]
     c.check(max(counts.values()) <= most,
-            expected=f"at most {most} requests to a peer in one term: one, and "
-                     "one more a heartbeat interval while none is answered",
-            observed=f"{max(counts.values())} of them")
-    c.check(min(over) == 1, expected="one request to a peer that answers",
-            observed=f"it was asked {', '.join(map(str, over))} times in "
-                     f"{len(over)} terms")
+            expected=f"at most {most} requests per peer in one term: the "
+                     "first, plus one per heartbeat interval while there is no "
+                     "reply",
+            observed=f"{max(counts.values())} requests")
+    c.check(min(over) == 1, expected="one request per term to a peer that "
+                                     "replies",
+            observed=f"the peer received {', '.join(map(str, over))} requests "
+                     f"in {len(over)} consecutive terms")

@@ -11,94 +11,151 @@ from .words import (ALL, CALM, DURABLE, LOG_CHECK, VOTE_1, VOTE_2,
                     Seat, check_vote, sit)
 
 
-@test("A vote is given to who asks first", part="A", points=2, peers=[2, 3],
+@test("A node adopts a higher term and ignores a lower one", part="A", points=1,
+      peers=[2, 3], config=CALM, rule=ALL,
+      hint="In election_saw_term, adopt a higher term with set_vote and become "
+           "a follower. Change nothing for an equal or lower term.")
+async def adopts_term(c):
+    """The node receives heartbeats with rising and falling terms, and must
+    reply with the highest term that it has seen. The provided AppendEntries
+    handler calls election_saw_term. The last terms need more than 32 bits."""
+    two, three = await sit(c, 2, 3)
+    highest = 0
+    for seat, term in ((two, 5), (three, 3), (three, 9), (two, 5),
+                       (two, (1 << 32) + 7), (three, 9)):
+        if term >> 32:
+            c.note(f"the test chooses term {term} on purpose, because it does "
+                   "not fit into 32 bits")
+        highest = max(highest, term)
+        found = (await seat.append(term))["term"]
+        c.check(found == highest,
+                expected=f"after a heartbeat of term {term}, node 1 is in term "
+                         f"{highest}", observed=f"it is in term {found}",
+                hint="The term was truncated to 32 bits. Use uint64_t for every "
+                     "variable and parameter that holds a term."
+                if highest >> 32 else None)
+
+
+@test("A node grants its vote to the first candidate that asks",
+      part="A", points=2, peers=[2, 3],
       config=CALM, rule=VOTE_2,
-      hint="election_start registers the handler; it decides, makes the vote "
-           "durable and answers.")
+      hint="await_vote must decide, record the vote with set_vote, sync the "
+           "store, and reply with the current term. is_up_to_date must accept "
+           "an equal log.")
 async def grants_a_vote(c):
-    """The simplest case: an empty log, no vote given yet, a new term."""
+    """The voter has an empty log and has not voted. A candidate requests its
+    vote in a new term."""
     two, _ = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(5), True, 5, "nobody has it yet", VOTE_2)
+    check_vote(c, await two.ask_vote(5), True, 5,
+               "node 1 has not voted in this term",
+               VOTE_2)
 
 
-@test("One vote in a term, and it may be asked for again", part="A", points=4,
+@test("A node votes once per term, and repeats that vote if asked again",
+      part="A", points=4,
       peers=[2, 3], config=CALM, needs="grants_a_vote", rule=VOTE_2,
       about="vote-once")
 async def one_vote_a_term(c):
-    """Two candidates ask in one term; the first asks twice, as after a lost
-    reply."""
+    """Two candidates request a vote in the same term. The first asks twice, as
+    it would after a lost reply."""
     two, three = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(5), True, 5, "nobody has it yet", VOTE_2)
-    check_vote(c, await three.ask_vote(5), False, 5, "node 2 has it", VOTE_2,
-               hint="votedFor must be remembered for the whole term.")
-    check_vote(c, await two.ask_vote(5), True, 5, "node 2 has it already",
-               VOTE_2, hint="\"votedFor is null or candidateId\": the reply "
-                            "may have been lost, so the same answer again.")
-    check_vote(c, await three.ask_vote(5), False, 5, "node 2 still has it",
+    check_vote(c, await two.ask_vote(5), True, 5,
+               "node 1 has not voted in this term",
+               VOTE_2)
+    check_vote(c, await three.ask_vote(5), False, 5,
+               "node 1 already voted for node 2",
+               VOTE_2,
+               hint="Keep votedFor until the term increases.")
+    check_vote(c, await two.ask_vote(5), True, 5,
+               "node 1 already voted for this candidate",
+               VOTE_2, hint="Figure 2 says \"votedFor is null or "
+                            "candidateId\". The first reply may have been "
+                            "lost, so grant the vote again.")
+    check_vote(c, await three.ask_vote(5), False, 5,
+               "node 1's vote for node 2 still holds",
                VOTE_2)
 
 
-@test("Two who ask at once do not both get the vote", part="A", points=1,
+@test("Two concurrent requests do not both get the vote", part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=300),
       needs="grants_a_vote", rule=VOTE_2,
-      hint="While await_store_sync waits, another request may be served: "
-           "remember the vote before you wait, not after.", about="vote-once")
+      hint="Another request can be served while await_store_sync waits. Record "
+           "the vote before you wait, not after.",
+      about="vote-once")
 async def two_ask_at_once(c):
-    """Two candidates of a term ask while the store takes 300 ms to sync."""
+    """Two candidates request a vote in the same term while a sync takes 300
+    ms."""
     two, three = await sit(c, 2, 3)
     answers = await asyncio.gather(two.ask_vote(5), three.ask_vote(5))
     c.check(any(answer["granted"] for answer in answers),
-            expected="one of the two gets the vote", observed="neither does")
+            expected="one of the two candidates gets the vote",
+            observed="both requests were refused")
 
 
-@test("Node 0 is a candidate like any other", part="A", points=3,
+@test("A vote for node 0 counts as a vote", part="A", points=2,
       ids=[0, 1, 2], peers=[0, 2], config=CALM, needs="grants_a_vote",
       rule=VOTE_2, about="vote-once")
 async def vote_for_node_zero(c):
-    """The vote goes to the node with id 0: a vote all the same."""
+    """The node votes for the candidate with id 0, and must then refuse another
+    candidate."""
     zero, two = await sit(c, 0, 2)
-    check_vote(c, await zero.ask_vote(5), True, 5, "nobody has it yet", VOTE_2)
-    check_vote(c, await two.ask_vote(5), False, 5, "node 0 has it", VOTE_2,
-               hint="No vote is NO_NODE, which is -1; 0 is a node.")
-    check_vote(c, await zero.ask_vote(5), True, 5, "node 0 has it already",
+    check_vote(c, await zero.ask_vote(5), True, 5,
+               "node 1 has not voted in this term",
+               VOTE_2)
+    check_vote(c, await two.ask_vote(5), False, 5,
+               "node 1 already voted for node 0",
+               VOTE_2,
+               hint="Compare voted_for with NO_NODE (-1), not with 0. 0 is a "
+                    "valid node id.")
+    check_vote(c, await zero.ask_vote(5), True, 5,
+               "node 1 already voted for this candidate",
                VOTE_2)
 
 
-@test("A candidate of an old term is refused and told the term", part="A",
+@test("A request from an older term is refused with the current term", part="A",
       points=2, peers=[2, 3], config=CALM, needs="grants_a_vote", rule=VOTE_1,
       about="old-term")
 async def old_term_refused(c):
-    """A request that was overtaken by two terms. It changes nothing."""
+    """Requests from terms 5 and 6 arrive after the node has voted in term 7.
+    They must change nothing."""
     two, three = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(7), True, 7, "nobody has it yet", VOTE_2)
+    check_vote(c, await two.ask_vote(7), True, 7,
+               "node 1 has not voted in this term",
+               VOTE_2)
     check_vote(c, await three.ask_vote(6, 9, 6), False, 7,
-               "the request's term is over", VOTE_1)
+               "the request's term is older than node 1's", VOTE_1)
     check_vote(c, await three.ask_vote(5, 9, 5), False, 7,
-               "the request's term is over", VOTE_1,
-               hint="A refusal must not bring an old term back.")
-    check_vote(c, await two.ask_vote(7), True, 7, "node 2 still has it", VOTE_2)
+               "the request's term is older than node 1's", VOTE_1,
+               hint="Never lower the current term, and reply with your own "
+                    "term.")
+    check_vote(c, await two.ask_vote(7), True, 7,
+               "node 1's vote for node 2 still holds",
+               VOTE_2)
 
 
-@test("A new term is entered before anything else is decided", part="A",
+@test("A voter adopts a higher term before it decides its vote", part="A",
       points=2, peers=[2, 3], config=CALM, needs="grants_a_vote",
       logs={1: [1, 1]}, rule=ALL)
 async def new_term_first(c):
-    """Higher terms arrive in requests: from a node that may have the vote, and
-    from one whose log is too old to get it."""
+    """Requests with higher terms arrive from a candidate that qualifies for the
+    vote, and from one whose log is outdated."""
     two, three = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(5, 3, 1), True, 5, "nobody has it yet",
+    check_vote(c, await two.ask_vote(5, 3, 1), True, 5,
+               "node 1 has not voted in this term",
                VOTE_2)
     check_vote(c, await three.ask_vote(6, 3, 1), True, 6,
-               "the vote for node 2 was term 5's", ALL,
-               hint="First adopt the higher term, which clears the vote; then "
-                    "look at votedFor.")
+               "the vote for node 2 applied only to term 5", ALL,
+               hint="First adopt the higher term, which clears the vote. Then "
+                    "check votedFor.")
     check_vote(c, await two.ask_vote(9, 0, 0), False, 9,
-               "its log is older, but its term counts", ALL,
-               hint="A refused request raises the term too.")
-    check_vote(c, await three.ask_vote(8, 3, 1), False, 9, "term 8 is over",
+               "the candidate's log is outdated, but node 1 must adopt its "
+               "term", ALL,
+               hint="Adopt a higher term even if you refuse the vote.")
+    check_vote(c, await three.ask_vote(8, 3, 1), False, 9,
+               "term 8 is older than node 1's term",
                VOTE_1)
     check_vote(c, await three.ask_vote(9, 3, 1), True, 9,
-               "nobody has term 9's vote yet", VOTE_2)
+               "node 1 has not voted in term 9", VOTE_2)
 
 
 LOG = [1, 2, 2]  # the voter's: its last entry is 3, of term 2
@@ -110,51 +167,55 @@ async def ask_with_logs(c: Any, cases: Sequence[Tuple[int, int, str]],
     two, = await sit(c, 2)
     for term, (index, last_term, why) in enumerate(cases, 10):
         check_vote(c, await two.ask_vote(term, index, last_term), granted,
-                   term, f"the voter's last entry is 3 of term 2, the "
-                         f"candidate's {index} of term {last_term}: {why}",
+                   term,
+                   "the voter's last entry is index 3, term 2, and the "
+                   f"candidate's is index {index}, term {last_term} ({why})",
                    LOG_CHECK, hint)
 
 
-@test("Candidates whose log is behind are refused", part="A", points=4,
+@test("A candidate with a less up-to-date log is refused", part="A", points=4,
       peers=[2, 3], config=CALM, logs={1: LOG}, needs="grants_a_vote",
       rule=LOG_CHECK, about="log-check")
 async def logs_behind_refused(c):
-    """A table of logs that are shorter, or longer and yet older."""
+    """The candidates' logs are shorter than the voter's, or end in an older
+    term."""
     await ask_with_logs(c, [
-        (2, 2, "the same last term, but shorter"),
-        (3, 1, "as long, but of an older last term"),
-        (9, 1, "longer, but of an older last term"),
-        (1, 1, "shorter and older"),
+        (2, 2, "same last term, but shorter"),
+        (3, 1, "same length, but an older last term"),
+        (9, 1, "longer, but an older last term"),
+        (1, 1, "shorter, and an older last term"),
         (0, 0, "empty"),
-    ], False, "The last entries' terms decide; only if they are equal does "
-              "the length.")
+    ], False, "Compare the terms of the last entries first. Compare the "
+              "lengths only if those terms are equal.")
 
 
-@test("Candidates whose log is as good or better get the vote", part="A",
+@test("A candidate whose log is at least as up-to-date gets the vote", part="A",
       points=2, peers=[2, 3], config=CALM, logs={1: LOG},
       needs="grants_a_vote", rule=LOG_CHECK, about="equal-logs")
 async def logs_as_good_granted(c):
-    """A table of logs that are equal, longer, or shorter and yet newer."""
+    """The candidates' logs are equal to the voter's, are longer, or end in a
+    later term."""
     await ask_with_logs(c, [
         (3, 2, "equal, which is enough"),
-        (4, 2, "the same last term, and longer"),
-        (3, 3, "as long, of a later last term"),
-        (1, 3, "shorter, but of a later last term"),
-        (9, 9, "longer and later"),
-    ], True, "\"At least as up-to-date\": equal passes, and a later last term "
-             "wins whatever the length.")
+        (4, 2, "same last term, and longer"),
+        (3, 3, "same length, and a later last term"),
+        (1, 3, "shorter, but a later last term"),
+        (9, 9, "longer, and a later last term"),
+    ], True, "\"At least as up-to-date\" includes an equal log. A later last "
+             "term wins regardless of length.")
 
 
 SLOW_STORE = dict(CALM, store_sync_ms=300)
 
 
-@test("A vote that was answered survives a crash", part="A", points=4,
+@test("A granted vote survives a crash", part="A", points=4,
       peers=[2, 3], config=SLOW_STORE, needs="grants_a_vote", rule=DURABLE,
       about="durable")
 async def vote_survives_crash(c):
-    """The voter is killed as soon as its answer is there, and started again.
-    The store takes 300 ms to sync, so an answer that did not wait is caught: also
-    one to a caller that waits for less, and one to the same question again."""
+    """The voter is killed and restarted as soon as its reply arrives. A sync
+    takes 300 ms, so a reply that was sent before the sync finished is detected.
+    The test also sends repeated requests, and requests whose deadline is
+    shorter than a sync."""
     two, _ = await sit(c, 2, 3)
     for budget_ms in (5000, 100):
         await two.send(Method.REQUEST_VOTE, budget_ms=budget_ms, term=4,
@@ -162,22 +223,28 @@ async def vote_survives_crash(c):
     await c.sleep(200)
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(5), True, 5, "nobody has it yet", VOTE_2)
+    check_vote(c, await two.ask_vote(5), True, 5,
+               "node 1 has not voted in this term",
+               VOTE_2)
     await c.restart(1)
     two, three = await sit(c, 2, 3)
     check_vote(c, await three.ask_vote(5), False, 5,
-               "node 2 was promised it before the crash", DURABLE,
-               hint="After store_set_vote, await_store_sync; only then may "
-                    "the answer leave.")
-    check_vote(c, await two.ask_vote(5), True, 5, "node 2 has it already",
+               "node 1 voted for node 2 before the crash", DURABLE,
+               hint="After store_set_vote, call await_store_sync before you "
+                    "reply.")
+    check_vote(c, await two.ask_vote(5), True, 5,
+               "node 1 already voted for this candidate",
                VOTE_2)
     calls = [await two.send(Method.REQUEST_VOTE, budget_ms=budget_ms, term=6,
                             candidate=2) for budget_ms in (60_000, 100)]
-    check_vote(c, await two.answer_to(calls[0]), True, 6, "nobody has it yet",
+    check_vote(c, await two.answer_to(calls[0]), True, 6,
+               "node 1 has not voted in this term",
                VOTE_2)
-    check_vote(c, await three.ask_vote(6), False, 6, "node 2 has it", VOTE_2,
-               hint="A vote is never taken back, though one of those who "
-                    "waited for its sync has given up.")
+    check_vote(c, await three.ask_vote(6), False, 6,
+               "node 1 already voted for node 2",
+               VOTE_2,
+               hint="Never undo a vote, even if a request that was waiting for "
+                    "its sync times out.")
 
 
 async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:
@@ -213,22 +280,24 @@ async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:
         await ask(seat, 60_000)
 
 
-@test("A term that was answered survives a crash", part="A", points=2,
+@test("A term that was sent in a reply survives a crash", part="A", points=2,
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), logs={1: [1, 1]},
       needs="grants_a_vote", rule=DURABLE, about=("term-kept", "durable"),
       seeds=2)
 async def term_survives_crash(c):
-    """A refusal carries a new term out; the node is killed at once. Started
-    again it must not vote in an earlier term. Then, in the simulated world,
-    requests overlap on a slow disk: no answer tells more than is on it."""
+    """The node refuses a vote with a reply that carries a new term, and is
+    killed immediately. After the restart it must not vote in an earlier term.
+    In the simulator, requests then overlap on a slow disk, and no reply may
+    show a term or vote that is not durable."""
     two, _ = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(9, 0, 0), False, 9, "its log is older",
+    check_vote(c, await two.ask_vote(9, 0, 0), False, 9,
+               "the candidate's log is outdated",
                LOG_CHECK)
     await c.restart(1)
     two, three = await sit(c, 2, 3)
     check_vote(c, await three.ask_vote(8, 2, 1), False, 9,
-               "the node has already said that it is in term 9", DURABLE,
-               hint="A refusal that carries a new term waits for the sync "
-                    "too.")
+               "node 1 replied with term 9 before the crash", DURABLE,
+               hint="Sync the store before a refusal too, because the refusal "
+                    "may carry a new term.")
     if c.proxy.name == "sim":
         await ask_during_syncs(c, [two, three])

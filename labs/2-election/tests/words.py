@@ -34,7 +34,7 @@ CANDIDATES = "Raft paper, Figure 2, Rules for Servers, Candidates"
 VOTE_1 = "Raft paper, Figure 2, RequestVote RPC, receiver rule 1"
 VOTE_2 = "Raft paper, Figure 2, RequestVote RPC, receiver rule 2"
 LOG_CHECK = "Raft paper, section 5.4.1 (Election restriction)"
-LEADER_OF = "handout/raft/raft.h, leader: of current_term, if known"
+LEADER_OF = "handout/raft/raft.h, raft.leader"
 DURABLE = ("Raft paper, Figure 2, State: persistent state is updated on stable "
            "storage before responding to RPCs")
 SAFETY = "Raft paper, Figure 3, Election Safety"
@@ -72,9 +72,11 @@ class Seat(conclave.Seat):
                 await self.grant(request)
             elif term_of(request) > above_term:
                 return request
-        raise Failure("a leader: the votes that it lacked were granted",
-                      f"node {self.node} sent node {self.id} sixty requests, "
-                      "and no heartbeat of a new term", rule=CANDIDATES + " 2")
+        raise Failure("node 1 becomes leader after it receives the votes that "
+                      "it needs",
+                      f"node {self.node} sent node {self.id} 60 requests, but "
+                      "no heartbeat in a new term",
+                      rule=CANDIDATES + " 2")
 
 
 async def sit(c: Any, *seats: int, node: int = 1) -> List[Seat]:
@@ -119,19 +121,23 @@ def check_vote(c: Any, msg: Dict[str, Any], granted: bool, term: int, why: str,
     """A RequestVote's answer."""
     words = {True: "granted", False: "refused"}
     c.check(msg["granted"] == granted and msg["term"] == term,
-            expected=f"the vote is {words[granted]}, in term {term}: {why}",
-            observed=f"{words[msg['granted']]}, in term {msg['term']}",
+            expected=f"the vote is {words[granted]} with term {term}, because "
+                     f"{why}",
+            observed=f"the vote was {words[msg['granted']]} with term "
+                     f"{msg['term']}",
             rule=rule, hint=hint)
 
 
 def check_none_rose(c: Any, term: int, since: int, why: str) -> None:
     """Nobody has become leader in a term after this one."""
     rogue = heartbeats(c, term, since)
-    c.check(not rogue, expected=f"no leader in a term above {term}: {why}",
-            observed=rogue and f"node {rogue[0].frm} sent AppendEntries of "
+    c.check(not rogue, expected=f"no leader in any term above {term}, because "
+                                f"{why}",
+            observed=rogue and f"node {rogue[0].frm} sent AppendEntries in "
                                f"term {term_of(rogue[0])}",
-            rule=SAFETY, hint="A majority of n is n/2 + 1, of the whole "
-                              "cluster, and each voter counts once.")
+            rule=SAFETY, hint="A majority of n nodes is n/2 + 1, where n is "
+                              "the size of the whole cluster. Count each voter "
+                              "once.")
 
 
 def check_campaigns_justified(c: Any) -> None:
@@ -156,15 +162,14 @@ def check_campaigns_justified(c: Any) -> None:
             silence_ms = (frame.time_us - at_us) / 1000
             c.check(not at_us or term >= term_of(frame)
                     or silence_ms >= least_ms,
-                    expected=f"node {frame.frm} campaigns no sooner than "
-                             f"{least_ms} ms after a leader's heartbeat or a "
-                             "vote that it gave",
-                    observed=f"it asked for votes in term {term_of(frame)} "
-                             f"only {silence_ms:.0f} ms after the last of them",
+                    expected=f"node {frame.frm} starts an election at least "
+                             f"{least_ms} ms after it last received a "
+                             "heartbeat or granted a vote",
+                    observed=f"it requested votes in term {term_of(frame)} "
+                             f"after only {silence_ms:.0f} ms",
                     rule=FOLLOWERS + " 2",
-                    hint="Restart the timer with a whole new timeout whenever "
-                         "the current leader speaks and whenever you grant a "
-                         "vote.")
+                    hint="Restart the timer with a full new timeout whenever "
+                         "you hear from the current leader or grant a vote.")
         elif frame.type == "REPLY" and (frame.msg.get("success")
                                         or frame.msg.get("granted")):
             cause = sent.get((frame.stream, frame.call_id, frame.to))
@@ -194,11 +199,14 @@ async def agree(c: Any, nodes: Optional[Sequence[int]] = None,
         return max(whole) if whole else None
 
     term, leader = await c.until(
-        found, what=f"nodes {sorted(members)} follow one leader", rule=PROGRESS,
-        hint="Look at the terms of the last frames: who still campaigns, who "
-             "still leads an old term, and which message should have told "
-             "them?", limit_s=limit_s)
-    c.note(f"node {leader} leads all of {sorted(members)} in term {term}")
+        found, what=f"nodes {sorted(members)} all follow the same leader",
+        rule=PROGRESS,
+        hint="Check the terms in the last frames. Find the node that is still "
+             "a candidate or still leads an old term, and the message that "
+             "should have made it a follower.",
+        limit_s=limit_s)
+    c.note(f"node {leader} is the leader of nodes {sorted(members)} in term "
+           f"{term}")
     return leader, term
 
 
@@ -211,7 +219,8 @@ async def rounds_of_campaigns(c: Any, nodes: Sequence[int], count: int,
     """Waits until these nodes have campaigned in so many terms."""
     await c.until(
         lambda: len(set().union(*(campaigns(c, one, since) for one in nodes)))
-        >= count, what=f"campaigns of {list(nodes)} in {count} terms",
+        >= count, what=f"nodes {list(nodes)} start elections in {count} "
+                       "different terms",
         rule=CANDIDATES + " 4",
-        hint="A candidate whose timeout passes without a verdict starts a new "
-             "election; the timer never stops for it.")
+        hint="A candidate must start a new election when its timeout expires "
+             "without a result. Keep the timer running for candidates.")

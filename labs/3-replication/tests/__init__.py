@@ -18,10 +18,10 @@ from . import (explore, follower, overlap, conflicts, leader,
 LAB = Lab(
     title="Lab 3: Replication",
     hours="14-20",
-    parts={"A": "the follower: AppendEntries as Figure 2 says",
-           "B": "the leader: sending, counting, committing",
-           "C": "the cluster: one log, and proposers who are told the truth",
-           "D": "the worst: bad networks, churn, whatever comes"})
+    parts={"A": "the follower: AppendEntries as specified in Figure 2",
+           "B": "the leader: replication, commitment, proposals",
+           "C": "the cluster: identical logs and accurate replies to clients",
+           "D": "stress tests: unreliable networks, crashes, random faults"})
 
 # In the order of the parts.
 FILES = (follower, overlap, conflicts, leader,

@@ -9,8 +9,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List
 
-from conclave import Follower, Frame, follow, test
+from conclave import Follower, Frame, follow
 
+from .causes import test
 from .traffic import BUDGET, quiet
 from .words import (BACKTRACK, KEEN, LEADERS, READS, SLOW, SOON_S,
                     guesses, next_appends, sent_entries, stored,
@@ -18,6 +19,8 @@ from .words import (BACKTRACK, KEEN, LEADERS, READS, SLOW, SOON_S,
 
 IMPATIENT = dict(SLOW, rpc_timeout_ms=200)
 SLOW_DISK = dict(SLOW, store_sync_ms=200)
+# The first kit whose assignment limits requests to a follower that is stuck.
+BUDGETS_SINCE = "1.3"
 
 
 async def under_way(c: Any, seat: Follower, names: List[bytes]
@@ -33,8 +36,9 @@ async def under_way(c: Any, seat: Follower, names: List[bytes]
             continue
         await c.until(lambda: any(data == name for one in seat.held
                                   for _, data in one.msg["entries"]),
-                      what=f"'{name.decode()}' is sent to node {seat.id} "
-                           "without a wait for answers", limit_s=SOON_S)
+                      what=f"node 1 sends '{name.decode()}' to node {seat.id} "
+                           "without waiting for earlier replies",
+                      limit_s=SOON_S)
     return asked, [one for one in seat.held if one.msg["entries"]]
 
 
@@ -44,16 +48,17 @@ async def refuse(seat: Follower, frame: Frame, index: int) -> None:
                               conflict_index=index, conflict_term=0)
 
 
-@test("Requests overtake each other, and little is sent again", part="B",
+@test("Reordered requests cause few retransmissions", part="B",
       points=1, peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
       rule=BUDGET,
-      hint="Clamp next above match, in one place; and a rejection of something "
-           "sent before next was last set back says nothing new.")
+      hint="Keep nextIndex above matchIndex, and enforce that in one place. "
+           "Ignore a rejection of a request that was sent before nextIndex was "
+           "last moved back.")
 async def overtaking_requests(c):
-    """Three requests are under way to a follower, or two, if the leader sends no
-    more; the network turns their order round, so that it can store only the
-    first. Its answers come in the order of the requests, and next time with a
-    rejection first. What the leader says meanwhile is answered last to first."""
+    """Three requests are in flight to a follower (two, if the leader sends no
+    more). The network reorders them, so the follower can store only the first.
+    Its replies arrive first in request order, and in a second round with a
+    rejection first. Later requests are answered in reverse order."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for names in ([b"a", b"b", b"c"], [b"d", b"e", b"f"]):
@@ -81,29 +86,32 @@ async def overtaking_requests(c):
             await c.sleep(20)
         await two.release()
         made = await asyncio.gather(*asked)
-        c.check(all(one.ok for one in made), expected="all are committed",
+        c.check(all(one.ok for one in made), expected="all commands are "
+                                                      "committed",
                 observed=", ".join(one.text or one.outcome for one in made))
         await c.until(lambda: len(two.log) == base + 3,
-                      what="node 2 has all three")
+                      what="node 2 stores all three entries")
         since = guesses(two, start if names[0] == b"a" else confirmed)
         lowest = min((msg["prev_log_index"] for msg in since), default=base + 1)
         c.check(lowest > base,
-                expected=f"nothing before entry {base + 1} is asked: node 2 "
-                         "has confirmed that it matches there",
+                expected=f"prev_log_index is at least {base + 1}, because node "
+                         "2 has acknowledged that entry",
                 observed=f"an AppendEntries with prev_log_index {lowest}",
                 rule=LEADERS + " 3")
         again = [index for index, _ in sent_entries(two, start)]
         c.check(len(again) - len(set(again)) <= two.refused - refused,
-                expected="what was rejected is sent once more",
+                expected="each rejected entry is sent again only once",
                 observed=f"entries {again} were sent after the rejections")
 
 
-@test("A rejection without a hint is a rejection", part="B", points=1,
+@test("A leader handles a rejection with conflict_index 0", part="B", points=1,
       peers=[2, 3], config=KEEN, logs={1: [1, 1, 2]},
       needs="commits", rule=BACKTRACK,
-      hint="next is at least match + 1, whatever an answer says.")
+      hint="After a rejection, move nextIndex back and retry, but keep it at "
+           "least matchIndex + 1, whatever the reply says.")
 async def no_hint(c):
-    """A follower with an empty log refuses, and leaves conflict_index at 0."""
+    """A follower with an empty log rejects the first requests and leaves
+    conflict_index at 0."""
     two, three = await follow(c, 2, 3)
     two.holding = True
     await until_led(c, two, three)
@@ -112,16 +120,20 @@ async def no_hint(c):
     two.held.clear()
     two.holding = False
     await c.until(lambda: len(two.log) >= 4 and two.log == three.log,
-                  what="node 2 gets the whole log", limit_s=SOON_S)
+                  what="node 2 receives the leader's whole log", limit_s=SOON_S)
 
 
-@test("Half of an even cluster commits nothing", part="B", points=2,
+@test("Half of an even cluster cannot commit or confirm a leader",
+      part="B", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
-      hint="A majority of four is three.", about="apply-committed")
+      hint="A majority of four is three, both for committing entries and for "
+           "await_leadership.",
+      about="apply-committed")
 async def half_commits_nothing(c):
-    """Of three peers one stores what it is sent; then a second one does too.
-    Nor does half of the cluster confirm that node 1 leads."""
+    """One of three peers stores the entries, and later a second peer does too.
+    Two of four nodes must neither commit an entry nor confirm the leader,
+    before or after the leader's first commit."""
     two, three, four = await follow(c, 2, 3, 4)
     three.holding = four.holding = True
     await until_led(c, two, three, four)
@@ -129,30 +141,45 @@ async def half_commits_nothing(c):
     confirmed = asyncio.ensure_future(c.log.confirm(1))
     await stored(c, two, b"a")
     await next_appends(c, two)
-    c.check(not confirmed.done(), rule=READS, observed="CONFIRM is answered",
-            expected="no answer to CONFIRM: two of four nodes follow")
+    c.check(not confirmed.done(), rule=READS, observed="CONFIRM returned",
+            expected="CONFIRM keeps waiting, because only two of four nodes "
+                     "acknowledge the leader")
     c.check(two.told_commit() == 0 and not c.log.applied(1)
             and not asked.done(),
-            expected="nothing is committed: two of four nodes have it",
-            observed=f"leader_commit {two.told_commit()}, and node 1 has "
-                     f"applied {len(c.log.applied(1))} entries", node=1)
+            expected="no entry is committed, because only two of four nodes "
+                     "have stored any",
+            observed=f"leader_commit is {two.told_commit()}, and node 1 has "
+                     f"applied {len(c.log.applied(1))} entries",
+            node=1)
     three.held.clear()
     three.holding = False
     made = await asked
-    c.check(made.ok, expected="committed: three of four nodes have it",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="the command is committed, because three of four "
+                              "nodes have stored it",
+            observed=f"node 1 replied {made.text or made.outcome}")
+    await confirmed
+
+    three.holding = True
+    c.note("node 3 stops replying, now that the leader's no-op is committed")
+    confirmed = asyncio.ensure_future(c.log.confirm(1))
+    await next_appends(c, two)
+    c.check(not confirmed.done() or confirmed.result() != "OK", rule=READS,
+            expected="CONFIRM keeps waiting, because only two of four nodes "
+                     "acknowledge the leader", observed="CONFIRM returned OK")
+    await three.release()
     await confirmed
 
 
-@test("Successes that overtake each other take nothing back", part="B",
+@test("Reordered successful replies never lower matchIndex", part="B",
       points=1, peers=[2, 3], config=SLOW_DISK, needs="pipelines",
       worlds=("sim",),
       rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically",
-      hint="matchIndex rises to what an answer confirms, if that is more.")
+      hint="Raise matchIndex to the index that a reply acknowledges, but never "
+           "lower it.")
 async def answers_overtake(c):
-    """Two requests are answered, the second one first, before the leader's own
-    disk has the entries; then it has them, and they are committed although
-    nobody says anything more."""
+    """Two requests are answered in reverse order before the leader's own sync
+    finishes. When the sync finishes, the entries must be committed, although no
+    further reply arrives."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -168,28 +195,30 @@ async def answers_overtake(c):
             + len(frame.msg["entries"]))
     await c.sleep(3 * c.config["store_sync_ms"])
     c.check(all(one.done() for one in asked),
-            expected=f"entries up to {base + 2} are committed: node 2 has "
-                     "confirmed them, and node 1's disk has them",
-            observed=f"{sum(one.done() for one in asked)} of two proposals are "
-                     "answered", node=1)
+            expected=f"entries up to {base + 2} are committed, because node 2 "
+                     "acknowledged them and node 1 has synced them",
+            observed=f"{sum((one.done() for one in asked))} of the two "
+                     "proposals returned",
+            node=1)
     await two.release()
     await three.release()
     await quiet(c, two, three)
     places = [index for index, _ in sent_entries(two)]
     c.check(len(places) == len(set(places)),
-            expected="every entry is sent once: all were confirmed",
+            expected="every entry is sent once, because all were acknowledged",
             observed=f"entries {places} were sent to node 2", rule=BUDGET)
 
 
-@test("A peer that does not answer is asked once a heartbeat, and sent nothing "
-      "twice", part="B", points=1, peers=[2, 3], config=IMPATIENT,
+@test("A silent peer gets one request per heartbeat and no resent entries",
+      part="B", points=1, peers=[2, 3], config=IMPATIENT,
       needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="What was sent may have arrived: ask behind it, without entries, "
-           "when the next heartbeat is due.")
+      hint="The entries may have arrived although the call failed. When the "
+           "next heartbeat is due, send an empty request whose prev_log_index "
+           "is the last entry that you sent.")
 async def silent_peer_budget(c):
-    """Three commands are sent to a peer that says nothing for twelve
-    heartbeats; calls time out after a fifth of one. For four more, clients
-    propose and ask whether node 1 leads. Then the peer answers again."""
+    """Three commands are sent to a peer that stays silent for twelve heartbeat
+    intervals. Calls time out after a fifth of an interval. For four more
+    intervals, clients send PROPOSE and CONFIRM. Then the peer replies again."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -199,8 +228,9 @@ async def silent_peer_budget(c):
         await c.log.propose(1, name)
     await c.sleep(12 * c.config["heartbeat_ms"])
     count = len(three.appends) - start
-    c.check(count <= 3 + 12 + 2, expected="an AppendEntries for each command "
-            "and one a heartbeat: 17 or less",
+    c.check(count <= 3 + 12 + 2, expected="at most 17 AppendEntries: one per "
+                                          "command and one per heartbeat "
+                                          "interval",
             observed=f"{count} were sent to node 3")
     before, began_ms = len(three.appends), c.now_ms()
     while c.now_ms() < began_ms + 4 * c.config["heartbeat_ms"]:
@@ -209,32 +239,34 @@ async def silent_peer_budget(c):
         await c.sleep(300)
     count = len(three.appends) - before
     most = int(c.now_ms() - began_ms) // c.config["heartbeat_ms"] + 2
-    c.check(count <= most, expected="node 3, which has long been silent, is "
-            f"asked once a heartbeat whatever clients do: {most} times or "
-            "less", observed=f"{count} AppendEntries were sent to it",
-            hint="Neither a new entry nor a new round of confirmation is a "
-                 "reason to ask a peer that does not answer.")
+    c.check(count <= most, expected="node 3 has long been silent, so it gets "
+                                    "one request per heartbeat interval "
+                                    "regardless of client activity: at most "
+                                    f"{most}",
+            observed=f"{count} AppendEntries were sent to it",
+            hint="Do not send extra requests to a silent peer for a new entry "
+                 "or a new confirmation round.")
     places = [index for index, _ in sent_entries(three, start)]
     c.check(len(places) == len(set(places)),
-            expected="no entry is sent again to a peer that does not answer",
+            expected="no entry is sent twice to a peer that does not reply",
             observed=f"entries {places} were sent to node 3")
     three.held.clear()
     three.holding = False
     await c.until(lambda: three.log == two.log, rule=LEADERS + " 3",
-                  what="node 3's log becomes as long as node 2's, once it "
-                       "answers",
-                  hint="Whoever fails is no longer under way.")
+                  what="node 3's log catches up with node 2's after node 3 "
+                       "starts replying",
+                  hint="When a call fails, stop counting it as in flight.")
 
 
-@test("A follower that fails has still confirmed what it has", part="B",
+@test("A follower's acknowledgements still count after its calls fail",
+      part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", worlds=("sim",),
-      rule="docs/protocol.md, Frames: a leader keeps what it knew",
-      hint="matchIndex never falls within a leadership, whatever becomes of "
-           "later calls.")
+      rule="docs/protocol.md, Frames (failed calls)",
+      hint="Never lower matchIndex within a term, even when later calls fail.")
 async def confirmed_stays(c):
-    """Node 2 confirms a command. Then it answers with errors, or not at all.
-    Only now node 3 stores the command: that makes three of five."""
+    """Node 2 acknowledges a command, and then replies with errors or not at
+    all. After that, node 3 stores the command, which makes three of five."""
     two, three, *rest = await follow(c, 2, 3, 4, 5)
     await until_led(c, two, three, *rest)
     for seat in rest:
@@ -248,43 +280,48 @@ async def confirmed_stays(c):
         two.failing, two.holding = True, name == b"silence"
         await next_appends(c, two, 3)
         three.most = None
-        await c.until(asked.done, f"'{name.decode()}' is committed: nodes 2 "
-                      "and 3 have confirmed it", limit_s=SOON_S)
+        await c.until(asked.done,
+                      f"'{name.decode()}' is committed, because nodes 2 and 3 "
+                      "have acknowledged it",
+                      limit_s=SOON_S)
 
 
-@test("A follower that makes no progress is not pressed", part="B", points=1,
+@test("A leader does not flood a follower that makes no progress",
+      part="B", points=1,
       peers=[2, 3], config=KEEN, needs="commits", worlds=("sim",),
       rule=BUDGET,
-      hint="A success that confirms nothing new is no reason to send the same "
-           "at once: wait for the next heartbeat.")
+      hint="If a successful reply acknowledges nothing new, wait for the next "
+           "heartbeat before you send the entries again.")
 async def full_follower_budget(c):
-    """Node 3 stores nothing more, and says so: success, but no more than
-    before. This goes on for ten heartbeats; then it can store again."""
+    """For ten heartbeat intervals, node 3 replies with success but acknowledges
+    no new entries. Then it stores entries again."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
     three.most = len(three.log)
     start = len(three.appends)
     made = await c.log.propose(1, b"a")
-    c.check(made.ok, expected="'a' is committed: node 2 has it",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="'a' is committed, because node 2 has stored it",
+            observed=f"node 1 replied {made.text or made.outcome}")
     await c.sleep(10 * c.config["heartbeat_ms"])
     count = len(three.appends) - start
     # One may ask where the log ends, and the next bring what is missing there.
-    c.check(count <= 46, expected="four AppendEntries a heartbeat at most: 46 "
-            "or less", observed=f"{count} were sent to node 3")
+    c.check(count <= 46 or not c.kit_at_least(BUDGETS_SINCE),
+            expected="at most 46 AppendEntries (about four per "
+                     "heartbeat interval)",
+            observed=f"{count} were sent to node 3")
     three.most = None
-    await c.until(lambda: three.log == two.log, what="node 3 gets 'a'")
+    await c.until(lambda: three.log == two.log, what="node 3 receives 'a'")
 
 
-@test("A follower that takes back what it confirmed harms nobody else",
+@test("A leader does not flood a follower that has lost its log",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
       worlds=("sim",), rule=BUDGET,
-      hint="It rejects at match or below it: there is nothing to find there. "
-           "Ask again with the next heartbeat.")
+      hint="If a follower rejects a request at or below its matchIndex, do not "
+           "search further back. Retry with the next heartbeat.")
 async def lost_log_budget(c):
-    """Node 3 loses its log, which no Raft node may. Its rejections must not
-    make the leader ask again and again without a pause."""
+    """Node 3 loses its log, which Raft does not allow. Its rejections must not
+    make the leader retry in a tight loop."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await c.log.propose(1, b"a")
@@ -293,8 +330,10 @@ async def lost_log_budget(c):
     start = len(three.appends)
     await c.sleep(10 * c.config["heartbeat_ms"])
     count = len(three.appends) - start
-    c.check(count <= 26, expected="two AppendEntries a heartbeat at most: 26 "
-            "or less", observed=f"{count} were sent to node 3")
+    c.check(count <= 26 or not c.kit_at_least(BUDGETS_SINCE),
+            expected="at most 26 AppendEntries (about two per "
+                     "heartbeat interval)",
+            observed=f"{count} were sent to node 3")
     made = await c.log.propose(1, b"b")
-    c.check(made.ok, expected="'b' is committed with node 2",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="'b' is committed, because node 2 has stored it",
+            observed=f"node 1 replied {made.text or made.outcome}")

@@ -50,15 +50,16 @@ async def finish(c: Any, clients: Clients) -> None:
             await c.start(node)
     await c.log.commit(b"the last one")
     count = await clients.stop()
-    c.note(f"{count} commands were answered OK in all")
+    c.note(f"{count} commands returned OK in total")
     await c.log.all_applied()
 
 
-@test("Agreement on links that lose, repeat, delay and reorder", part="D",
+@test("Logs agree when messages are lost, duplicated and reordered", part="D",
       points=3, nodes=5, config=BRISK, needs="agreement", rule=SAME)
 async def unreliable_links(c):
-    """A tenth of all messages is lost, a tenth comes twice, some are late or
-    overtaken, and bytes come in small pieces. Three clients propose."""
+    """A tenth of all messages are lost and a tenth are duplicated. Others are
+    delayed or reordered, and bytes arrive in small chunks. Three clients
+    propose commands."""
     await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30",
                  chunk=400)
     clients = Clients(c, 3)
@@ -67,14 +68,15 @@ async def unreliable_links(c):
     await finish(c, clients)
 
 
-@test("Messages from terms long past do no harm", part="D", points=1, nodes=3,
+@test("Messages delayed by several terms are harmless",
+      part="D", points=1, nodes=3,
       config=LATE, needs="agreement", worlds=("sim",), seeds=3, rule=SAME,
-      hint="An AppendEntries, or an answer to one, that was sent several "
-           "elections ago: which of the receiver's rules turns it down?")
+      hint="Check how your node handles an AppendEntries request or reply that "
+           "was sent several elections ago.")
 async def late_messages(c):
-    """Two messages in five are late by up to three seconds, which is many
-    elections, and are overtaken; some come twice. Leaders are cut off
-    meanwhile. In the simulated world, where that costs nothing."""
+    """About two messages in five are reordered or delayed by up to three
+    seconds, which spans many elections. Some are duplicated. Meanwhile, random
+    nodes are isolated. This test runs only in the simulator."""
     clients = Clients(c, 3)
     await c.link("*", "*", tail="0.25,3000", reorder="0.3,1500", dup=0.2)
     for number in range(5):
@@ -86,11 +88,11 @@ async def late_messages(c):
     await finish(c, clients)
 
 
-@test("Leaders crash, and what they promised stays", part="D", points=2,
+@test("Committed commands survive repeated leader crashes", part="D", points=2,
       nodes=3, config=BRISK, needs="agreement", rule=COMPLETE)
 async def crashing_leaders(c):
-    """Three clients propose. Three times, whoever has committed last is killed
-    at any moment, and comes back a little later."""
+    """Three clients propose commands. Three times, the node that last committed
+    a command is killed at a random moment and restarted shortly afterwards."""
     clients = Clients(c, 3)
     for number in range(3):
         made = await c.log.commit(b"mark %d" % number)
@@ -101,13 +103,13 @@ async def crashing_leaders(c):
     await finish(c, clients)
 
 
-@test("Long churn: three clients, and every commit they saw stays", part="D",
+@test("Committed commands survive a long series of faults", part="D",
       points=2, nodes=5, config=BRISK, needs="agreement", seeds=2,
       worlds=("sim",), rule=COMPLETE)
 async def long_churn(c):
-    """Twenty-five faults: crashes, partitions, one-way cuts, pauses and lossy
-    links, drawn from the seed; the leader is a favourite victim. In the
-    simulated world, where long costs nothing."""
+    """Three clients propose commands during 25 random faults: crashes,
+    partitions, one-way cuts and lossy links. The leader is the most frequent
+    target. This test runs only in the simulator."""
     clients = Clients(c, 3)
     down: List[int] = []
     for _ in range(25):
@@ -134,14 +136,14 @@ async def long_churn(c):
     await finish(c, clients)
 
 
-@test("Figure 8 at random: leaders fall right after they have been asked",
+@test("Leaders that crash right after a proposal lose no commit (Figure 8)",
       part="D", points=1, nodes=5, config=BRISK, needs="agreement",
       seeds=3, worlds=("sim",), rule=OLD_TERMS)
 async def figure_8_random(c):
-    """Again and again whoever leads is asked to commit a command, and crashes
-    within a few milliseconds, often before anybody else has it; at least three
-    nodes are always up. In the simulated world, with several seeds: chance must
-    find the order of Figure 8."""
+    """The leader repeatedly receives a command and crashes within milliseconds,
+    often before any other node has the entry. At least three nodes stay up. The
+    test runs in the simulator with several seeds, so that the sequence of
+    Figure 8 occurs by chance."""
     down: List[int] = []
     asked = []
     for number in range(40):

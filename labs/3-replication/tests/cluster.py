@@ -10,22 +10,25 @@ from .words import (BRISK, COMPLETE, LEADERS, PROPOSE, READS, SAME,
                     SOON_S, bytes_by_link, others)
 
 
-@test("Three nodes agree", part="C", points=1, nodes=3, config=BRISK,
+@test("Three nodes apply the same commands",
+      part="C", points=1, nodes=3, config=BRISK,
       rule=LEADERS + " 3")
 async def agreement(c):
-    """Nothing is broken. Ten commands, one after another: all nodes apply the
-    same, in the same order."""
+    """No faults are injected. Ten commands are proposed one after another. All
+    nodes must apply them in the same order."""
     for number in range(10):
         await c.log.commit(b"command %d" % number, limit_s=SOON_S)
     await c.log.all_applied()
 
 
-@test("Large entries cross every link once", part="C", points=1, nodes=5,
+@test("Each large entry is sent to each follower once",
+      part="C", points=1, nodes=5,
       config=BRISK, needs="agreement", worlds=("sim",),
       rule="Raft paper, section 5.3 (nextIndex)")
 async def large_entries(c):
-    """Ten commands of 20 000 bytes. In the simulated world alone: on a busy
-    machine calls time out and are made again, rightly."""
+    """Ten commands of 20,000 bytes are committed. This test runs only in the
+    simulator, because on a busy machine calls time out and are correctly
+    retried."""
     made = await c.log.commit(b"first")
     start = len(c.frames)
     total = 0
@@ -42,12 +45,12 @@ async def large_entries(c):
                          f"node {to}")
 
 
-@test("Commands are committed while a follower is down, and it catches up",
+@test("Commits continue while a follower is down, and it catches up",
       part="C", points=1, nodes=3, config=BRISK, needs="agreement",
       rule=LEADERS + " 3")
 async def follower_fails(c):
-    """One follower is killed, and comes back; then the other, and nothing is
-    committed while both are gone."""
+    """One follower is killed, and then the other. No command may commit while
+    both are down. Then both restart."""
     made = await c.log.commit(b"first")
     one, other = others(c, made.node)
     await c.kill(one)
@@ -57,8 +60,10 @@ async def follower_fails(c):
     alone = asyncio.ensure_future(c.log.propose(made.node, b"alone"))
     await c.sleep(400)
     c.check(not alone.done() or not alone.result().ok,
-            expected="no command is committed by one of three nodes",
-            observed=f"node {made.node}, alone, answered 'alone' OK",
+            expected="no command is committed while only one of three nodes is "
+                     "up",
+            observed=f"node {made.node} replied OK to the command 'alone' "
+                     "without a majority",
             rule=COMPLETE)
     await c.start(one)
     await c.log.commit(b"one back")
@@ -68,11 +73,11 @@ async def follower_fails(c):
     await c.log.all_applied()
 
 
-@test("What was committed survives its leader", part="C", points=2, nodes=3,
+@test("Committed entries survive a leader crash", part="C", points=2, nodes=3,
       config=BRISK, needs="agreement", rule=COMPLETE)
 async def leader_fails(c):
-    """Twice the leader is killed right after a command was answered; it comes
-    back on the same data."""
+    """Twice, the leader is killed right after it replies to a command. It then
+    restarts with the same data directory."""
     for number in range(2):
         made = await c.log.commit(b"before %d" % number)
         await c.kill(made.node)
@@ -82,11 +87,12 @@ async def leader_fails(c):
     await c.log.all_applied()
 
 
-@test("Who was cut off catches up", part="C", points=1, nodes=3, config=BRISK,
+@test("A partitioned follower catches up",
+      part="C", points=1, nodes=3, config=BRISK,
       needs="agreement", rule=LEADERS + " 3")
 async def reconnection(c):
-    """A follower is cut off while others go on, and campaigns in vain. It
-    returns with a high term; all agree again."""
+    """A follower is isolated and loses elections while the others commit
+    commands. It rejoins with a high term, and all nodes must agree again."""
     made = await c.log.commit(b"first")
     lonely = c.rng.choice(others(c, made.node))
     await c.isolate(lonely)
@@ -102,9 +108,10 @@ async def reconnection(c):
 @test("A leader without a majority commits nothing", part="C", points=1,
       nodes=5, config=BRISK, needs="agreement", rule=COMPLETE)
 async def stale_leader(c):
-    """The leader and one follower are cut off, with commands that they cannot
-    commit. The others elect and commit. When all meet again, the old leader's
-    proposers are told that theirs is lost, and the others' commands stay."""
+    """The leader and one follower are partitioned from the rest, with commands
+    that they cannot commit. The others elect a leader and commit. After the
+    partition heals, the old leader's proposals must not return OK, and the
+    majority's commands must remain."""
     made = await c.log.commit(b"first")
     old = made.node
     with_old = c.rng.choice(others(c, old))
@@ -117,18 +124,19 @@ async def stale_leader(c):
     await c.heal()
     for one in await asyncio.gather(*lost):
         c.check(not one.ok,
-                expected=f"PROPOSE {one.shown} is not answered OK: it was on "
-                         "two of five nodes, and others took its place",
-                observed=f"node {old} answered [{one.index}, {one.term}]",
+                expected=f"PROPOSE {one.shown} does not return OK, because it "
+                         "reached only two of five nodes and was overwritten",
+                observed=f"node {old} replied OK with index {one.index}, term "
+                         f"{one.term}",
                 rule=PROPOSE)
     await c.log.commit(b"last")
     await c.log.all_applied()
 
 
-@test("Concurrent commands are applied once each, in one order", part="C",
+@test("Concurrent commands are applied once each, in the same order", part="C",
       points=1, nodes=3, config=BRISK, needs="agreement", rule=SAME)
 async def concurrent(c):
-    """Three times twenty clients propose at once."""
+    """Twenty clients propose concurrently, in three rounds."""
     for turn in range(3):
         made = await c.log.commit(b"turn %d" % turn)
         asked = [c.log.propose(made.node, b"%d of turn %d" % (number, turn))
@@ -136,18 +144,20 @@ async def concurrent(c):
         done = await asyncio.gather(*asked)
         places = [one.index for one in done if one.ok]
         c.check(len(places) == len(set(places)),
-                expected="an index of its own for every command",
-                observed="two commands were answered with the same index")
+                expected="every command gets a different index",
+                observed="two commands returned the same index")
     await c.log.all_applied()
 
 
-@test("Applying may take long, crash or not", part="C", points=1, nodes=3,
+@test("Nodes agree with a slow state machine and a leader crash",
+      part="C", points=1, nodes=3,
       config=dict(BRISK, apply_ms=15), needs="agreement", rule=SAME,
-      hint="Between two entries, and while one is applied, leadership, "
-           "commit_index and the log may all change.")
+      hint="The role, commit_index and the log can all change while "
+           "await_machine_apply waits.")
 async def slow_machines(c):
-    """Every entry takes the machine 15 ms. While commands are applied, the
-    leader is killed; it starts anew from the first entry."""
+    """Applying an entry takes 15 ms. The leader is killed while commands are
+    being applied. After its restart, it applies the log again from the first
+    entry."""
     made = await c.log.commit(b"first")
     asked = [asyncio.ensure_future(c.log.propose(made.node,
                                                  b"before %d" % number))
@@ -163,23 +173,33 @@ async def slow_machines(c):
     await c.log.all_applied()
 
 
-@test("Disks that are slower than a caller's patience are waited for", part="C",
-      points=1, nodes=3, config=dict(BRISK, store_sync_ms=90),
+@test("Commands commit when a sync outlasts the RPC timeout", part="C",
+      points=1, nodes=3, config=BRISK, worlds=("sim",),
       needs="agreement", rule=LEADERS + " 3",
-      hint="The handler's waits end with its caller's deadline, and the bytes "
-           "are needed all the same: await_durable waits under no token.")
+      hint="A handler's waits are cancelled at its caller's deadline, but the "
+           "sync must still finish. In await_durable, wait under no token "
+           "(co_use(NULL)).")
 async def slow_disks(c):
-    """A sync takes 90 ms, and calls end after 40. Three times six commands are
-    proposed at once; where all are turned down, another was elected."""
+    """After a leader is elected, a sync takes 90 ms while calls time out after
+    40 ms. Six commands are proposed concurrently, in three rounds. A round may
+    fail completely only if the leader changes."""
+    async def set_sync_ms(sync_ms: int) -> None:
+        for node in c.ids:
+            await c.disk.set(node, sync_us=1000 * sync_ms)
+
+    # Disks are fast whenever an election may be needed: a candidate that asks
+    # each peer once, as lab 2 allows, cannot win while votes outlast its calls.
     good = turn = lost_term = 0
     while good < 3:
         made = await c.log.commit(b"turn %d" % turn)
         c.check(made.term > lost_term, expected="commands are committed",
-                observed=f"none of six, and node {made.node} leads all along "
-                         f"in term {made.term}")
+                observed="none of six commands was committed, although node "
+                         f"{made.node} remained leader of term {made.term}")
+        await set_sync_ms(90)
         done = await asyncio.gather(*(
             c.log.propose(made.node, b"%d of turn %d" % (number, turn))
             for number in range(6)))
+        await set_sync_ms(0)
         if any(one.ok for one in done):
             good += 1
         else:
@@ -191,23 +211,24 @@ async def slow_disks(c):
 LONG = {1: [1, 1] + [2] * 50, 2: [1, 1] + [3] * 50, 3: [1, 1] + [4] * 50}
 
 
-@test("Three logs of fifty entries each become one", part="C", points=2,
+@test("Three logs that diverge by fifty entries converge", part="C", points=2,
       nodes=3, config=BRISK, logs=LONG, needs="agreement",
       rule="Log Matching (Raft paper, Figure 3 and section 5.3)")
 async def diverged_logs(c):
-    """Behind two common entries every node has fifty of its own, of different
-    terms, none of them committed."""
+    """After two common entries, each node has fifty uncommitted entries of a
+    different term."""
     await c.log.commit(b"first", limit_s=SOON_S)
     await c.log.all_applied()
     c.check(len(c.log.applied(1)) >= 53, 
-            expected="fifty-two old entries, then new ones",
-            observed=f"node 1 has applied {len(c.log.applied(1))}")
+            expected="node 1 applies 52 old entries, followed by new ones",
+            observed=f"node 1 has applied {len(c.log.applied(1))} entries")
 
 
-@test("A leader that is cut off is not confirmed", part="C", points=1, nodes=3,
+@test("An isolated leader is not confirmed", part="C", points=1, nodes=3,
       config=BRISK, needs="agreement", rule=READS)
 async def cut_off_unconfirmed(c):
-    """The leader is alone and does not know; the others elect and commit."""
+    """The leader is isolated and does not notice. The others elect a new leader
+    and commit a command."""
     made = await c.log.commit(b"first")
     await c.isolate(made.node)
     asked = asyncio.ensure_future(c.log.confirm(made.node))
@@ -216,12 +237,15 @@ async def cut_off_unconfirmed(c):
     await c.sleep(200)
     for one in (asked, late):
         c.check(not one.done() or one.result() != "OK",
-                expected=f"no OK from node {made.node}: node {found.node} has "
-                         "led and committed since",
-                observed="CONFIRM was answered OK")
+                expected=f"node {made.node} does not confirm its leadership, "
+                         f"because node {found.node} has since become leader "
+                         "and committed",
+                observed="CONFIRM returned OK")
     await c.heal()
     for one in (asked, late):
         reply = await one
-        c.check(reply != "OK", expected="LOST: another has led since",
-                observed=f"CONFIRM, asked while cut off, was answered {reply}")
+        c.check(reply != "OK", expected="CONFIRM returns LOST, because another "
+                                        "node has since become leader",
+                observed="the CONFIRM that was sent during the partition "
+                         f"returned {reply}")
     await c.log.all_applied()

@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Tuple
 
-from conclave import Follower, follow, leads, test
+from conclave import Follower, follow, leads
 
+from .causes import test
 from .traffic import propose_all
 from .words import (COMPLETE, DURABLE, KEEN, LEADERS, OLD_TERMS, READS,
                     SOON_S, check_applied_are, next_appends, stored,
@@ -20,14 +21,15 @@ def check_not_committed(c: Any, seats: Sequence[Follower], index: int,
     told = max(seat.told_commit(term) for seat in seats)
     done = max((act.index for act in c.log.applied(1)), default=0)
     c.check(told < index and done < index,
-            expected=f"entry {index} is not committed: {why}",
+            expected=f"entry {index} is not committed, because {why}",
             observed=f"node 1 sent leader_commit {told} in term {term}"
             if told >= index else f"node 1 has applied entry {done}",
             rule=rule, hint=hint, node=1)
 
 
-OLD_HINT = ("Only an entry of the leader's own term is committed by counting; "
-            "those before it go along with it.")
+OLD_HINT = ("Count replicas only for entries of the leader's current term. "
+            "Earlier entries are committed indirectly, together with such an "
+            "entry.")
 
 
 async def led_with_seats(c: Any) -> Tuple[List[Follower], int]:
@@ -36,7 +38,7 @@ async def led_with_seats(c: Any) -> Tuple[List[Follower], int]:
     seats = await follow(c, 2, 3, 4, 5)
     term = await until_led(c, *seats)
     await c.until(lambda: all(len(seat.log) == 1 for seat in seats),
-                  what="entry 1 is on all nodes")
+                  what="entry 1, the leader's no-op, is stored on all nodes")
     await until_applied(c, 1, 1)
     for seat in seats[1:]:
         seat.most = 1
@@ -55,9 +57,10 @@ async def old_entry_on_two(c: Any) -> Tuple[List[Follower], int, int]:
     two.votes = three.votes = four.votes = five.votes = False
     second = await take_over(c, five, 1, first)
     made = await asked
-    c.check(made.outcome == "LOST", expected="PROPOSE 'x' is answered LOST",
-            observed=f"node 1 answered {made.text or made.outcome}")
-    c.note(f"(b) node 5 is elected in term {second} and has another entry 2")
+    c.check(made.outcome == "LOST", expected="PROPOSE 'x' returns LOST",
+            observed=f"node 1 replied {made.text or made.outcome}")
+    c.note(f"(b) node 5 is elected in term {second}, and has a different entry "
+           "2")
     return seats, first, second
 
 
@@ -72,7 +75,7 @@ async def elect_again(c: Any, seats: Sequence[Follower], above: int) -> int:
                     for msg in seat.sent_since(at)), default=0)
 
     await c.until(lambda: term() > above, limit_s=SOON_S,
-                  what=f"node 1 leads again, in a term above {above}")
+                  what=f"node 1 is elected again, in a term above {above}")
     return term()
 
 
@@ -85,25 +88,29 @@ async def old_entry_on_three(c: Any
     three.most = 2
     third = await elect_again(c, (two, three, four), second)
     await c.until(lambda: three.index_of(b"x") == 2, rule=LEADERS + " 3",
-                  what="entry 2 reaches node 3, which stores no more than that")
+                  what="node 3 receives entry 2 (it stores no later entries)")
     return seats, first, second, third
 
 
-@test("Figure 8, step by step: an old entry on a majority is not committed",
+@test("An old-term entry on a majority is not committed (Figure 8)",
       part="B", points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=OLD_TERMS, hint=OLD_HINT, about="apply-committed")
 async def figure_8(c):
-    """(a) Node 1 leads, and entry 2 reaches node 2. (b) Node 5 leads. (c) Node
-    1 leads again; nodes 2 and 3 store entry 2, which three of five now hold,
-    but not yet the no-op behind it. (d) Node 5 leads again and overwrites."""
+    """(a) Node 1 is leader, and entry 2 reaches node 2. (b) Node 5 becomes
+    leader. (c) Node 1 becomes leader again. Nodes 2 and 3 store entry 2, so
+    three of five nodes have it, but they do not store the no-op after it. (d)
+    Node 5 becomes leader again and overwrites entry 2."""
     seats, first, second, third = await old_entry_on_three(c)
     two, three, four, five = seats
     await next_appends(c, two)
     await next_appends(c, three)
-    c.note(f"(c) in term {third} entry 2 of term {first} is on nodes 1, 2, 3")
+    c.note(f"(c) in term {third}, entry 2 of term {first} is on nodes 1, 2 and "
+           "3")
     check_not_committed(
-        c, seats, 2, third, f"it is on three of five nodes, but of term "
-        f"{first}; node 5 can still be elected, without it", OLD_TERMS,
+        c, seats, 2, third,
+        f"it is on three of five nodes but belongs to the older term {first}, "
+        "and node 5 can still be elected without it",
+        OLD_TERMS,
         OLD_HINT)
     for seat in (two, three, four):
         seat.votes = False
@@ -113,37 +120,39 @@ async def figure_8(c):
     check_applied_are(c, 1, [(first, b""), (second, b"y")], rule=OLD_TERMS)
 
 
-@test("Figure 8, the other way: a new entry commits the old ones before it",
+@test("Committing a current-term entry commits earlier ones (Figure 8)",
       part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=OLD_TERMS)
 async def old_goes_with_new(c):
-    """(a), (b) and (c) as before; then (e): nodes 2 and 3 store the entry of
-    node 1's own term as well."""
+    """Steps (a) to (c) are as in figure_8. Then, in step (e), nodes 2 and 3
+    also store the entry of node 1's current term."""
     seats, first, _, third = await old_entry_on_three(c)
     two, three = seats[:2]
     two.most = three.most = None
     c.note(f"(e) now nodes 2 and 3 store the entry of term {third} too")
-    await until_applied(c, 1, 3, hint="Look for the highest index that a "
-                        "majority has and that is of the current term: an "
-                        "older entry on the way is no reason to stop.")
+    await until_applied(c, 1, 3, hint="Find the highest index that a majority "
+                                      "has stored and that belongs to the "
+                                      "current term. Do not stop the search at "
+                                      "an entry of an older term.")
     check_applied_are(c, 1, [(first, b""), (first, b"x"), (third, b"")],
                       rule=OLD_TERMS)
     made = await c.log.propose(1, b"z")
-    c.check(made.ok, expected="the leader goes on: 'z' is committed",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="the next command, 'z', is committed",
+            observed=f"node 1 replied {made.text or made.outcome}")
 
 
-@test("What a peer stored in an old term is not counted in a new one",
+@test("Acknowledgements from an earlier term are not counted",
       part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits",
       rule="Raft paper, Figure 2, State: matchIndex[] is reinitialized after "
            "election",
-      hint="replication_lead sets every matchIndex to 0, and an answer to a "
-           "request of an earlier term says nothing.", about="apply-committed")
+      hint="Reset every matchIndex to 0 in replication_lead, and ignore "
+           "replies to requests of earlier terms.",
+      about="apply-committed")
 async def match_starts_anew(c):
-    """Node 2 acknowledged three entries; of these, node 5's leadership has
-    replaced the last two on node 1. Node 1 leads again: its entry 3 is another
-    now, and node 2 does not answer any more."""
+    """Node 2 acknowledges three entries. Node 5 then becomes leader and
+    replaces the last two on node 1. Node 1 is elected again and appends a
+    different entry 3, while node 2 no longer replies."""
     seats, first = await led_with_seats(c)
     two, three, four, five = seats
     asked = [asyncio.ensure_future(c.log.propose(1, name))
@@ -161,9 +170,10 @@ async def match_starts_anew(c):
                   what=f"node 3 stores entries 2 and 3, of term {third}")
     await next_appends(c, three)
     check_not_committed(
-        c, seats, 2, third, "it is on nodes 1 and 3; node 2 has acknowledged "
-        f"an entry 3 in term {first}, but that was another",
-        LEADERS + " 4", "Is matchIndex reset when an election is won?")
+        c, seats, 2, third,
+        "it is only on nodes 1 and 3; the entry 3 that node 2 acknowledged in "
+        f"term {first} was a different entry",
+        LEADERS + " 4", "Check that matchIndex is reset after each election.")
     two.held.clear()
     two.holding = False
     await until_applied(c, 1, 3)
@@ -174,35 +184,36 @@ SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
              "rpc_timeout_ms": 55, "store_sync_ms": 100}
 
 
-@test("A leader counts itself only when its own disk has the entry", part="B",
+@test("A leader counts its own copy only after it is durable", part="B",
       points=2, peers=[2, 3], needs="commits", config=SLOW_SYNC,
       rule=COMPLETE,
-      hint="The leader may send an entry before its own sync, but a majority "
-           "is a majority of disks: its own matchIndex rises after "
-           "await_store_sync.", about=("leader-completeness", "own-disk"))
+      hint="The leader may send an entry before its own sync finishes, but may "
+           "count its own copy only after await_store_sync has returned OK.",
+      about=("leader-completeness", "own-disk"))
 async def own_disk_counts(c):
-    """The leader's store takes 100 ms to sync; node 2 answers at once, node 3
-    never. As soon as a command is said to be committed the leader is killed.
-    Its disk must have it: else one of three has."""
+    """The leader's sync takes 100 ms. Node 2 replies immediately, and node 3
+    never replies. The leader is killed as soon as it reports a command as
+    committed. The entry must be on its disk, or only one of three nodes has
+    it."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     await until_led(c, two, three)
     made = await c.log.propose(1, b"a")
-    c.check(made.ok, expected="'a' is committed: node 2 has stored it",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="'a' is committed, because node 2 has stored it",
+            observed=f"node 1 replied {made.text or made.outcome}")
     await disk_has(c, two, made)
 
 
-@test("A leader that led before counts its own disk anew", part="B", points=1,
+@test("A re-elected leader resets its own durable index", part="B", points=1,
       peers=[2, 3], needs="commits", config=SLOW_SYNC, worlds=("sim",),
       rule=COMPLETE,
-      hint="What is durable of the own log is known for one leadership. Before "
-           "the next, another leader may have replaced its end.",
+      hint="Reset the leader's own durable index after each election. Another "
+           "leader may have replaced the end of the log in between.",
       about="own-disk")
 async def own_disk_counts_again(c):
-    """Node 1's disk has five entries that nobody else took. Another leader puts
-    one in their place, and node 1 leads again: now its disk has none of what it
-    appends, at places where it had something before."""
+    """Node 1 syncs five entries that no other node stores. Another leader
+    replaces them with one entry, and node 1 is elected again. Its new entries
+    reuse indexes that were durable before, but are not durable yet."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     term = await until_led(c, two, three)
@@ -218,8 +229,8 @@ async def own_disk_counts_again(c):
     two.holding = False
     await leads(c, two, three, above_term=two.term)
     made = await c.log.propose(1, b"b")
-    c.check(made.ok, expected="'b' is committed: node 2 has stored it",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="'b' is committed, because node 2 has stored it",
+            observed=f"node 1 replied {made.text or made.outcome}")
     await disk_has(c, two, made)
 
 
@@ -230,79 +241,90 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
     start = len(two.vote_requests)
     await c.start(1)
     await c.until(lambda: len(two.vote_requests) > start,
-                  what="node 1 campaigns, and says where its log ends")
+                  what="the restarted node 1 sends a RequestVote, which shows "
+                       "where its log ends")
     last = two.vote_requests[start].msg["last_log_index"]
     c.check(last >= made.index,
-            expected=f"its log ends at {made.index} or later: it said that "
-                     "entry was committed before the crash",
-            observed=f"it ends at {last}", rule=DURABLE, node=1)
+            expected=f"node 1's log ends at index {made.index} or later, "
+                     "because it reported that entry as committed before the "
+                     "crash",
+            observed=f"its log ends at index {last}", rule=DURABLE, node=1)
 
 
 # Leadership, confirmed
 
-@test("A leader is confirmed by a majority, and by nothing less", part="B",
+@test("await_leadership succeeds only with replies from a majority", part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=READS,
-      hint="await_leadership: send AppendEntries (a heartbeat will do), and "
-           "wait until a majority has answered it in this term; or until the "
-           "leadership ends: whoever waits is told then.", about="confirmed")
+      hint="In await_leadership, send AppendEntries (a heartbeat is enough) "
+           "and wait until a majority has replied in this term. If the node "
+           "steps down first, return PROPOSED_LOST to every waiter.",
+      about="confirmed")
 async def confirmed_by_majority(c):
-    """CONFIRM while two peers answer, while one does, and while a second one
-    refuses since another leads; one peer is silent all the while, and one
-    answers with errors. Node 1 leads again: what it was answered before proves
-    nothing now."""
+    """One peer is always silent, and one always replies with errors. A client
+    sends CONFIRM while both other peers reply, and again while only one does.
+    The second peer then becomes leader. After node 1 is elected again, replies
+    from its earlier term must not count."""
     two, three, four, five = seats = await follow(c, 2, 3, 4, 5)
     await until_led(c, *seats)
     four.holding = five.failing = True
     reply = await c.log.confirm(1)
-    c.check(reply == "OK", expected="OK: nodes 2 and 3 answer",
-            observed=f"CONFIRM was answered {reply}")
+    c.check(reply == "OK", expected="CONFIRM returns OK, because nodes 2 and 3 "
+                                    "reply",
+            observed=f"CONFIRM returned {reply}")
     three.holding = True
     asked = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two, 4)
-    c.check(not asked.done(), expected="no answer: two of five are no majority",
-            observed="CONFIRM was answered "
+    c.check(not asked.done(), expected="CONFIRM keeps waiting, because two of "
+                                       "five nodes are not a majority",
+            observed="CONFIRM returned "
                      + (asked.result() if asked.done() else ""))
     for seat in seats:
         seat.votes = False
     term = await take_over(c, three)
     reply = await asked
-    c.check(reply == "LOST", expected=f"LOST: node 3 leads in term {term}",
-            observed=f"CONFIRM was answered {reply}")
+    c.check(reply == "LOST", expected="CONFIRM returns LOST, because node 3 is "
+                                      f"leader of term {term}",
+            observed=f"CONFIRM returned {reply}")
     await elect_again(c, seats, term)
     for seat in seats:
         seat.holding = True
     asked = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two)
-    c.check(not asked.done(), expected="no answer in a new term: nobody has "
-            "answered since CONFIRM was asked", observed="CONFIRM is answered")
+    c.check(not asked.done(), expected="CONFIRM keeps waiting in the new term, "
+                                       "because no peer has replied since it "
+                                       "was sent",
+            observed="CONFIRM returned")
     for seat in seats:
         await seat.release()
     await asked
 
 
-@test("A node that is its whole cluster is confirmed by itself", part="B",
+@test("A single node confirms its own leadership", part="B",
       points=1, nodes=1, config=KEEN, needs="commits", rule=READS,
-      hint="A majority of one is there at once, and no answer will come that "
-           "has you count.", about="confirmed")
+      hint="Check for a majority as soon as await_leadership is called. In a "
+           "cluster of one, no reply will arrive to trigger that check.",
+      about="confirmed")
 async def confirmed_alone(c):
-    """One node, without peers, commits a command, and is asked whether it
-    leads."""
+    """A cluster of one node commits a command, and then receives CONFIRM."""
     await c.log.commit(b"alone", limit_s=SOON_S)
     reply = await c.log.confirm(1, within_ms=1000)
-    c.check(reply == "OK", expected="OK: node 1 leads, and is a majority",
-            observed=f"CONFIRM was answered {reply}")
+    c.check(reply == "OK", expected="CONFIRM returns OK, because node 1 is the "
+                                    "leader and is a majority",
+            observed=f"CONFIRM returned {reply}")
 
 
-@test("Who asks later is not confirmed by answers to earlier questions",
+@test("await_leadership does not join a round that was already sent",
       part="B", points=2, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      hint="Whoever joins a round whose requests have left is told of a moment "
-           "before the question. Join the next one.", about="confirmed")
+      hint="Replies to requests that were sent before the call prove nothing "
+           "about the time of the call. Make a new caller wait for the next "
+           "round.",
+      about="confirmed")
 async def later_asker_waits(c):
-    """CONFIRM is asked, and its requests are in both peers' hands. Then it is
-    asked again. The first requests are answered, and nothing that was sent
-    since the second question."""
+    """A client sends CONFIRM, and both peers hold the resulting requests. A
+    second client sends CONFIRM. The peers then answer only the requests that
+    were sent before the second CONFIRM."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for _ in range(3):
@@ -319,31 +341,34 @@ async def later_asker_waits(c):
                 await seat.answer(frame)
         await c.sleep(20)
         c.check(not later.done(),
-                expected="no answer to the second CONFIRM: what the peers have "
-                         "answered was sent before it was asked",
-                observed="it was answered "
+                expected="the second CONFIRM keeps waiting, because the peers "
+                         "answered only requests that were sent before it",
+                observed="it returned "
                          + (later.result() if later.done() else ""))
         await two.release()
         await three.release()
         for reply in await asyncio.gather(first, later):
-            c.check(reply == "OK", expected="OK, once later ones are answered",
-                    observed=f"CONFIRM was answered {reply}")
+            c.check(reply == "OK", expected="CONFIRM returns OK after the "
+                                            "peers answer later requests",
+                    observed=f"CONFIRM returned {reply}")
 
 
-@test("A leader is not confirmed by answers to what it sent before", part="B",
+@test("Replies to earlier heartbeats do not confirm a leader", part="B",
       points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      hint="Only answers to requests that were sent after the question began "
-           "prove anything: number the rounds.", about="confirmed")
+      hint="Count only replies to requests that were sent after "
+           "await_leadership was called. Number the rounds to tell them apart.",
+      about="confirmed")
 async def not_by_old_answers(c):
-    """Both peers have heartbeats in their hands when CONFIRM is asked, and
-    answer these, but none that is sent from then on."""
+    """Both peers hold unanswered heartbeats when CONFIRM arrives. They answer
+    those heartbeats, but no later request."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for _ in range(3):
         two.holding = three.holding = True
         await c.until(lambda: two.held and three.held, limit_s=SOON_S,
-                      what="a heartbeat in each peer's hands")
+                      what="each peer has received a heartbeat and not yet "
+                           "answered it")
         old = [(seat, seat.held) for seat in (two, three)]
         two.held, three.held = [], []
         asked = asyncio.ensure_future(c.log.confirm(1))
@@ -353,12 +378,13 @@ async def not_by_old_answers(c):
                 await seat.answer(frame)
         await c.sleep(20)
         c.check(not asked.done(),
-                expected="no answer yet: what the peers have answered was sent "
-                         "before CONFIRM was asked",
-                observed="CONFIRM was answered "
+                expected="CONFIRM keeps waiting, because the peers answered "
+                         "only requests that were sent before it",
+                observed="CONFIRM returned "
                          + (asked.result() if asked.done() else ""))
         await two.release()
         await three.release()
         reply = await asked
-        c.check(reply == "OK", expected="OK, once later ones are answered",
-                observed=f"CONFIRM was answered {reply}")
+        c.check(reply == "OK", expected="CONFIRM returns OK after the peers "
+                                        "answer later requests",
+                observed=f"CONFIRM returned {reply}")

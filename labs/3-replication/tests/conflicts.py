@@ -10,17 +10,17 @@ from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, KEEN, MATCHING,
                     REPLY, check_applied_are, entries, until_applied)
 
 
-@test("A leader is heard by its term, whatever becomes of its request", part="A",
+@test("Only the current leader's requests restart the election timer", part="A",
       points=1, peers=[2, 3], config=KEEN, worlds=("sim",),
       needs="stores_entries",
       rule="Raft paper, Figure 2, Rules for Servers, Followers 2",
-      hint="\"AppendEntries RPC from current leader\": compare terms, call "
-           "election_heard_leader, and look at the log after that.",
+      hint="Call election_heard_leader for every AppendEntries of the current "
+           "term, before you check the log. Do not call it for an older term.",
       about=("silence", "stands"))
 async def heard_by_its_term(c):
-    """For ten election timeouts node 2's heartbeats do not fit node 1's log: it
-    obeys all the same. Then node 2 is silent, and node 3 goes on to lead an
-    earlier term: node 1 stands for election."""
+    """For ten election timeouts, node 2's heartbeats do not match node 1's log.
+    Node 1 must still not start an election. Then only node 3 sends heartbeats,
+    in an older term, and node 1 must start an election."""
     two, three = await sit(c, 2, 3)
 
     async def campaigns(seat: Any, term: int, index: int) -> int:
@@ -35,75 +35,87 @@ async def heard_by_its_term(c):
                    and one.frm == 1 for one in c.frames[before:])
 
     count = await campaigns(two, 1000, 99)
-    c.check(count == 0, expected="node 1 hears node 2, the leader of its term: "
-            "no campaign", observed=f"{count} requests for votes", node=1)
+    c.check(count == 0, expected="node 1 starts no election while it receives "
+                                 "heartbeats from node 2, the leader of its "
+                                 "term",
+            observed=f"node 1 sent {count} RequestVote calls", node=1)
     count = await campaigns(three, 999, 0)
-    c.check(count > 0, expected="node 3 leads no more: node 1, which hears "
-            "nobody else, campaigns", observed="it keeps quiet", node=1)
+    c.check(count > 0, expected="node 1 starts an election, because node 3's "
+                                "heartbeats are from an older term",
+            observed="node 1 started no election", node=1)
 
 
-@test("A heartbeat is refused like any other request if the logs do not match",
+@test("A heartbeat is rejected if the logs do not match",
       part="A", points=1, peers=[2, 3], config=CALM, logs={1: [1, 1]},
       needs="stores_entries", rule=APPEND_2,
-      hint="A heartbeat is an AppendEntries without entries; nothing else is "
-           "different.")
+      hint="Check prev_log_index and prev_log_term for a heartbeat too. It is "
+           "an ordinary AppendEntries without entries.")
 async def heartbeat_checked(c):
-    """A follower with two entries hears heartbeats of a leader that has sent it
-    five, as it believes, and has committed them; the second is another."""
+    """A follower has two entries. The leader's heartbeats assume that it has up
+    to five committed entries, and the leader's entry 2 differs from the
+    follower's."""
     two, _ = await sit(c, 2, 3)
-    for prev, term, why in ((5, 2, "its log ends at 2"),
-                            (2, 2, "its entry 2 is of term 1"),
-                            (3, 2, "its log ends at 2")):
+    for prev, term, why in ((5, 2, "node 1's log ends at index 2"),
+                            (2, 2, "node 1's entry 2 has term 1"),
+                            (3, 2, "node 1's log ends at index 2")):
         msg = await two.append(2, prev, term, commit=5)
         c.check(not msg["success"],
-                expected=f"refused: nothing matches at {prev}, {why}",
+                expected=f"the heartbeat with prev_log_index {prev} is "
+                         f"rejected, because {why}",
                 observed=f"success, match_index {msg['match_index']}")
-        check_applied_are(c, 1, [], rule=APPEND_2, hint="leader_commit is of "
-                          "a log that matches the leader's. Where a request is "
-                          "refused, the node does not know that its own does.")
+        check_applied_are(c, 1, [], rule=APPEND_2, hint="Do not update "
+                                                        "commit_index from a "
+                                                        "request that you "
+                                                        "reject. leader_commit "
+                                                        "applies only to a log "
+                                                        "that matches the "
+                                                        "leader's.")
     await two.give(2, 1, 1, entries(2, "b"), commit=2)
     await until_applied(c, 1, 2)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b"), rule=APPEND_2)
 
 
-@test("Entries that do not fit behind the log are refused", part="A", points=1,
+@test("Entries are rejected if the previous entry does not match",
+      part="A", points=1,
       peers=[2, 3], config=CALM, logs={1: [1, 1, 1]}, needs="stores_entries",
       rule=APPEND_2,
       hint="Compare the term of the entry at prev_log_index with "
-           "prev_log_term, and refuse if there is no such entry.")
+           "prev_log_term. Reject the request if they differ or if the entry "
+           "does not exist.")
 async def prev_compared(c):
-    """Behind entries that are missing, behind entries of another term; each
-    leader has a term and a log of its own. What matches stays: a node may remove
-    an entry that its leader contradicts, and those behind it. Entry 0 always
-    matches."""
+    """Leaders of different terms send entries after an index that is missing or
+    has a different term. Matching entries must remain, but the node may remove
+    a conflicting entry and the entries after it. Index 0 always matches."""
     two, three = await sit(c, 2, 3)
     for now, prev, term, kept, why in (
-            (2, 4, 1, 3, "it has no entry 4"),
-            (3, 9, 2, 3, "it has no entry 9"),
-            (4, 3, 2, 2, "its entry 3 is of term 1"),
-            (5, 1, 2, 0, "its entry 1 is of term 1")):
+            (2, 4, 1, 3, "node 1 has no entry 4"),
+            (3, 9, 2, 3, "node 1 has no entry 9"),
+            (4, 3, 2, 2, "node 1's entry 3 has term 1"),
+            (5, 1, 2, 0, "node 1's entry 1 has term 1")):
         msg = await two.append(now, prev, term, entries(now, "x", "y"))
         c.check(not msg["success"] and msg["term"] == now,
-                expected=f"refused, in term {now}: {why}",
-                observed=f"{'success' if msg['success'] else 'refused'}, in "
+                expected=f"a rejection with term {now}, because {why}",
+                observed="the reply was "
+                         f"'{'success' if msg['success'] else 'refused'}' with "
                          f"term {msg['term']}")
         c.check(await two.has(now, kept, min(kept, 1)),
-                expected=f"entries up to {kept} are as before",
-                observed="what was refused has changed them", rule=MATCHING)
+                expected=f"entries up to index {kept} are unchanged",
+                observed="the rejected request changed them", rule=MATCHING)
     await two.give(7, 0, 0, entries(7, "z"))
     c.check(await two.has(7, 1, 7) and not await three.has(8, 2, 1),
-            expected="one entry of term 7: what follows a conflict goes",
-            observed="another log", rule=APPEND_3)
+            expected="the log has only one entry, of term 7, because entries "
+                     "after a conflict are deleted",
+            observed="the log has different entries", rule=APPEND_3)
 
 
-@test("An entry of another term is replaced, and all that follow it",
+@test("A conflicting entry and all later entries are replaced",
       part="A", points=2, peers=[2, 3], config=CALM, logs={1: [1, 1, 1, 1]},
       needs="stores_entries", rule=APPEND_3,
-      hint="Compare the terms of each new entry and of the one that is there: "
-           "an entry at the same index need not be the same.")
+      hint="Compare the term of each new entry with the term of the existing "
+           "entry at that index. The same index does not imply the same entry.")
 async def conflict_replaced(c):
-    """Four entries of term 1; the leader of term 2 has two of its own behind
-    the first."""
+    """The follower has four entries of term 1. The leader of term 2 sends two
+    new entries after the first."""
     two, _ = await sit(c, 2, 3)
     await two.give(2, 1, 1, entries(2, "b", "c"))
     for index, term, there in ((2, 2, True), (3, 2, True), (4, 1, False)):
@@ -111,20 +123,22 @@ async def conflict_replaced(c):
         c.check(has == there,
                 expected=f"entry {index} of term {term} is "
                          + ("there" if there else "gone"),
-                observed="it is there" if has else "it is not there")
+                observed="the log contains it" if has else "the log does not "
+                                                           "contain it")
     await two.append(2, 3, 2, commit=3)
     await until_applied(c, 1, 3)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b", "c"))
 
 
-@test("A request that comes late, or twice, takes nothing away", part="A",
+@test("A late or duplicate request does not truncate the log", part="A",
       points=2, peers=[2, 3], config=CALM, logs={1: [1]},
       needs="stores_entries", rule=APPEND_3,
-      hint="Cut the log only where an entry contradicts the leader's, not "
-           "behind the last entry of every request.")
+      hint="Truncate the log only at an entry that conflicts with the "
+           "leader's, not after the last entry of every request.")
 async def late_requests(c):
-    """Five entries are acknowledged. Then earlier requests of the same leader
-    arrive again, with fewer entries or none, and it commits all five."""
+    """Five entries are acknowledged. Then earlier requests from the same leader
+    arrive again, with fewer entries or none. Finally the leader commits all
+    five."""
     two, _ = await sit(c, 2, 3)
     log = [(1, b"")] + entries(2, "b", "c", "d", "e")
     await two.give(2, 1, 1, log[1:])
@@ -132,28 +146,29 @@ async def late_requests(c):
         msg = await two.append(2, prev, log[prev - 1][0] if prev else 0,
                                log[prev:prev + count])
         c.check(msg["success"] and prev + count <= msg["match_index"] <= 5,
-                expected=f"success: entries {prev + 1} to {prev + count} are "
-                         "there, or are nothing new",
+                expected="success, because the log already contains entries "
+                         f"{prev + 1} to {prev + count}",
                 observed=f"match_index {msg['match_index']}" if msg["success"]
                 else "refused")
         c.check(await two.has(2, 5, 2),
-                expected="all five entries: they were acknowledged",
-                observed=f"after a late request for entries {prev + 1} to "
-                         f"{prev + count} entry 5 was gone")
+                expected="the log still has all five acknowledged entries",
+                observed="entry 5 was gone after a late request for entries "
+                         f"{prev + 1} to {prev + count}")
     await two.append(2, 5, 2, commit=5)
     await until_applied(c, 1, 5)
     check_applied_are(c, 1, log)
 
 
-@test("A rejection says where to look next", part="A", points=1, peers=[2, 3],
+@test("A rejection carries conflict_term and conflict_index",
+      part="A", points=1, peers=[2, 3],
       config=CALM, logs={1: [1, 1, 2, 2, 2, 4]}, needs="stores_entries",
       rule=REPLY,
-      hint="Section 5.3: the term of the conflicting entry and the first index "
-           "stored for that term. Where the log is too short: the index after "
-           "its last, and 0.")
+      hint="Set conflict_term to the term of your entry at prev_log_index, and "
+           "conflict_index to your first index of that term. If your log is "
+           "too short, send term 0 and your last index + 1.")
 async def conflict_hints(c):
-    """A table of requests that do not match a log of terms 1 1 2 2 2 4; each
-    leader has a term and a log of its own."""
+    """The follower's entries have the terms 1 1 2 2 2 4. Leaders of different
+    terms send requests that do not match this log."""
     two, _ = await sit(c, 2, 3)
     for now, (prev, term, index, conflict) in enumerate((
             (9, 5, 7, 0), (7, 4, 7, 0), (6, 5, 6, 4), (5, 3, 3, 2),
@@ -161,20 +176,20 @@ async def conflict_hints(c):
         msg = await two.append(now, prev, term)
         c.check(not msg["success"] and msg["conflict_index"] == index
                 and msg["conflict_term"] == conflict,
-                expected=f"prev_log_index {prev}, prev_log_term {term}: "
-                         f"refused, conflict_index {index}, conflict_term "
-                         f"{conflict}",
+                expected=f"for prev_log_index {prev} and prev_log_term {term}, "
+                         f"a rejection with conflict_index {index} and "
+                         f"conflict_term {conflict}",
                 observed="success" if msg["success"] else
                 f"conflict_index {msg['conflict_index']}, conflict_term "
                 f"{msg['conflict_term']}")
 
 
-@test("Leaders come and go, and the log follows the last one", part="A",
+@test("The log follows the latest of several alternating leaders", part="A",
       points=1, peers=[2, 3], config=CALM, logs={1: [1, 1, 2]},
       needs="stores_entries", rule=MATCHING)
 async def leaders_alternate(c):
-    """Two leaders whose logs differ take turns, three times; each overwrites
-    what the other left, and only what both have is committed."""
+    """Two leaders with different logs alternate three times. Each overwrites
+    the other's entries, and only their common entries are committed."""
     two, three = await sit(c, 2, 3)
     for term in range(3, 9):
         seat = two if term % 2 else three
@@ -182,9 +197,11 @@ async def leaders_alternate(c):
         await seat.give(term, 1, 1, entries(2, "b") + fresh, commit=1)
         last = 2 + len(fresh)
         c.check(await seat.has(term, last, term if fresh else 2),
-                expected=f"a log that ends in entry {last} of term "
+                expected=f"the log ends with entry {last} of term "
                          f"{term if fresh else 2}",
-                observed="a heartbeat behind it was refused", rule=BACKTRACK)
+                observed="node 1 rejected a heartbeat with that entry as "
+                         "prev_log_index",
+                rule=BACKTRACK)
     await three.give(9, 2, 2, entries(9, "z"), commit=3)
     await until_applied(c, 1, 3)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b") + entries(9, "z"),

@@ -10,8 +10,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Optional, Tuple
 
-from conclave import Follower, Frame, follow, leads, test
+from conclave import Follower, Frame, follow, leads
 
+from .causes import test
 from .traffic import BUDGET
 from .words import LEADERS, PROPOSE, READS, SLOW, until_led
 
@@ -46,16 +47,17 @@ class Drawn:
         """While a leadership lasts, only a client that gives up hears LOST."""
         said = [(what, getattr(one.result(), "outcome", one.result()))
                 for what, one in self.patient if one.done()]
-        wrong = [f"{what} was answered {word}" for what, word in said
+        wrong = [f"{what} returned {word}" for what, word in said
                  if word != "OK"]
         if wrong:  # a leader that nobody answers may step down by itself
             status = await self.c.status(1)
             self.c.check((status["role"], status["term"]) != ("leader", term),
-                         expected="clients that do not give up wait, or hear "
-                                  f"OK: node 1 still leads in term {term}",
+                         expected="requests without a timeout keep waiting or "
+                                  "return OK, because node 1 is still leader "
+                                  f"of term {term}",
                          observed=wrong[0], rule=PROPOSE, node=1,
-                         hint="A client that gives up, or a call that fails, "
-                              "ends nobody else's wait.")
+                         hint="A cancelled client or a failed call must not "
+                              "end another client's wait.")
 
     async def moment(self) -> None:
         """Each peer goes on as it did, or begins something else."""
@@ -161,18 +163,19 @@ class Drawn:
                 if one.data and not one.outcome
                 and not heir.index_of(one.data)]
         self.c.check(not lost, rule=PROPOSE, node=1,
-                     expected="once node 1 has heard of a later term, what "
-                              "is not committed is answered LOST, at once",
-                     observed=f"{len(lost)} clients still wait: "
+                     expected="uncommitted proposals return LOST as soon as "
+                              "node 1 sees a higher term",
+                     observed=f"{len(lost)} clients are still waiting: "
                               + ", ".join(lost[:5]),
-                     hint="Any request or answer may carry a later term. Who "
-                          "notices that the leadership has ended tells all "
-                          "who wait; the applier may be at work.")
+                     hint="Any request or reply can carry a higher term. Fail "
+                          "the waiting proposals as soon as the node steps "
+                          "down. Do not leave that to the applier, which may "
+                          "be busy.")
         waiting = sum(what == "CONFIRM" and not one.done()
                       for what, one in self.patient)
         self.c.check(not waiting, rule=READS, node=1,
-                     expected="every CONFIRM is answered when the leadership "
-                              "ends", observed=f"{waiting} clients still wait")
+                     expected="every CONFIRM returns when node 1 steps down",
+                     observed=f"{waiting} clients are still waiting")
 
 
 def check_window(c: Any) -> None:
@@ -192,25 +195,26 @@ def check_window(c: Any) -> None:
                 and frame.time_us - one.time_us
                 < 1000 * (one.msg["budget_ms"] - 1)] + [frame]
             c.check(len(sent) <= window, rule=BUDGET, node=1,
-                    expected=f"at most append_window, which is {window}, "
-                             f"requests are under way to node {frame.to}",
-                    observed=f"frame {frame.n} makes {len(sent)}; the "
-                             f"oldest without an answer is frame {sent[0].n}",
-                    hint="A request counts until its own call has ended, "
-                         "whatever has become of the others.")
+                    expected=f"at most append_window ({window}) requests are "
+                             f"in flight to node {frame.to}",
+                    observed=f"with frame {frame.n} there are {len(sent)}; "
+                             "the oldest unanswered request is frame "
+                             f"{sent[0].n}",
+                    hint="Count a request as in flight until its own call "
+                         "returns, whatever happens to the other requests.")
 
 
-@test("Whatever peers answer and clients do, a leader goes on", part="B",
+@test("A leader handles random peer replies and client timeouts", part="B",
       points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=PLAGUED,
       needs="commits", worlds=("sim",), seeds=4, rule=LEADERS + " 3",
       about=("confirmed", "leader-append-only", "log-matching", "own-disk"),
       behind=("confirmed_by_majority", "leavers", "silent_peer_budget"),
-      hint="However a call or a wait ends, nothing of it is left behind: is "
-           "it still under way, or counted, after an error?")
+      hint="Check the cleanup after every failed call and cancelled wait. It "
+           "must no longer count as in flight or remain in a list.")
 async def any_answers(c):
-    """Peers fail, are late or full, and answer in any order; some clients give
-    up. Twice another leads in between. Then all is well, but for a slow
-    machine."""
+    """Peers fail, reply late, store only some entries, and reply in any order.
+    Some clients time out. Twice, another node becomes leader for a while. Then
+    the faults stop, but the state machine stays slow."""
     seats = await follow(c, 2, 3, 4, 5)
     term = await until_led(c, *seats)
     drawn = Drawn(c, seats)
@@ -231,15 +235,16 @@ async def any_answers(c):
     await c.until(lambda: all(seat.log == seats[0].log
                               and seat.index_of(b"command %d" % (
                                   len(drawn.asked) - 1)) for seat in seats),
-                  what="all peers, who answer again, get all entries")
+                  what="all peers receive all entries after the faults stop")
     last = len(seats[0].log)
     await c.until(lambda: seats[0].told_commit() >= last,
-                  what=f"leader_commit {last} in an AppendEntries")
+                  what="node 1 sends an AppendEntries with leader_commit "
+                       f"{last}")
     done = len(c.log.applied(1))
     c.check(done < last, node=1,
-            expected=f"node 2 is told that entry {last} is committed while "
-                     "node 1's machine is still at work on those before it",
-            observed=f"node 1 had applied {done} entries by then",
-            hint="leader_commit is commit_index, not last_applied.")
+            expected=f"node 2 learns that entry {last} is committed while "
+                     "node 1 is still applying earlier entries",
+            observed=f"node 1 had already applied {done} entries",
+            hint="Send commit_index as leader_commit, not last_applied.")
     await asyncio.gather(*drawn.asked)
     c.log.check_applied()

@@ -8,29 +8,31 @@ from conclave import exploration
 
 from .words import COMPLETE, OLD_TERMS
 
-HINT = ("The steps are all that it takes, and the last proposals are below "
-        "them. `--replay` shows every frame, every proposal and its answer, "
-        "and what each coroutine waits for.")
+HINT = ("The listed steps are enough to cause the failure, and the last "
+        "proposals are listed after them. The replay command shows every "
+        "frame, every proposal with its reply, and what each coroutine is "
+        "waiting for.")
 
 
-@exploration("Whatever breaks, what was committed stays and the log goes on",
+@exploration("Committed entries survive random faults, and commits resume",
              part="D", points=2, seeds=150, plan="log", needs="agreement",
              rule=COMPLETE, hint=HINT)
 def swarm():
-    """Three or five nodes and up to four clients, who hop between nodes, stay
-    with a leader that nobody hears any more, and repeat only what was certainly
-    not taken. Every seed draws which faults there are: loss, delays of up to
-    three election timeouts, reordering, cuts, bridges, flapping links, leaders
-    that die as they commit, crashes, pauses, drifting clocks, loss of power.
-    Then all is healed: new commands must commit, every node must apply them,
-    and all that clients were answered must stand where they were told."""
+    """Three or five nodes serve up to four clients. Clients switch between
+    nodes, may stay with an isolated leader, and retry only commands that were
+    certainly not accepted. Each seed chooses the faults: loss, delays of up to
+    three election timeouts, reordering, full and partial partitions, flapping
+    links, leaders that crash as they commit, other crashes, pauses, clock drift
+    and power failures. After the faults stop, new commands must commit and
+    every node must apply them. Every acknowledged command must be at the index
+    that its client received."""
 
 
-@exploration("Leaders that fall at the worst moment lose nothing (Figure 8)",
+@exploration("Leader crashes at critical moments lose no commit (Figure 8)",
              part="D", points=1, seeds=250, plan="figure8", needs="agreement",
              rule=OLD_TERMS, hint=HINT)
 def figure8_swarm():
-    """Again and again a leader is given commands and falls, or is cut off, just
-    when it has passed them on to nobody, to one or to few; just when it sends,
-    or as it commits. Old leaders come back and lead again, with entries of old
-    terms in their logs and old knowledge of the others."""
+    """A leader repeatedly receives commands, and then crashes or is isolated
+    after it has replicated them to none, one or a few of its peers, or just as
+    it sends or commits. Former leaders are elected again, with old-term entries
+    in their logs and outdated knowledge of their peers."""

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import follow, leads, test
+from conclave import follow, leads
 
+from .causes import test
 from .words import (ALL, BACKTRACK, KEEN, LEADERS, NO_OP, PROPOSE, REPLY,
                     SOON_S, check_applied_are, entries, guesses,
                     next_appends, stored, take_over, until_applied,
@@ -14,44 +15,62 @@ from .words import (ALL, BACKTRACK, KEEN, LEADERS, NO_OP, PROPOSE, REPLY,
 OLD = [(1, b""), (1, b""), (2, b"")]
 
 
-@test("A leader commits what it is given", part="B", points=1, peers=[2, 3],
+@test("An idle leader keeps sending heartbeats to every peer", part="B",
+      points=1, peers=[2, 3], config=KEEN, rule=LEADERS + " 1",
+      hint="replication_lead starts one coroutine per peer, which sends an "
+           "AppendEntries whenever heartbeat_ms has passed since the last one.")
+async def sends_heartbeats(c):
+    """Node 1 is elected, and no client proposes anything. Node 2 replies to
+    every request, and node 3 to none. Both must keep receiving heartbeats."""
+    two, three = await follow(c, 2, 3, limit_s=SOON_S)
+    three.holding = True
+    await until_led(c, two, three)
+    for seat in two, three:
+        await next_appends(c, seat, 12)
+
+
+@test("A leader commits a proposed command", part="B", points=1, peers=[2, 3],
       config=KEEN, rule=LEADERS + " 3",
-      hint="replication_lead begins a coroutine for each peer, which sends it "
-           "what it lacks; await_propose answers when the entry is applied.")
+      hint="replication_lead starts one coroutine per peer, which sends the "
+           "entries that the peer lacks. await_propose returns when its entry "
+           "has been applied.")
 async def commits(c):
-    """The simplest case: both peers store all that they are sent."""
+    """Both peers store every entry that they receive."""
     await until_led(c, *await follow(c, 2, 3, limit_s=SOON_S))
     made = await c.log.propose(1, b"a", SOON_S)
-    c.check(made.ok, expected="PROPOSE is answered [index, term]",
-            observed=f"node 1 answered {made.text or made.outcome}")
+    c.check(made.ok, expected="PROPOSE returns the entry's index and term",
+            observed=f"node 1 replied {made.text or made.outcome}")
 
 
-@test("A new leader begins behind its last entry, with a no-op", part="B",
+@test("A new leader appends a no-op and starts at the end of its log", part="B",
       points=2, peers=[2, 3], config=KEEN, logs={1: [1, 1, 2]}, rule=NO_OP,
       about="no-op",
-      hint="replication_lead: nextIndex is the last index + 1, and an empty "
-           "entry of the new term is appended.")
+      hint="In replication_lead, set each nextIndex to the last index + 1, and "
+           "append an empty entry (a no-op) of the new term.")
 async def begins_with_no_op(c):
-    """A node with three entries is elected. Its peers have the same three. All
-    is committed, and known to be, when the node is elected once more."""
+    """A node with three entries is elected, and its peers have the same three
+    entries. After everything is committed, the node is elected again and must
+    append another no-op."""
     seats = await follow(c, 2, 3, limit_s=SOON_S, logs={2: OLD, 3: OLD})
     term = await until_led(c, *seats)
     for seat in seats:
         await c.until(lambda: len(seat.log) >= 4, limit_s=SOON_S,
-                      what=f"an entry of term {term} for node {seat.id}")
+                      what=f"the new leader appends a no-op of term {term} and "
+                           f"sends it to node {seat.id}")
         first = guesses(seat)[0]
         c.check((first["prev_log_index"], first["prev_log_term"])
                 in ((3, 2), (4, term)),
-                expected="the first AppendEntries behind entry 3 of term 2, "
-                         "the last that a follower could have, or behind the "
-                         "no-op that follows it",
+                expected="the first AppendEntries follows entry 3 of term 2 "
+                         "(the leader's last entry) or the no-op after it",
                 observed=f"prev_log_index {first['prev_log_index']}, "
                          f"prev_log_term {first['prev_log_term']}",
                 rule="Raft paper, Figure 2, State, nextIndex[]")
         c.check(seat.log == OLD + [(term, b"")],
-                expected=f"one entry behind the three: empty, of term {term}",
-                observed=f"entry 4 has {len(seat.log[3][1])} bytes and is of "
-                         f"term {seat.log[3][0]}, of {len(seat.log)} entries")
+                expected="exactly one new entry: an empty entry of term "
+                         f"{term}",
+                observed=f"entry 4 has {len(seat.log[3][1])} bytes and term "
+                         f"{seat.log[3][0]}, and the log has {len(seat.log)} "
+                         "entries")
     await until_applied(c, 1, 4)
     check_applied_are(c, 1, OLD + [(term, b"")])
     seats[0].term = term + 1
@@ -59,23 +78,24 @@ async def begins_with_no_op(c):
     start = len(seats[0].appends)
     await c.until(lambda: all(len(seat.log) > 4 for seat in seats)
                   or len(seats[0].appends) > start + 20,
-                  what=f"more AppendEntries of term {later}")
+                  what=f"node 1 sends more AppendEntries in term {later}")
     for seat in seats:
         c.check(seat.log == OLD + [(term, b""), (later, b"")],
-                expected=f"one more entry for node {seat.id}: the no-op of term "
-                         f"{later}, in which node 1 leads again",
-                observed=f"its log ends with entry {len(seat.log)}, of term "
+                expected=f"node {seat.id} receives one more entry: the no-op "
+                         f"of term {later}, in which node 1 is leader again",
+                observed=f"its log ends with entry {len(seat.log)} of term "
                          f"{seat.log[-1][0]}",
-                hint="Every leadership begins with a no-op, also where all "
-                     "entries before it are known to be committed.")
+                hint="Append a no-op after every election, even if all earlier "
+                     "entries are known to be committed.")
 
 
-@test("What a majority has stored is committed, applied and answered",
+@test("An entry on a majority is committed, applied and acknowledged",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=LEADERS + " 4")
 async def majority_commits(c):
-    """One of two peers never answers. Three commands are proposed: the answer
-    names the place of each, and the other peer hears that it is committed."""
+    """One of two peers never replies. Three commands are proposed. Each reply
+    must give the entry's index and term, and the other peer must learn that the
+    entry is committed."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     term = await until_led(c, two, three)
@@ -83,29 +103,34 @@ async def majority_commits(c):
         made = await c.log.propose(1, name)
         c.check(made.ok and made.term == term
                 and made.index == two.index_of(name),
-                expected=f"PROPOSE {made.shown} is answered [index, term]: "
-                         f"[{two.index_of(name)}, {term}], where node 2 has "
-                         "stored it",
-                observed=f"node 1 answered {made.text or made.outcome} "
-                         f"[{made.index}, {made.term}]", rule=PROPOSE)
+                expected=f"PROPOSE {made.shown} returns [{two.index_of(name)}, "
+                         f"{term}], the index and term at which node 2 stored "
+                         "it",
+                observed=f"node 1 replied {made.text or made.outcome} "
+                         f"[{made.index}, {made.term}]",
+                rule=PROPOSE)
         c.check(len(c.log.applied(1)) >= made.index,
-                expected=f"{made.shown} has been applied when it is answered",
+                expected=f"{made.shown} has been applied by the time PROPOSE "
+                         "returns",
                 observed=f"node 1 has applied {len(c.log.applied(1))} entries",
                 rule=PROPOSE)
         await c.until(lambda: two.told_commit() >= made.index,
-                      what=f"leader_commit {made.index} in an AppendEntries",
-                      hint="Every AppendEntries carries commit_index as it is "
-                           "when it is sent, heartbeats too.")
+                      what="node 1 sends an AppendEntries with leader_commit "
+                           f"{made.index}",
+                      hint="Put the current commit_index into every "
+                           "AppendEntries, including heartbeats.")
     check_applied_are(c, 1, [(term, b"")] + entries(term, "a", "b", "c"))
 
 
-@test("Less than a majority commits nothing", part="B", points=1,
+@test("An entry on a minority is not committed", part="B", points=1,
       ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
-      hint="Three of five, the leader among them: sort the matchIndexes, or "
-           "count for each index.", about="apply-committed")
+      hint="A majority of five is three, including the leader. Sort the "
+           "matchIndex values, or count the replicas of each index.",
+      about="apply-committed")
 async def minority_commits_nothing(c):
-    """One of four peers stores what it is sent; then a second one does too."""
+    """One of four peers stores the entries, and later a second peer does
+    too."""
     two, three, *rest = await follow(c, 2, 3, 4, 5)
     for seat in (three, *rest):
         seat.holding = True
@@ -115,26 +140,30 @@ async def minority_commits_nothing(c):
     await next_appends(c, two)
     c.check(two.told_commit() == 0 and not c.log.applied(1)
             and not asked.done(),
-            expected="nothing is committed: two of five nodes have it",
-            observed=f"leader_commit {two.told_commit()}, and node 1 has "
-                     f"applied {len(c.log.applied(1))} entries", node=1)
-    c.note("now node 3 stores it too")
+            expected="no entry is committed, because only two of five nodes "
+                     "have stored any",
+            observed=f"leader_commit is {two.told_commit()}, and node 1 has "
+                     f"applied {len(c.log.applied(1))} entries",
+            node=1)
+    c.note("now node 3 stores the entries too")
     three.held.clear()
     three.holding = False
     made = await asked
     c.check(made.ok and made.index == index,
-            expected=f"[{index}, ...]: three of five nodes have it",
-            observed=f"node 1 answered {made.text or made.outcome}")
+            expected=f"PROPOSE returns index {index}, because three of five "
+                     "nodes have stored it",
+            observed=f"node 1 replied {made.text or made.outcome}")
 
 
-@test("An acknowledged part counts, and no more than that", part="B", points=1,
+@test("A partial acknowledgement counts only up to match_index",
+      part="B", points=1,
       peers=[2, 3], config=KEEN, needs="commits", rule=REPLY,
-      hint="matchIndex is what the reply's match_index says: not what was "
-           "sent, and not where the log ends when the reply comes.",
+      hint="Take matchIndex from the reply's match_index, not from the entries "
+           "that you sent or from the end of your log.",
       about="apply-committed")
 async def partial_success(c):
-    """A follower stores one entry of what it is sent, and says so; then one
-    more, and so on. The other never answers."""
+    """One follower stores and acknowledges only one more entry at a time. The
+    other never replies."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     two.most = 0
@@ -144,33 +173,36 @@ async def partial_success(c):
     for most in range(5):
         two.most = most
         await c.until(lambda: len(two.log) == most, rule=LEADERS + " 3",
-                      what=f"entry {most} is sent to node 2, which has "
-                           f"acknowledged {max(0, most - 1)}",
-                      hint="After a success, go on behind match_index, "
-                           "whatever was sent.")
+                      what=f"node 1 sends entry {most} to node 2, which has "
+                           f"acknowledged up to index {max(0, most - 1)}",
+                      hint="After a successful reply, continue with the entry "
+                           "after match_index, even if you sent more.")
         await next_appends(c, two, 2)
         c.check(two.told_commit() <= most and len(c.log.applied(1)) <= most,
-                expected=f"entries up to {most} are committed: node 2 has "
-                         "said that it holds no more",
-                observed=f"leader_commit {two.told_commit()}, and node 1 has "
-                         f"applied {len(c.log.applied(1))} entries", node=1)
+                expected=f"at most {most} entries are committed, because node "
+                         "2 has acknowledged no more",
+                observed=f"leader_commit is {two.told_commit()}, and node 1 "
+                         f"has applied {len(c.log.applied(1))} entries",
+                node=1)
     made = await asyncio.gather(*asked)
-    c.check(all(one.ok for one in made), expected="all three are committed",
+    c.check(all(one.ok for one in made), expected="all three commands are "
+                                                  "committed",
             observed=", ".join(one.text or one.outcome for one in made))
     check_applied_are(c, 1, two.log)
     c.log.check_applied()
 
 
-@test("An answer is about its own request", part="B", points=2, peers=[2, 3],
+@test("A reply acknowledges at most the entries of its request",
+      part="B", points=1, peers=[2, 3],
       config=KEEN, needs="commits", rule=LEADERS + " 3",
-      hint="By the time an answer comes the log has grown: remember what was "
-           "sent with each request. It confirms match_index, but no more than "
-           "that.",
+      hint="Remember which entries each request carried, because the log can "
+           "grow before the reply arrives. Limit match_index to the last of "
+           "those entries.",
       about="apply-committed")
 async def answers_their_request(c):
-    """While a request with one command waits for its answer, three others are
-    proposed. Then it is answered: that command is stored, and whatever the answer
-    says, it says nothing of what was not in the request."""
+    """While a request with one command is in flight, three more commands are
+    proposed. The reply then claims a match_index beyond that request. The
+    leader must count only the entry that the request carried."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     await until_led(c, two, three)
@@ -178,7 +210,7 @@ async def answers_their_request(c):
     two.holding = True
     first = asyncio.ensure_future(c.log.propose(1, b"first"))
     await c.until(lambda: any(one.msg["entries"] for one in two.held),
-                  what="entry 2 is sent to node 2", limit_s=SOON_S)
+                  what="node 1 sends entry 2 to node 2", limit_s=SOON_S)
     asked = [first] + [asyncio.ensure_future(c.log.propose(1, name))
                        for name in (b"a", b"b", b"c")]
     await c.sleep(20)
@@ -191,13 +223,14 @@ async def answers_their_request(c):
     await two.release()
     await next_appends(c, two, 3)
     c.check(two.told_commit() <= 2 and len(c.log.applied(1)) <= 2,
-            expected="only two entries are committed: no more was in the "
-                     "request that node 2 has answered",
-            observed=f"leader_commit {two.told_commit()}, and node 1 has "
-                     f"applied {len(c.log.applied(1))} entries", node=1)
+            expected="only two entries are committed, because the request that "
+                     "node 2 answered ended at entry 2",
+            observed=f"leader_commit is {two.told_commit()}, and node 1 has "
+                     f"applied {len(c.log.applied(1))} entries",
+            node=1)
     two.most = None
     made = await asyncio.gather(*asked)
-    c.check(all(one.ok for one in made), expected="all are committed",
+    c.check(all(one.ok for one in made), expected="all commands are committed",
             observed=", ".join(one.text or one.outcome for one in made))
     c.log.check_applied()
 
@@ -208,38 +241,40 @@ DIVERGED = [(1, b"")] * 3 + [(2, b"")] * 25 + [(3, b"")] * 25
 BEHIND = [(1, b"")] * 60
 
 
-@test("Fifty divergent entries are found in a few round trips", part="B",
+@test("A leader skips fifty conflicting entries in a few round trips", part="B",
       points=1, peers=[2, 3, 4], ids=[1, 2, 3, 4], config=KEEN,
       logs={1: NODE_LOG}, needs="commits", rule=BACKTRACK,
-      hint="A rejection says which term conflicts and where it begins: go "
-           "behind your own last entry of that term, or to conflict_index.")
+      hint="After a rejection, set nextIndex after your own last entry of "
+           "conflict_term. If you have no entry of that term, set it to "
+           "conflict_index.")
 async def backtracks_fast(c):
-    """A leader of 53 entries finds followers of 53, 60 and 2, who have 50, 57
-    and no entries of other terms behind those that match."""
+    """The leader has 53 entries. Its followers have 53, 60 and 2 entries, of
+    which 50, 57 and none conflict with the leader's."""
     seats = await follow(c, 2, 3, 4, logs={2: DIVERGED, 3: BEHIND, 4: SHORT})
     term = await until_led(c, *seats)
     want = [(one, b"") for one in NODE_LOG + [term]]
     for seat in seats:
         await c.until(lambda: seat.log[:len(want)] == want,
-                      what=f"node {seat.id}'s log becomes the leader's")
-        c.check(seat.refused <= 12, expected="a rejection for each term that "
-                "conflicts: a handful",
-                observed=f"node {seat.id} had to refuse {seat.refused} times "
-                         "until the leader had found where the logs part")
+                      what=f"node {seat.id}'s log becomes equal to the "
+                           "leader's")
+        c.check(seat.refused <= 12, expected="about one rejection per "
+                                             "conflicting term (at most 12)",
+                observed=f"node {seat.id} rejected {seat.refused} requests "
+                         "before the leader found where the logs diverge")
     await until_applied(c, 1, len(want))
 
 
-@test("A leader that learns of a higher term in an answer leads no more",
+@test("A leader steps down when a reply carries a higher term",
       part="B", points=2, peers=[2, 3], config=KEEN,
       needs="commits", rule=ALL + " 2",
-      hint="election_saw_term(answer.term) before anything else is done with "
-           "an answer; then look again whether this node still leads. What "
-           "waited for the leadership is answered PROPOSED_LOST.",
+      hint="Call election_saw_term with the reply's term first, and then check "
+           "whether the node is still leader. When it steps down, waiting "
+           "proposals return PROPOSED_LOST.",
       about="steps-down")
 async def deposed_by_answer(c):
-    """A follower refuses an AppendEntries: it is in a later term. Whoever has
-    proposed meanwhile is told that this is lost. As a candidate the node takes
-    no command, and confirms nothing."""
+    """A follower rejects an AppendEntries with a higher term. The waiting
+    proposal must return LOST. While the node is a candidate, it must refuse
+    PROPOSE and CONFIRM."""
     two, three = await follow(c, 2, 3)
     term = await until_led(c, two, three)
     two.most = three.most = len(two.log)
@@ -247,70 +282,75 @@ async def deposed_by_answer(c):
     asked = asyncio.ensure_future(c.log.propose(1, b"a"))
     await c.until(lambda: any((term, b"a") in msg["entries"]
                               for msg in two.sent_since()),
-                  what="the command is sent to node 2", limit_s=SOON_S)
+                  what="node 1 sends the command to node 2", limit_s=SOON_S)
     two.term = term + 5
-    c.note(f"node 2 is in term {two.term} now, and says so")
+    c.note(f"node 2 is now in term {two.term}, and replies with that term")
     await c.until(lambda: any(one.msg["term"] > term + 5
                               for one in two.vote_requests),
-                  what="node 1 leads no more, and campaigns again, as a "
-                       "follower does that hears no leader", limit_s=SOON_S)
+                  what="node 1 steps down, and starts a new election when it "
+                       "hears from no leader",
+                  limit_s=SOON_S)
     made = await asked
-    c.check(made.outcome == "LOST", expected="PROPOSE is answered LOST",
-            observed=f"node 1 answered {made.text or made.outcome}",
+    c.check(made.outcome == "LOST", expected="PROPOSE returns LOST",
+            observed=f"node 1 replied {made.text or made.outcome}",
             rule=PROPOSE)
     made = await c.log.propose(1, b"b", within_ms=1000)
     said = made.outcome, await c.log.confirm(1, within_ms=1000)
     c.check(set(said) <= {"CLUSTERDOWN", "MOVED"}, rule=PROPOSE,
-            expected="a candidate answers PROPOSE and CONFIRM with CLUSTERDOWN "
-                     "(PROPOSED_NOT_LEADER)", observed=" and ".join(said),
-            hint="A node that is no follower need not be the leader.")
+            expected="a candidate replies to PROPOSE and CONFIRM with "
+                     "CLUSTERDOWN (PROPOSED_NOT_LEADER)",
+            observed=" and ".join(said),
+            hint="Check for role == LEADER. A node that is not a follower may "
+                 "be a candidate.")
     start = len(two.appends)
     two.votes = three.votes = True
     two.most = three.most = None
     await c.until(lambda: two.index_of(b"a") and three.index_of(b"a"),
-                  what="the entry, still in node 1's log, reaches its peers in "
-                       "its next term")
+                  what="node 1 replicates the entry, which is still in its "
+                       "log, after it is elected again")
     first = guesses(two, start)[0]
     last = two.index_of(b"a")
     c.check(last <= first["prev_log_index"] <= last + 1,
-            expected="the next leadership begins behind node 1's last entry, "
-                     f"which is {last}, or behind its no-op",
+            expected="the first AppendEntries of the new term follows node 1's "
+                     f"last entry ({last}) or the no-op after it",
             observed=f"prev_log_index {first['prev_log_index']}",
             rule="Raft paper, Figure 2, State: reinitialized after election",
-            hint="nextIndex and matchIndex are of one leadership. The next one "
-                 "begins anew for every peer: behind its own last entry.")
+            hint="Reset nextIndex and matchIndex for every peer after each "
+                 "election. nextIndex starts at the leader's last index + 1.")
 
 
-@test("A peer that is silent for long is not given up", part="B", points=1,
+@test("A leader keeps retrying a silent peer", part="B", points=1,
       peers=[2, 3], config=KEEN, needs="commits", rule=LEADERS + " 3",
       hint="\"If followers crash or run slowly, or if network packets are "
            "lost, the leader retries AppendEntries RPCs indefinitely.\" "
            "(section 5.3)")
 async def silent_peer(c):
-    """A peer answers nothing while ten commands are committed with the other;
-    when it speaks again, it gets them all."""
+    """One peer is silent while ten commands are committed with the other. When
+    it replies again, it must receive all ten."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     three.holding = True
     for number in range(10):
         made = await c.log.propose(1, b"command %d" % number)
-        c.check(made.ok, expected="committed: node 2 has stored it",
-                observed=f"node 1 answered {made.text or made.outcome}")
+        c.check(made.ok, expected="the command is committed, because node 2 "
+                                  "has stored it",
+                observed=f"node 1 replied {made.text or made.outcome}")
     await next_appends(c, three)
     three.held.clear()
     three.holding = False
     await c.until(lambda: three.log == two.log,
-                  what="node 3's log becomes as long as node 2's")
+                  what="node 3's log catches up with node 2's")
 
 
-@test("A command with another entry in its place is lost, and said to be",
+@test("A proposal whose entry is overwritten returns LOST",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=PROPOSE,
-      hint="That the entry at its index has been applied says nothing: was it "
-           "of its term? A deposed leader answers all who wait.")
+      hint="Return PROPOSED_OK only if the entry applied at the proposal's "
+           "index also has the proposal's term. A leader that steps down must "
+           "answer all waiting proposals.")
 async def overwritten_is_lost(c):
-    """A leader has stored a command alone. Node 3 leads next, and commits
-    another command at that very index."""
+    """Only the leader has stored a command. Node 3 becomes leader and commits a
+    different command at the same index."""
     two, three = await follow(c, 2, 3)
     first = await until_led(c, two, three)
     await until_applied(c, 1, 1)
@@ -319,13 +359,14 @@ async def overwritten_is_lost(c):
     asked = asyncio.ensure_future(c.log.propose(1, b"mine"))
     await c.until(lambda: any((first, b"mine") in msg["entries"]
                               for msg in two.sent_since()),
-                  what="the command is sent to node 2", limit_s=SOON_S)
+                  what="node 1 sends the command to node 2", limit_s=SOON_S)
     term = await take_over(c, three, 1, first, [(first + 1, b"other")], 2)
     made = await asked
     c.check(made.outcome == "LOST",
-            expected="PROPOSE 'mine' is answered LOST: entry 2 is node 3's "
-                     f"'other', of a later term ({term})",
-            observed=f"node 1 answered {made.text or made.outcome} "
-                     f"[{made.index}, {made.term}]", node=1)
+            expected="PROPOSE 'mine' returns LOST, because entry 2 is now node "
+                     f"3's command 'other' (node 3 leads term {term})",
+            observed=f"node 1 replied {made.text or made.outcome} "
+                     f"[{made.index}, {made.term}]",
+            node=1)
     await until_applied(c, 1, 2)
     check_applied_are(c, 1, [(first, b""), (first + 1, b"other")])

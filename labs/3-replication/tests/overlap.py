@@ -72,22 +72,22 @@ class Leaders:
         term, prev = asked["term"], asked["prev_log_index"]
         if not msg["success"]:
             self.c.check(msg["term"] > term or prev > self.stored, node=1,
-                         expected=f"success in term {term}: the logs match "
-                                  f"at entry {prev}",
-                         observed="refused, in that term", rule=APPEND_2)
+                         expected=f"success in term {term}, because the logs "
+                                  f"match at entry {prev}",
+                         observed="a rejection in that term", rule=APPEND_2)
             return
         disk = b"".join((await self.c.disk.image(1)).values())
         match = msg["match_index"]
         for index, (made_in, data) in enumerate(self.logs[term][:match], 1):
             self.c.check(data in disk, rule=DURABLE, node=1,
                          expected=f"entry {index} of term {made_in} is on "
-                                  "the disk when node 1 confirms it",
-                         observed=f"it tells the leader of term {term} "
-                                  f"match_index {match}, and the disk does "
-                                  "not hold that entry",
-                         hint="A sync covers what was in the log when it "
-                              "began. An entry may have come later, have "
-                              "replaced another, or have been cut away.")
+                                  "disk when node 1 acknowledges it",
+                         observed=f"node 1 sent the leader of term {term} "
+                                  f"match_index {match}, but that entry is "
+                                  "not on its disk",
+                         hint="A sync covers only the log as it was when the "
+                              "sync started. An entry may have been appended, "
+                              "replaced or truncated since then.")
 
     async def hear(self, seat: Seat, calls: Dict[int, Request],
                    count: int) -> None:
@@ -101,8 +101,9 @@ class Leaders:
             count -= is_patient
             if reply.msg["outcome"] != 0:
                 self.c.check(not is_patient, rule=REPLY, node=1,
-                             expected=f"yes or no to node {seat.id}'s request "
-                                      f"of term {asked['term']}",
+                             expected="success or a rejection in reply to "
+                                      f"node {seat.id}'s request of term "
+                                      f"{asked['term']}",
                              observed=f"an error: {reply.msg.get('text')}")
             elif method == Method.APPEND_ENTRIES:
                 await self.check(asked, reply.msg)
@@ -148,33 +149,36 @@ class Leaders:
             said = msg["conflict_index"], msg["conflict_term"]
             words = "conflict_index {}, conflict_term {}"
             self.c.check(not msg["success"] and said == wanted, rule=REPLY,
-                         expected=f"refused at entry {prev}: "
+                         expected=f"a rejection at prev_log_index {prev} with "
                          + words.format(*wanted), node=1,
                          observed="success" if msg["success"]
                          else words.format(*said),
-                         hint="The first index of the term that the node has "
-                              "at prev, committed or not; where its log is "
-                              "too short, the index after its last, and 0.")
+                         hint="conflict_index is the first index of the term "
+                              "that you have at prev_log_index, whether or "
+                              "not that entry is committed. If your log is "
+                              "too short, send your last index + 1 and term "
+                              "0.")
 
 
-@test("Requests that overlap are all stored", part="A", points=1,
+@test("Concurrent AppendEntries requests are handled correctly",
+      part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), seeds=3,
       needs="stores_entries", rule="Raft paper, Figure 2, AppendEntries RPC",
-      hint="While one handler waits for the store, others run: decide and "
-           "change the log in one go, before anything is awaited.",
+      hint="Other handlers run while one waits for the store. Check and "
+           "change the log in one step, with no await_ call in between.",
       about="durable")
 async def overlapping_requests(c):
-    """A leader sends six requests without waiting for an answer. Then, in the
-    simulated world, the disk is slow, and leaders of old, present and new
-    terms and candidates do the same; some give up. No answer shows a term or
-    an entry that is not on the disk."""
+    """A leader sends six requests without waiting for replies. In the
+    simulator, the disk then becomes slow, and candidates and leaders of older,
+    current and newer terms send overlapping requests, some of which time out.
+    No reply may show a term or an entry that is not on disk."""
     two, three = await sit(c, 2, 3)
     log = entries(2, *"abcdef")
     calls = [await two.send_append(2, place, 2 if place else 0, [entry])
              for place, entry in enumerate(log)]
     for place, call in enumerate(calls, 1):
         msg = await two.answer_to(call)
-        c.check(msg["success"], expected=f"success for request {place} of six",
+        c.check(msg["success"], expected=f"request {place} of six succeeds",
                 observed="refused", rule=REPLY)
     await two.give(2, 6, 2, commit=6)
     await until_applied(c, 1, 6)

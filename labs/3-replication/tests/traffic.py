@@ -9,13 +9,13 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List
 
-from conclave import Follower, follow, test
+from conclave import Follower, follow
 
+from .causes import test
 from .words import (LEADERS, READS, SLOW, guesses, sent_entries,
                     until_led)
 
-BUDGET = ("the leader's budget (handout/runtime/config.h, append_max_bytes, "
-          "append_window)")
+BUDGET = ("labs/3-replication/README.md, Task 10 and The message budget")
 
 
 def propose_all(c: Any, names: List[bytes]) -> "asyncio.Future[Any]":
@@ -29,17 +29,18 @@ async def quiet(c: Any, *seats: Follower) -> None:
     await c.until(lambda: all(
         seat.log and seat.told_commit() >= len(seat.log)
         and len(seat.log) == len(seats[0].log) for seat in seats),
-        what="every peer has all entries, and knows that they are committed")
+        what="every peer has all entries and knows that they are committed")
 
 
-@test("The next AppendEntries does not wait for the last one's answer",
+@test("A leader pipelines AppendEntries requests",
       part="B", points=1, peers=[2, 3], config=SLOW,
       needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="nextIndex moves when entries are sent, not when they are "
-           "acknowledged; one coroutine a call, append_window of them at most.")
+      hint="Advance nextIndex when you send entries, not when they are "
+           "acknowledged. Use one coroutine per call, with at most "
+           "append_window calls in flight per peer.")
 async def pipelines(c):
-    """Nobody answers. One command is proposed and sent; then a second one,
-    which must leave behind the first while that is unanswered."""
+    """No peer replies. One command is proposed and sent. A second command must
+    then be sent while the first is still unanswered."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await c.log.propose(1, b"first")
@@ -47,42 +48,45 @@ async def pipelines(c):
     first = propose_all(c, [b"a"])
     await c.until(lambda: any(b"a" == data for one in two.held
                               for _, data in one.msg["entries"]),
-                  what="'a' is sent to node 2", limit_s=0.5)
+                  what="node 1 sends 'a' to node 2", limit_s=0.5)
     second = propose_all(c, [b"b"])
     await c.until(lambda: any(b"b" == data for one in two.held
                               for _, data in one.msg["entries"]), limit_s=0.5,
-                  what="'b' is sent to node 2, which has not answered for 'a'")
+                  what="node 1 sends 'b' to node 2 before node 2 has "
+                       "acknowledged 'a'")
     last = two.held[-1].msg
     c.check([data for _, data in last["entries"]] == [b"b"],
-            expected="'b' alone: 'a' is under way already",
-            observed=f"{len(last['entries'])} entries behind "
+            expected="the request carries only 'b', because 'a' is already in "
+                     "flight",
+            observed=f"it carries {len(last['entries'])} entries after index "
                      f"{last['prev_log_index']}")
     await two.release()
     await three.release()
     made = await first + await second
-    c.check(all(one.ok for one in made), expected="both are committed",
+    c.check(all(one.ok for one in made), expected="both commands are committed",
             observed=", ".join(one.text or one.outcome for one in made))
 
 
-@test("One slow follower of two costs nobody any time", part="B", points=1,
+@test("One slow follower does not delay commits", part="B", points=1,
       nodes=3, config=SLOW, needs="commits", worlds=("sim",),
-      rule="an entry is committed when a majority has it (Raft paper, section "
-           "5.3)",
-      hint="Who is waited for? A majority, before an entry is committed; nobody "
-           "before the next request leaves.")
+      rule="Raft paper, section 5.3 (an entry is committed when a majority has "
+           "it)",
+      hint="Wait only for a majority before you commit. Do not wait for one "
+           "peer before you send to another.")
 async def one_is_slow(c):
-    """Five commands, one after the other, while a follower's disk takes 400 ms
-    for a sync; then while its messages take 300 ms each way."""
+    """Five commands are proposed one after another while one follower's sync
+    takes 400 ms. Five more are proposed while its messages take 300 ms each
+    way."""
     lead, _ = await c.wait_for_leader()
     slow = next(node for node in c.ids if node != lead)
-    usual_ms = await slowest_of_five(c, lead, "all are quick")
+    usual_ms = await slowest_of_five(c, lead, "all nodes are fast")
 
     async def check_as_usual(why: str) -> None:
         slowest_ms = await slowest_of_five(c, lead, why)
         c.check(slowest_ms < usual_ms + 95, node=lead,
-                expected=f"no command takes much longer while {why}: when all "
-                         f"are quick they need up to {usual_ms:.0f} ms",
-                observed=f"one took {slowest_ms:.0f} ms")
+                expected=f"commands are not much slower while {why}; with fast "
+                         f"nodes they take up to {usual_ms:.0f} ms",
+                observed=f"one command took {slowest_ms:.0f} ms")
 
     await c.disk.set(slow, sync_us=400_000)
     await check_as_usual(f"node {slow}'s disk is slow")
@@ -90,7 +94,7 @@ async def one_is_slow(c):
     await c.log.all_applied()
     await c.link(slow, "*", delay_ms=300)
     await c.link("*", slow, delay_ms=300)
-    await check_as_usual(f"node {slow} is far away")
+    await check_as_usual(f"node {slow}'s links are slow")
 
 
 async def slowest_of_five(c: Any, lead: int, why: str) -> float:
@@ -106,15 +110,15 @@ async def slowest_of_five(c: Any, lead: int, why: str) -> float:
     return slowest_ms
 
 
-@test("A rejection that comes late takes back nothing", part="B", points=1,
+@test("A late rejection does not undo an acknowledgement", part="B", points=1,
       peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
       rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically",
-      hint="nextIndex never goes back behind matchIndex + 1, whatever a "
-           "rejection says.")
+      hint="Never set nextIndex below matchIndex + 1, whatever a rejection "
+           "says.")
 async def late_rejection(c):
-    """Two requests are under way. The network turns their order round: the
-    second is refused, which node 2 tells late; both come again, and succeed.
-    The success is heard first, then the rejection."""
+    """Two requests are in flight, and the follower ends up with the entries of
+    both. The leader first receives a success for the second request, and then a
+    delayed rejection that points to entry 1."""
     two, three = await follow(c, 2, 3)
     term = await until_led(c, two, three)
     await c.log.propose(1, b"first")
@@ -126,7 +130,7 @@ async def late_rejection(c):
         asked.append(propose_all(c, [name]))
         await c.until(lambda: any(msg.msg["entries"]
                                   for msg in two.held[count:]), limit_s=0.5,
-                      what=f"'{name.decode()}' is sent to node 2")
+                      what=f"node 1 sends '{name.decode()}' to node 2")
     early = next(one for one in two.held if one.msg["entries"])
     late, two.held = two.held[-1], []
     two.log += [(term, b"a"), (term, b"b")]
@@ -134,63 +138,70 @@ async def late_rejection(c):
                              match_index=len(two.log))
     await two.asked_on.reply(early, term=term, success=False,
                              conflict_index=1, conflict_term=0)
-    c.note(f"node 2 says that it holds all up to {len(two.log)}; then a "
-           "rejection of before arrives, which points to entry 1")
+    c.note(f"node 2 acknowledges all entries up to {len(two.log)}; then an "
+           "older rejection with conflict_index 1 arrives")
     two.holding = False
     start, last = len(two.appends), len(two.log)
     await propose_all(c, [b"c"])
     await quiet(c, two, three)
     low = min(msg["prev_log_index"] for msg in guesses(two, start))
-    c.check(low >= last, expected=f"requests behind entry {last}, or later "
-            "ones: so far node 2's log is known to match",
+    c.check(low >= last, expected="later requests have a prev_log_index of at "
+                                  f"least {last}, because node 2 has "
+                                  "acknowledged that entry",
             observed=f"an AppendEntries with prev_log_index {low}")
 
 
-@test("Few AppendEntries are under way, however many commands come", part="B",
+@test("At most append_window requests are in flight per peer", part="B",
       points=1, peers=[2, 3], config=dict(SLOW, append_window=4),
       needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="An AppendEntries carries all that came since the last one left; "
-           "with append_window of them under way, wait for an answer.")
+      hint="When append_window requests are in flight, wait for a reply. Then "
+           "send the entries that have accumulated as one batch.")
 async def batches(c):
-    """1200 commands are proposed while nobody answers: at most append_window
-    requests may be under way. Then the answers come, and what waits is more
-    than one request may carry."""
+    """1200 commands are proposed while no peer replies. At most append_window
+    requests may be in flight. Then the peers reply, and more entries are
+    waiting than fit into one request."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
     two.holding = three.holding = True
     start = len(two.appends)
     asked = propose_all(c, [b"command %d" % one for one in range(1200)])
-    await c.until(lambda: two.held, what="an AppendEntries is sent to node 2")
+    await c.until(lambda: two.held, what="node 1 sends an AppendEntries to "
+                                         "node 2")
     await c.sleep(300)
     held = len(two.held)
-    c.check(held <= 4, expected="at most append_window, which is 4, under way "
-            "to node 2", observed=f"{held} AppendEntries without an answer")
+    c.check(held <= 4, expected="at most append_window (4) requests are in "
+                                "flight to node 2",
+            observed=f"{held} AppendEntries are unanswered")
     await two.release()
     await three.release()
     made = await asked
-    c.check(all(one.ok for one in made), expected="1200 answers",
-            observed=f"{sum(not one.ok for one in made)} of them are errors")
+    c.check(all(one.ok for one in made), expected="all 1200 commands are "
+                                                  "committed",
+            observed=f"{sum((not one.ok for one in made))} of them returned an "
+                     "error")
     places = [index for index, _ in sent_entries(two, start)]
     c.check(len(places) == len(set(places)),
-            expected="every entry is sent once: nothing was lost",
-            observed=f"{len(places)} entries were sent, {len(set(places))} "
-                     "different ones")
+            expected="every entry is sent once, because no message was lost",
+            observed=f"{len(places)} entries were sent, of which "
+                     f"{len(set(places))} were distinct")
     most = max(len(msg["entries"]) for msg in two.sent_since(start))
     c.check(most <= 1024, rule="docs/protocol.md, Raft's messages",
-            expected="at most 1024 entries in an AppendEntries",
-            observed=f"one has {most}")
+            expected="at most 1024 entries per AppendEntries",
+            observed=f"one request has {most} entries")
     c.log.check_applied()
 
 
-@test("A request's entries keep within append_max_bytes", part="B", points=1,
+@test("A request carries at most append_max_bytes of entries",
+      part="B", points=1,
       peers=[2, 3], config=dict(SLOW, append_max_bytes=4096),
       needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="Fill a request up to append_max_bytes; one entry that is larger "
-           "goes alone.")
+      hint="Fill a request up to append_max_bytes. Send a larger entry in a "
+           "request with no other entries.")
 async def requests_are_bounded(c):
-    """Twenty commands of 1500 bytes and one of 9000, all at once. Before
-    them the peers are sent eight such entries of an earlier term."""
+    """Twenty commands of 1500 bytes and one of 9000 bytes are proposed at once.
+    The leader must first send its peers eight 1500-byte entries from an earlier
+    term."""
     two, three = await follow(c, 2, 3)
     await two.give(1, entries=[(1, b"old %d " % one + bytes(1500))
                                for one in range(8)])
@@ -204,30 +215,32 @@ async def requests_are_bounded(c):
     two.holding = three.holding = not asked.done()  # no answers to a flood
     busiest = max(two, three, key=lambda seat: len(seat.appends))
     last = busiest.appends[-1].msg
-    c.check(asked.done(), expected="all are committed",
-            observed=f"not after {most} requests; the last to node "
-                     f"{busiest.id} has {len(last['entries'])} entries, behind "
-                     f"entry {last['prev_log_index']}")
+    c.check(asked.done(), expected="all commands are committed",
+            observed=f"they are not committed after {most} requests; the last "
+                     f"request to node {busiest.id} has {len(last['entries'])} "
+                     f"entries after index {last['prev_log_index']}")
     made = await asked
-    c.check(all(one.ok for one in made), expected="all are committed",
-            observed=f"{sum(not one.ok for one in made)} of them are not")
+    c.check(all(one.ok for one in made), expected="all commands are committed",
+            observed=f"{sum((not one.ok for one in made))} of them are not "
+                     "committed")
     for seat in (two, three):
         for msg in seat.sent_since():
             sizes = [len(data) for _, data in msg["entries"]]
             c.check(sum(sizes) <= 4096 or len(sizes) == 1,
-                    expected="at most 4096 bytes of entries in a request, or "
-                             "one entry",
-                    observed=f"{len(sizes)} entries of {sum(sizes)} bytes")
+                    expected="a request carries at most 4096 bytes of entries, "
+                             "or a single entry",
+                    observed=f"it carries {len(sizes)} entries with "
+                             f"{sum(sizes)} bytes in total")
 
 
-@test("Every entry is sent to a peer once if nothing is lost", part="B",
+@test("Each entry is sent to a peer once if no message is lost", part="B",
       points=1, peers=[2, 3], config=dict(SLOW, append_max_bytes=8192),
       needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="Whoever has acknowledged an entry need not be sent it again; a "
-           "heartbeat to such a peer carries none.")
+      hint="Do not resend entries that a peer has acknowledged. Heartbeats to "
+           "an up-to-date peer carry no entries.")
 async def nothing_sent_twice(c):
-    """Forty commands of 1000 bytes, some one by one, some together; then the
-    cluster is idle for ten heartbeats."""
+    """Forty commands of 1000 bytes are proposed, some sequentially and some
+    concurrently. Then the cluster is idle for ten heartbeat intervals."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for number in range(20):
@@ -240,23 +253,26 @@ async def nothing_sent_twice(c):
     for seat in (two, three):
         places = [index for index, _ in sent_entries(seat)]
         c.check(len(places) == len(set(places)) == len(seat.log),
-                expected=f"{len(seat.log)} entries sent to node {seat.id}",
-                observed=f"{len(places)}: some more than once")
+                expected=f"{len(seat.log)} entries are sent to node {seat.id}, "
+                         "each once",
+                observed=f"{len(places)} were sent, some more than once")
     idle = len(two.appends) - start
-    c.check(9 <= idle <= 12, expected="one heartbeat an interval while nothing "
-            "happens: about ten", observed=f"{idle} AppendEntries to node 2",
+    c.check(9 <= idle <= 12, expected="about ten heartbeats in ten idle "
+                                      "heartbeat intervals",
+            observed=f"{idle} AppendEntries to node 2",
             rule=LEADERS + " 1")
 
 
-@test("Commands one after another take a request each", part="B", points=1,
+@test("Each sequential command costs at most two requests per peer",
+      part="B", points=1,
       peers=[2, 3], config=SLOW, needs="commits", worlds=("sim",),
       rule=BUDGET,
-      hint="Who learns that something is committed may wait for the next "
-           "request: leader_commit rides on it.")
+      hint="The new commit index can wait for the next request, which carries "
+           "leader_commit anyway.")
 async def requests_are_counted(c):
-    """Thirty commands, each proposed when the one before it is answered. A
-    leader may tell at once that an entry is committed, by a request of its
-    own; more than that it may not."""
+    """Thirty commands are proposed, each after the previous one returns. For
+    each command, the leader may send one request with the entry and one more to
+    announce the commit."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -267,18 +283,21 @@ async def requests_are_counted(c):
     beats = (c.now_ms() - began_ms) / c.config["heartbeat_ms"]
     count = len(two.appends) - start
     c.check(30 <= count <= 60 + beats + 2,
-            expected="one AppendEntries a command and peer, or two: 30 to "
-                     f"{60 + beats + 2:.0f}",
+            expected="one or two AppendEntries per command and peer: 30 to "
+                     f"{60 + beats + 2:.0f} in total",
             observed=f"{count} were sent to node 2")
 
 
-@test("All who ask whether the leader leads share a round", part="B", points=1,
+@test("Concurrent await_leadership calls share a round of requests",
+      part="B", points=1,
       peers=[2, 3], config=dict(SLOW, append_window=4),
       needs="commits", worlds=("sim",), rule=READS,
-      hint="Whoever asks before the next round is sent waits for that one.")
+      hint="Let all callers that arrive before the next round is sent wait for "
+           "that same round.")
 async def rounds_are_shared(c):
-    """Sixty clients ask CONFIRM at once, while nobody answers. Then one asks
-    again and again: a peer that is not needed for that gets its heartbeats."""
+    """Sixty clients send CONFIRM at once while no peer replies. Then one client
+    sends CONFIRM repeatedly. A peer that is not needed for the majority must
+    still get its heartbeats."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -289,18 +308,22 @@ async def rounds_are_shared(c):
     await two.release()
     await three.release()
     replies = await asyncio.gather(*asked)
-    c.check(all(one == "OK" for one in replies), expected="sixty times OK",
-            observed=f"{sum(one != 'OK' for one in replies)} other answers")
+    c.check(all(one == "OK" for one in replies), expected="all 60 CONFIRM "
+                                                          "requests return OK",
+            observed=f"{sum((one != 'OK' for one in replies))} did not return "
+                     "OK")
     count = len(two.appends) - start
-    c.check(count <= 10, expected="a few rounds of AppendEntries for all: 10 "
-            "or less", observed=f"{count} were sent to node 2")
+    c.check(count <= 10, expected="at most 10 AppendEntries per peer for all "
+                                  "60 requests",
+            observed=f"{count} were sent to node 2")
     before = {seat: len(seat.appends) for seat in (two, three)}
     for _ in range(7):
         await c.sleep(c.config["heartbeat_ms"] / 2)
         await c.log.confirm(1)
     for seat, start in before.items():
         c.check(len(seat.appends) - start >= 3, rule=LEADERS + " 1",
-                expected=f"node {seat.id} is sent three AppendEntries or more "
-                         "in three and a half heartbeat intervals",
+                expected=f"node {seat.id} receives at least three "
+                         "AppendEntries in three and a half heartbeat "
+                         "intervals",
                 observed=f"{len(seat.appends) - start} were sent",
-                hint="Each peer has its own time for the next heartbeat.")
+                hint="Keep a separate heartbeat deadline for each peer.")

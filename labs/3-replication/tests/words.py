@@ -35,15 +35,16 @@ DURABLE = ("Raft paper, Figure 2, State: persistent state is updated on stable "
 MATCHING = "Log Matching (Raft paper, Figure 3 and section 5.3)"
 COMPLETE = "Leader Completeness (Raft paper, Figure 3)"
 SAME = "State Machine Safety (Raft paper, Figure 3)"
-BACKTRACK = "Raft paper, section 5.3 (one rejected AppendEntries a term)"
+BACKTRACK = ("Raft paper, section 5.3 (one rejected AppendEntries per "
+             "conflicting term)")
 OLD_TERMS = "Raft paper, section 5.4.2 and Figure 8"
 NO_OP = "Raft paper, section 8 (a no-op at the start of the term)"
 READS = "Raft paper, section 8 (a leader checks whether it was deposed)"
 REPLY = "docs/protocol.md, Raft's messages"
 PROPOSE = "labs/3-replication/replication.h, await_propose"
 
-WAKES = ("Whoever raises commit_index wakes the applier, and the applier calls "
-         "await_machine_apply.")
+WAKES = ("Wake the applier whenever commit_index rises. The applier must call "
+         "await_machine_apply for each committed entry.")
 
 
 def entries(term: int, *names: str) -> List[Tuple[int, bytes]]:
@@ -67,8 +68,8 @@ async def until_applied(c: Any, node: int, index: int, hint: str = WAKES
             what=f"node {node} applies entry {index}, which is committed",
             rule=ALL + " 1", limit_s=SOON_S, hint=hint)
     except Failure as failure:
-        failure.observed = (f"it has applied {words_of(c.log.applied(node))}, "
-                            f"and in {SOON_S:g} s nothing more")
+        failure.observed = (f"it applied {words_of(c.log.applied(node))}, and "
+                            f"nothing more within {SOON_S:g} s")
         raise
     return c.log.applied(node)
 
@@ -103,10 +104,11 @@ async def next_appends(c: Any, seat: Follower, count: int = 3) -> None:
     began is in the last of them."""
     start = len(seat.appends)
     await c.until(lambda: len(seat.appends) >= start + count,
-                  what=f"{count} more AppendEntries to node {seat.id}",
+                  what=f"the leader keeps sending heartbeats: {count} more "
+                       f"AppendEntries to node {seat.id}",
                   rule="Raft paper, Figure 2, Rules for Servers, Leaders 1",
-                  hint="A leader's heartbeats never stop, whether or not they "
-                       "are answered.")
+                  hint="A leader must keep sending heartbeats, whether or not "
+                       "they are answered.")
 
 
 def guesses(seat: Follower, start: int = 0) -> List[Dict[str, Any]]:

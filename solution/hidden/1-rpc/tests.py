@@ -7,11 +7,12 @@ from conclave_lab_1_rpc.words import (CALLS, FRAMES, LONG_MS, around,
                                       linked, peer_test)
 
 
-@cluster_test("Bodies of drawn lengths survive drawn cuts", points=5, nodes=2,
+@cluster_test("Bodies of random lengths survive being split at random",
+              points=5, nodes=2,
               seeds=12, needs="split_anywhere", rule=FRAMES)
 async def drawn_lengths(c):
-    """Calls with bodies of 0 bytes to 200 KiB, one after the other and side by
-    side, over a link that delivers pieces of a drawn size."""
+    """Sequential and concurrent calls with bodies of 0 bytes to 200 KiB run
+    over a link that delivers chunks of a random size."""
     await linked(c, 1, 2)
     await c.link("*", "*", chunk=c.rng.choice([1, 2, 3, 7, 64, 1000]))
     lengths = [c.rng.choice([0, 1, 2, 15, 16, 17, 255, 4095, 70_000])
@@ -25,17 +26,20 @@ async def drawn_lengths(c):
                             LONG_MS)
         orders.append((order, body))
         if c.rng.random() < 0.5:
-            check_answer(c, await order.answer(40), body, "the echo")
+            check_answer(c, await order.answer(40), body,
+                         "reply to the echo call")
             orders.pop()
     for order, body in orders:
-        check_answer(c, await order.answer(40), body, "the echo")
+        check_answer(c, await order.answer(40), body, "reply to the echo call")
 
 
-@peer_test("Answers in a drawn order, some twice, find their calls", points=5,
+@peer_test("Shuffled and duplicated replies are matched to their calls",
+           points=5,
            ids=[1, 2], peers=[2], seeds=12, needs="any_order", rule=CALLS)
 async def drawn_answers(c):
-    """Node 2 has ten requests before it answers the first. Some answers come
-    twice, with another body the second time: that call is over."""
+    """Node 2 receives ten requests and replies in a random order. It sends some
+    replies twice, with a different body the second time. The second reply must
+    be dropped."""
     [seat] = await around(c, 1, 2)
     pairs = []
     for number in range(10):
@@ -49,5 +53,5 @@ async def drawn_answers(c):
             await seat.answer(request, body=b"again")
     for number, (order, _) in enumerate(pairs):
         check_answer(c, await order.answer(), b"answer %d" % number,
-                     "each call's own answer")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "calls still pending")
+                     "the first reply with the call's id")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")

@@ -10,14 +10,15 @@ from conclave_lab_3_replication.words import (BRISK, CALM, COMPLETE,
                                               until_applied)
 
 
-@test("A follower does with every request that is drawn what Figure 2 says",
+@test("A follower follows Figure 2 for random AppendEntries sequences",
       points=5, peers=[2, 3], config=CALM, seeds=20,
       needs=("conflict_replaced", "commit_capped"), rule=MATCHING)
 async def drawn_requests(c):
-    """Leaders of rising terms send pieces of their logs, early, late and again.
-    Each leader has all that one has called committed, and its own behind it. A
-    model of the follower says what is answered and what is applied: what the
-    last request vouches for, or more, if earlier ones of its term have."""
+    """Leaders of increasing terms send parts of their logs early, late and
+    repeatedly. Each leader has every entry that was reported as committed,
+    followed by its own entries. A model of the follower predicts each reply and
+    the applied entries: the entries that the last request shows to be
+    committed, or more if earlier requests of that term matched further."""
     seats = await sit(c, 2, 3)
     term, log, follower, told, commit, most = 0, [], [], 0, 0, 0
     for turn in range(6):
@@ -38,11 +39,12 @@ async def drawn_requests(c):
             fits = follower[:prev] == log[:prev] if prev <= len(follower) \
                 else False
             c.check(bool(msg["success"]) == fits and msg["term"] == term,
-                    expected=f"{'success' if fits else 'refused'}, in term "
-                             f"{term}: entry {prev} is "
+                    expected=f"'{'success' if fits else 'refused'}' with term "
+                             f"{term}, because the matching entry {prev} is "
                              f"{'' if fits else 'not '}there",
-                    observed=f"{'success' if msg['success'] else 'refused'}, "
-                             f"in term {msg['term']}")
+                    observed="the reply was "
+                             f"'{'success' if msg['success'] else 'refused'}' "
+                             f"with term {msg['term']}")
             if not fits:
                 continue
             for index, entry in enumerate(sent, prev):
@@ -57,33 +59,36 @@ async def drawn_requests(c):
     check_applied_are(c, 1, follower[:min(max(applied, commit), most)])
 
 
-@exploration("Seeds that nobody has tried: what was committed stays",
+@exploration("Committed entries survive random faults with unpublished seeds",
              points=3, seeds=150, plan="log", needs="agreement", rule=COMPLETE)
 def untried_logs():
-    """As swarm, with the seeds of this test."""
+    """The same as swarm, with different seeds."""
 
 
-@test("Leaders of two authors commit in turn, and all apply the same", points=1,
+@test("Your nodes and reference nodes take turns as leader and agree", points=1,
       ids=[1, 2, 3, 4, 5], guests=[2, 4, 5], config=BRISK, needs="agreement",
       rule=COMPLETE)
 async def two_authors_commit(c):
-    """What nodes 1 and 2 hold, and nodes 3 and 4 do not, makes one of the two the
-    leader of three nodes that are left to themselves."""
+    """Nodes 1 and 2 have entries that nodes 3 and 4 lack. In a partition with
+    nodes 3 and 4, node 1 or node 2 must therefore become leader."""
     for turn, (one, other) in enumerate([(1, 2), (2, 1), (1, 2)]):
         await c.partition([1, 2, 5], [3, 4])
         await c.log.commit(b"%d, before" % turn, among=[1, 2, 5])
         await c.log.all_applied([1, 2, 5])
         await c.partition([one, 3, 4], [other, 5])
         made = await c.log.commit(b"%d" % turn, among=[one, 3, 4])
-        c.check(made.node == one, expected=f"node {one} leads, which alone holds "
-                "all that is committed", observed=f"node {made.node} does",
+        c.check(made.node == one, expected=f"node {one} becomes leader, "
+                                           "because only it has all committed "
+                                           "entries",
+                observed=f"node {made.node} became leader",
                 rule=COMPLETE)
     await c.heal()
     await c.log.commit(b"after")
     await c.log.all_applied()
 
 
-@exploration("Nodes of two authors keep one log, whatever breaks", points=1,
+@exploration("A cluster mixed with reference nodes agrees under random faults",
+             points=1,
              seeds=60, plan="log", needs="agreement", guests=True, rule=COMPLETE)
 def two_authors_keep_logs():
-    """As swarm; some nodes are the reference's."""
+    """The same as swarm, but some nodes run the reference solution."""

@@ -1,0 +1,89 @@
+"""Lab 3, part B: names two bugs that make many unrelated tests fail.
+
+Most tests of the leader rely on its no-op and on its heartbeats. When such a
+test fails, its own hint is about something else. The `test` decorator of this
+module replaces the hint if the frames show one of these two bugs. It never
+changes a verdict.
+"""
+
+from __future__ import annotations
+
+import functools
+from typing import Any, Callable, Dict, List, Optional
+
+import conclave
+from conclave import Failure, Frame, Method
+
+LEADER = 1           # the only real node in these tests
+MISSED_HEARTBEATS = 3
+
+
+def _appends_by_term(c: Any) -> Dict[int, List[Frame]]:
+    """The AppendEntries requests that the leader sent."""
+    found: Dict[int, List[Frame]] = {}
+    for frame in c.frames:
+        if (frame.type, frame.method, frame.frm) == (
+                "REQUEST", Method.APPEND_ENTRIES, LEADER) and frame.msg:
+            found.setdefault(frame.msg["term"], []).append(frame)
+    return found
+
+
+def _lacks_no_op(requests: List[Dict[str, Any]], term: int, peers: int
+                 ) -> bool:
+    """Whether the term starts with a command, or has long had no entry."""
+    for request in requests:
+        own = [data for made_in, data in request["entries"] if made_in == term]
+        if own and request["prev_log_term"] != term:
+            return bool(own[0])
+    return len(requests) >= MISSED_HEARTBEATS * peers and not any(
+        request["entries"] or request["prev_log_term"] == term
+        for request in requests)
+
+
+def _missing_no_op(c: Any) -> Optional[str]:
+    for term, frames in _appends_by_term(c).items():
+        requests = [frame.msg for frame in frames if frame.msg]
+        if _lacks_no_op(requests, term, len(c.spec.peers)):
+            return (f"Node {LEADER} became leader in term {term}, but did not "
+                    "send a no-op as the first entry of that term. This test "
+                    "depends on it. Append an empty entry in replication_lead "
+                    "(Task 5), and send it like any other entry (Task 6).")
+    return None
+
+
+def _stopped_heartbeats(c: Any) -> Optional[str]:
+    by_term = _appends_by_term(c)
+    term = max((frame.msg.get("term", 0) for frame in c.frames if frame.msg),
+               default=0)
+    if term not in by_term or not c.alive(LEADER):
+        return None
+    interval_ms = c.config["heartbeat_ms"]
+    last_ms = {frame.to: frame.time_us / 1000 for frame in by_term[term]}
+    for peer, at_ms in sorted(last_ms.items()):
+        silence_ms = c.now_ms() - at_ms
+        if silence_ms > MISSED_HEARTBEATS * interval_ms:
+            return (f"Node {LEADER}, the leader of term {term}, stopped "
+                    f"sending heartbeats: node {peer} received no "
+                    f"AppendEntries in the last {silence_ms:.0f} ms. Send one "
+                    f"every heartbeat_ms ({interval_ms} ms), even if there "
+                    "are no new entries or earlier calls failed (Task 5).")
+    return None
+
+
+def test(title: str, **spec: Any) -> Callable[[Any], Any]:
+    """Like conclave.test, for a test in which scripted peers follow node 1."""
+    def mark(function: Any) -> Any:
+        @functools.wraps(function)
+        async def explained(c: Any) -> Any:
+            try:
+                return await function(c)
+            except Failure as failure:
+                if c.spec.peers and failure.status == "failed" \
+                        and not failure.broken:
+                    failure.hint = (_missing_no_op(c) or _stopped_heartbeats(c)
+                                    or failure.hint)
+                raise
+
+        return conclave.test(title, **spec)(explained)
+
+    return mark
