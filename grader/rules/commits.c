@@ -74,18 +74,18 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
         return;
     culprit = &judge->nodes[accomplice(judge, claim, commit)];
     if (culprit != leader)
-        snprintf(how, sizeof(how),
-                 "; node %d had held the other one, and voted for node %d",
-                 culprit->id, leader->id);
-    broken(
-        judge, culprit, "leader-completeness", term,
-        "the log of node %d, which leads term %llu, holds what was committed "
-        "before: entry %llu of term %llu, %s by node %d | "
-        "frame %llu says that its entry %llu is of term %llu%s",
-        leader->id, U(term), U(commit->row.key[0]), U(commit->term),
-        commit->frame != 0 ? "announced" : "applied",
-        judge->nodes[commit->place].id, U(claim->frame), U(claim->row.key[0]),
-        U(claim->term), how);
+        snprintf(
+            how, sizeof(how),
+            "; node %d had the committed entry and still voted for node %d",
+            culprit->id, leader->id);
+    broken(judge, culprit, "leader-completeness", term,
+           "node %d, the leader of term %llu, has committed entry %llu of term "
+           "%llu (%s by node %d) in its log | frame %llu shows that its entry "
+           "%llu has term %llu%s",
+           leader->id, U(term), U(commit->row.key[0]), U(commit->term),
+           commit->frame != 0 ? "committed" : "applied",
+           judge->nodes[commit->place].id, U(claim->frame),
+           U(claim->row.key[0]), U(claim->term), how);
 }
 
 struct fact *entry_committed(struct judge *judge, int place, uint64_t frame,
@@ -154,12 +154,11 @@ void own_disk(struct judge *judge, const struct term *term, uint64_t index,
         node->synced > node->stood_issued ||
         confirmed_index(judge, term, judge_quorum(judge)) >= index)
         return;
-    broken(
-        judge, node, "own-disk", term->number,
-        "node %d, which leads term %llu, counts itself only once a sync of "
-        "its own covers an entry of that term | "
-        "%s, and no sync had ended that it issued since it stood for election",
-        node->id, U(term->number), how);
+    broken(judge, node, "own-disk", term->number,
+           "node %d, the leader of term %llu, counts itself toward a majority "
+           "only after it has synced an entry of that term | %s, but had "
+           "completed no sync that it started after becoming a candidate",
+           node->id, U(term->number), how);
 }
 
 /* "If there exists an N such that N > commitIndex, a majority of matchIndex[i]
@@ -176,21 +175,20 @@ static void commit_quorum(struct judge *judge, const struct said *said,
     if (said->commit <= node->known_commit)
         return;
     if (majority < said->commit)
-        broken(
-            judge, node, "commit-quorum", said->term,
-            "node %d, which leads term %llu, commits entry %llu only when %d "
-            "of %d nodes, itself among them, hold it | "
-            "it announced leader_commit %llu in frame %llu, when %d nodes "
-            "had confirmed no more than entry %llu to it",
-            node->id, U(said->term), U(said->commit), need, judge->count,
-            U(said->commit), U(said->frame), need, U(majority));
+        broken(judge, node, "commit-quorum", said->term,
+               "node %d, the leader of term %llu, commits entry %llu only when "
+               "%d of %d nodes (itself included) have it | it sent "
+               "leader_commit %llu in frame %llu, when the highest entry known "
+               "to be on %d nodes was %llu",
+               node->id, U(said->term), U(said->commit), need, judge->count,
+               U(said->commit), U(said->frame), need, U(majority));
     else if (majority <= term->old_high)
         broken(
             judge, node, "commit-own-term", said->term,
-            "node %d, which leads term %llu, commits by counting copies only "
-            "once an entry of term %llu is on a majority | "
-            "it announced leader_commit %llu in frame %llu, when a majority "
-            "had confirmed entry %llu, of an earlier term",
+            "node %d, the leader of term %llu, advances its commit index only "
+            "after a majority has an entry of term %llu | it sent "
+            "leader_commit %llu in frame %llu, when a majority had "
+            "acknowledged only up to entry %llu, which is from an earlier term",
             node->id, U(said->term), U(said->term), U(said->commit),
             U(said->frame), U(majority));
 }
@@ -205,9 +203,9 @@ static void commit_kept(struct judge *judge, const struct said *said)
     if (node->stood_term == said->term && said->commit < node->stood_applied &&
         said->commit < said->last_index)
         broken(judge, node, "commit-kept", said->term,
-               "node %d knows entry %llu to be committed: it had applied it "
-               "when it stood for election in term %llu | "
-               "it announced leader_commit %llu in frame %llu",
+               "node %d keeps a commit index of at least %llu, because it had "
+               "applied that entry before it became a candidate in term %llu | "
+               "it sent leader_commit %llu in frame %llu",
                node->id, U(node->stood_applied), U(said->term), U(said->commit),
                U(said->frame));
 }
@@ -222,7 +220,7 @@ void commits_sent(struct judge *judge, const struct said *said,
     if (said->commit <= term->commit)
         return;
     commit_quorum(judge, said, term);
-    snprintf(how, sizeof(how), "it announced leader_commit %llu in frame %llu",
+    snprintf(how, sizeof(how), "it sent leader_commit %llu in frame %llu",
              U(said->commit), U(said->frame));
     own_disk(judge, term, said->commit, how);
     term->commit = said->commit;

@@ -43,11 +43,12 @@ void judge_answered(struct judge *judge, int id, uint64_t now_us,
         return; /* who does not lead may say something old */
     broken(judge, node, judge->has_leases ? "leased" : "confirmed",
            frames_before,
-           "node %d, which leads term %llu, answers a question about its "
-           "state once %d of %d nodes, itself among them, have answered what "
-           "it sent after the question%s | it answered when %d had",
+           "node %d, the leader of term %llu, answers a read only after %d of "
+           "%d nodes (itself included) have replied to a request sent after "
+           "the read arrived%s | it answered with only %d of them",
            id, U(node->led_term), need, judge->count,
-           judge->has_leases ? ", or have a promise to keep" : "", count);
+           judge->has_leases ? ", or are still bound by a lease promise" : "",
+           count);
 }
 
 /* Whether a promise may stand, however slow the clock: those of tests are ten
@@ -84,13 +85,12 @@ static void released(struct judge *judge, const struct said *answer)
          may_lease(judge, node, request->came_us)))
         return;
     broken(judge, node, "released", request->term,
-           "node %d, which %s, enters term %llu when it is asked for a vote | "
-           "it refuses, in term %llu (frame %llu)",
+           "node %d, which %s, adopts term %llu when it receives a RequestVote "
+           "| it refused and stayed in term %llu (frame %llu)",
            node->id,
            answer->term == node->led_term
-               ? "leads and has no lease"
-               : "does not lead, and has heard no leader of its term for "
-                 "longer than a promise lasts",
+               ? "is a leader without a lease"
+               : "is not the leader and whose promise has expired",
            U(request->term), U(answer->term), U(answer->frame));
 }
 
@@ -110,14 +110,14 @@ static void promise(struct judge *judge, const struct said *answer)
         (answer->kind == REFUSES && !is_entered))
         return;
     broken(judge, node, "promise", request->term,
-           "node %d, which has heard the leader of term %llu (frame %llu), "
-           "helps nobody else into office for %.0f ms | "
-           "%.1f ms later%s it %s term %llu (frame %llu)",
+           "node %d heard from the leader of term %llu (frame %llu), so for "
+           "%.0f ms it neither votes nor adopts a candidate's term | %.1f ms "
+           "later%s it %s term %llu (frame %llu)",
            node->id, U(voice->term), U(voice->frame),
            (double)judge->silence_us / 1000,
            (double)(answer->now_us - voice->came_us) / 1000,
-           node->life_us > voice->came_us ? ", started anew," : "",
-           answer->kind == VOTES ? "votes for a candidate of" : "enters",
+           node->life_us > voice->came_us ? ", after a restart," : "",
+           answer->kind == VOTES ? "voted for a candidate in" : "adopted",
            U(request->term), U(answer->frame));
 }
 

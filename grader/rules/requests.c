@@ -25,8 +25,8 @@ static struct said *garbled(struct judge *judge, const struct seen_frame *seen)
     const struct node *node = &judge->nodes[judge_place(judge, seen->from)];
 
     broken(judge, node, "decodes", seen->frame->method,
-           "every %s %s of node %d is laid out as docs/protocol.md says | "
-           "frame %llu, with a payload of %zu bytes, does not decode",
+           "every %s %s from node %d has the format in docs/protocol.md | "
+           "frame %llu, with a payload of %zu bytes, cannot be decoded",
            message_method_name(seen->frame->method),
            seen->frame->type == FRAME_REQUEST ? "request" : "reply", node->id,
            U(seen->number), seen->frame->payload_len);
@@ -44,14 +44,14 @@ static bool names_sender(struct judge *judge, const struct seen_frame *seen,
 
     if (seen->dialler != seen->from)
         broken(judge, node, "sender", 0,
-               "requests of node %d travel on streams that it dialled | "
-               "its %s in frame %llu came on stream %llu, dialled by node %d",
+               "node %d sends requests only on streams that it dialled | its "
+               "%s in frame %llu arrived on stream %llu, which node %d dialled",
                node->id, method, U(seen->number), U(seen->stream),
                seen->dialler);
     else if (named != (uint32_t)seen->from)
         broken(judge, node, "sender", 0,
-               "a request of node %d names node %d as its %s | "
-               "its %s in frame %llu names node %lu",
+               "a request from node %d names node %d as the %s | its %s in "
+               "frame %llu names node %lu",
                node->id, node->id, is_vote ? "candidate" : "leader", method,
                U(seen->number), (unsigned long)named);
     return seen->dialler == seen->from && named == (uint32_t)seen->from;

@@ -11,229 +11,260 @@
 static const struct rule elections[] = {
     {"election-safety", "at most one leader is elected in a term",
      "Election Safety, Raft paper, Figure 3",
-     "Compare the term again after each wait, and count only the votes of the "
-     "term that you still stand in."},
+     "Check the term again after every wait, and count only votes from the "
+     "term in which you are still a candidate."},
     {"vote-once",
-     "a node gives one vote in a term, and asking for votes is "
-     "a vote for itself",
+     "a node votes for at most one candidate per term, including itself",
      FIGURE_2 "RequestVote, Receiver 2, and section 5.2",
-     "Look at voted_for before you grant. Who changes it, and when is it "
-     "cleared? Only a new term clears it."},
-    {"vote-quorum", "a node leads only with the votes of a majority",
+     "Check voted_for before granting a vote. Clear it only when the term "
+     "increases."},
+    {"vote-quorum", "a node becomes leader only with votes from a majority",
      FIGURE_2 "Candidates, and section 5.2",
-     "A majority is more than half of the whole cluster, not of those who "
-     "answered; a vote of another term is none."},
-    {"term-kept", "a node never goes back to a lower term, restarts included",
+     "A majority is more than half of the whole cluster, not of the nodes that "
+     "replied. Do not count votes from another term."},
+    {"term-kept", "a node's term never decreases, even across restarts",
      FIGURE_2 "persistent state, and section 5.1",
-     "The new term has to be on disk before any message of that term leaves."},
-    {"vote-kept", "a node remembers after a restart for whom it has voted",
+     "Sync the new term to disk before you send any message that carries it."},
+    {"vote-kept", "a node remembers its vote after a restart",
      FIGURE_2 "persistent state, and section 5.2",
-     "Term and vote are one change: where they are saved one after the "
-     "other, a crash between them leaves the vote of one term under the "
-     "number of another."},
+     "Save the term and the vote in one atomic update. If you save them "
+     "separately, a crash in between pairs the vote from one term with another "
+     "term."},
     {"log-check",
-     "a node votes only for a candidate whose log is at least as "
-     "up to date as its own",
+     "a node votes only for a candidate whose log is at least as up to date as "
+     "its own",
      "Raft paper, section 5.4.1, and Figure 2, RequestVote, Receiver 2",
-     "Compare the last terms first; only if they are equal, the lengths."},
-    {"grant-term", "a vote is given in the term of the request",
+     "Compare the terms of the last entries first. Compare the log lengths "
+     "only if those terms are equal."},
+    {"grant-term", "a reply that grants a vote carries the term of the request",
      FIGURE_2 "RequestVote, Results",
-     "Take the request's term over before you answer, and answer with the "
-     "term you have then."},
-    {"silence", "a node that hears the leader does not stand for election",
+     "Adopt the request's term before you reply, and put your current term in "
+     "the reply."},
+    {"silence",
+     "a node does not start an election while it is hearing from the leader",
      FIGURE_2 "Followers, and section 5.2",
-     "Which messages set your election timer back, and is it set back when "
-     "they come, or only later?"},
+     "Check that every AppendEntries from the current leader resets the "
+     "election timer, and that it does so on arrival, not after a wait."},
     {"stands",
-     "a node that hears no leader of its term for the longest "
-     "election timeout stands for election",
+     "a node starts an election if it does not hear from the current leader "
+     "for the maximum election timeout",
      FIGURE_2 "Followers, and section 5.2",
-     "Which messages set your election timer back? Only the leader of the "
-     "present term does, and a vote that you give; no refusal, and nothing of "
-     "an old term."},
+     "Reset the election timer only when you hear from the leader of the "
+     "current term, grant a vote or start an election. A refused vote or a "
+     "message from an old term must not reset it."},
     {"steps-down",
-     "a leader or candidate that hears of a higher term is a follower",
+     "a leader or candidate that learns of a higher term becomes a follower",
      FIGURE_2 "All Servers, second rule",
-     "Look at the term in every answer; and after each wait ask whether you "
-     "still stand, or lead, in the term for which you go on."},
-    {"old-term", "what is asked in an old term is refused",
+     "Check the term in every reply. After every wait, check that you are "
+     "still the candidate or leader in the same term."},
+    {"old-term", "a node rejects requests from an older term",
      FIGURE_2 "RequestVote and AppendEntries, Receiver 1",
-     "Compare the request's term with current_term before all else."},
+     "Compare the request's term with current_term before you do anything "
+     "else."},
     {"confirmed",
-     "a leader answers from its state only when a majority has followed it "
-     "since it was asked",
+     "a leader answers a read only after a majority has acknowledged its "
+     "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
-     "An answer proves that the leader led when its request was sent, and no "
-     "later: a request that left before the question confirms nothing. Nor does "
-     "an error."},
+     "A reply proves only that the node was the leader when it sent the "
+     "request. Do not count replies to requests sent before the read arrived, "
+     "and do not count errors."},
     {"leased",
-     "a leader answers from its state only while a majority keeps a promise to "
-     "it, or has followed it since it was asked",
+     "a leader answers a read only while it holds a lease, or after a majority "
+     "has acknowledged its leadership since the read arrived",
      "labs/6-lease/lease.h, lease_holds",
-     "Which answers count, from when on, and for how long? And where does "
-     "lab 5 ask lease_holds?"},
+     "Count only replies from the current term, and measure the lease from the "
+     "time each request was sent. Also check where your lab 5 code calls "
+     "lease_holds."},
     {"promise",
-     "a voter that has heard the leader of its term neither votes nor enters a "
-     "candidate's term for the shortest election timeout",
+     "after hearing from the current leader, a voter neither votes nor adopts "
+     "a candidate's term for the minimum election timeout",
      "Ongaro's thesis, sections 4.2.3 and 6.4.1; labs/6-lease/README.md, Part "
      "A",
-     "Each AppendEntries and each piece of a snapshot is the leader's "
-     "voice, and each RequestVote is refused meanwhile, whoever asks, in "
-     "whichever term. A restart ends no promise."},
+     "Every AppendEntries and every InstallSnapshot chunk from the leader "
+     "renews the promise. While it lasts, refuse every RequestVote, from any "
+     "node and for any term. A restart does not end the promise."},
     {"released",
-     "who has promised nothing, or no longer, enters a candidate's term",
+     "a voter without an active promise adopts a candidate's higher term",
      "labs/6-lease/README.md, Part A, Task 3",
-     "A promise lasts for election_min_ms after the leader's voice, and a "
-     "leader's own as long as its lease. Whose lease is it when another term "
-     "has begun?"},
-    {"term-taken", "a node takes over every higher term that it hears of",
+     "A voter's promise lasts for election_min_ms after it last heard from the "
+     "leader. A leader's own promise lasts as long as its lease, and the lease "
+     "ends when its term changes."},
+    {"term-taken", "a node adopts every higher term that it sees",
      FIGURE_2 "All Servers, second rule",
-     "Take the request's term over before anything else, and answer with the "
-     "term you have then."},
+     "Adopt the request's term before you do anything else, and put your "
+     "current term in the reply. Terms need 64 bits."},
     {"sender",
-     "a request names its sender, and travels on a stream that its "
-     "sender has dialled",
-     "docs/protocol.md, Raft's messages", "Send your own id."},
-    {"decodes", "Raft's messages are laid out as the protocol says",
+     "a request names its sender and travels on a stream that the sender "
+     "dialled",
      "docs/protocol.md, Raft's messages",
-     "Encode with the functions of raft_msg.h."},
+     "Put your own node ID in the request."},
+    {"decodes", "Raft messages have the format that the protocol specifies",
+     "docs/protocol.md, Raft's messages",
+     "Encode messages with the functions in raft_msg.h."},
 };
 
 /* Judged in logs.c, commits.c, machine.c and durable.c. */
 static const struct rule logs_rules[] = {
     {"leader-append-only", "a leader only appends to its log",
      "Leader Append-Only, Raft paper, Figure 3",
-     "Who removes or replaces entries? Only a follower does, for its leader."},
+     "Check the code that removes or replaces entries. Only a follower may do "
+     "that, when its log conflicts with the leader's."},
     {"log-matching",
-     "entries with the same index and term are the same, and "
-     "so is all that comes before them",
+     "if two logs have an entry with the same index and term, they are "
+     "identical up to that entry",
      "Log Matching, Raft paper, Figure 3, and section 5.3",
-     "A leader never takes an entry back. A follower compares the previous "
-     "entry's index and term, and removes what conflicts before it appends."},
+     "A leader must never remove an entry. A follower must check the previous "
+     "entry's index and term, and remove conflicting entries before it "
+     "appends."},
     {"leader-completeness",
-     "what is committed is in the log of every later leader",
+     "a committed entry is in the log of every later leader",
      "Leader Completeness, Raft paper, Figure 3, and section 5.4.3",
-     "Either it was announced before a majority had it on disk, or a voter "
-     "elected a candidate that lacks it, or someone has lost what it had "
-     "confirmed."},
-    {"commit-quorum", "an entry is committed when a majority holds it",
+     "There are three usual causes: the leader committed the entry before a "
+     "majority had it on disk, a voter elected a candidate that lacked the "
+     "entry, or a node lost an entry that it had acknowledged."},
+    {"commit-quorum", "an entry is committed only when a majority has it",
      FIGURE_2 "Leaders, last rule",
-     "Which match_index do you count, and of which term were the answers that "
-     "raised it?"},
+     "Check which match_index values you count, and that only replies from the "
+     "current term raise them."},
     {"commit-own-term",
-     "a leader commits by counting copies only an entry of its own term",
+     "a leader commits an entry by counting replicas only if the entry is from "
+     "its own term",
      "Raft paper, section 5.4.2, and Figure 8",
-     "Compare the entry's term with current_term before you count."},
-    {"commit-kept", "a node's commit index never falls",
+     "Compare the entry's term with current_term before you count replicas."},
+    {"commit-kept", "a node's commit index never decreases",
      FIGURE_2 "State, commitIndex",
-     "A late request names an older leader_commit: take it only if it is "
-     "higher than your own."},
+     "A delayed request can carry an older leader_commit. Use it only if it is "
+     "higher than your commit index."},
     {"own-disk",
-     "a leader counts itself only when its own disk holds the entry",
+     "a leader counts itself toward a majority only after the entry is on its "
+     "own disk",
      FIGURE_2 "Leaders, last rule, and persistent state",
-     "What was durable when you led before may have been replaced since: begin "
-     "anew with each term, and count what a sync has covered."},
-    {"match-kept", "a follower keeps what it has confirmed to its leader",
+     "Count only the entries that a completed sync covered. Reset that index "
+     "in each new term, because entries that were durable in an earlier term "
+     "may have been replaced."},
+    {"match-kept",
+     "a follower keeps the entries that it has acknowledged to the leader",
      "Raft paper, section 5.3, and Figure 2, AppendEntries, Receiver 3",
-     "Remove entries only where one conflicts: an old request may come late."},
-    {"apply-order", "a node applies each entry once, in the order of the log",
+     "Truncate the log only at a conflicting entry. An old request with fewer "
+     "entries can arrive late."},
+    {"apply-order", "a node applies each entry once, in log order",
      FIGURE_2 "All Servers, first rule",
-     "One coroutine applies, and last_applied moves before it takes the next "
-     "entry, even if applying waits."},
-    {"apply-committed", "a node applies only what it knows to be committed",
+     "Apply entries in a single coroutine, and advance last_applied before you "
+     "take the next entry, even if applying suspends."},
+    {"apply-committed",
+     "a node applies only entries that it knows are committed",
      "Raft paper, section 5.3",
-     "commit_index is the smaller of leader_commit and the last entry that "
-     "this request has shown to match."},
+     "A follower raises commit_index to the smaller of leader_commit and the "
+     "index of the last entry that this request has shown to match."},
     {"state-machine-safety",
-     "no two nodes apply different entries at one index",
+     "no two nodes apply different entries at the same index",
      "State Machine Safety, Raft paper, Figure 3, and section 5.4.3",
-     "Did a node's log lose or keep an entry wrongly? Or did the node apply "
-     "one that it had read before a wait, and that was replaced meanwhile?"},
-    {"snapshot-equal", "the state after an entry is the same on every node",
+     "Check whether a node dropped or kept an entry wrongly, or applied an "
+     "entry that it had read before a wait and that was replaced during the "
+     "wait."},
+    {"snapshot-equal",
+     "the state after a given entry is the same on every node",
      "Raft paper, section 7",
-     "A snapshot holds the state after its last entry: who applies more while "
-     "it is written?"},
-    {"durable", "what a node answers or asks for is on its disk before",
+     "A snapshot must hold exactly the state after its last entry. Check that "
+     "later entries cannot change it while it is written, and that equal "
+     "states produce equal bytes."},
+    {"durable",
+     "a node syncs its term, vote and log entries before it sends a message "
+     "that depends on them",
      FIGURE_2 "persistent state",
-     "Wait for a sync that was begun after the write, and only then send. A "
-     "refusal waits too, and a term that begins during a sync needs another."},
-    {"power-cut", "what is committed is on the disks of a majority",
+     "Before you send, wait for a sync that started after the write. This "
+     "applies to refusals too. If the term changes during a sync, sync again."},
+    {"power-cut", "committed entries are on the disks of a majority",
      FIGURE_2 "persistent state",
-     "What had been confirmed before the sync that covers it had ended?"},
+     "Check whether a node acknowledges an entry before the sync that covers "
+     "it has completed."},
 };
 
 /* What explorations demand besides: sim/explore/trial.h. */
 static const struct rule trials[] = {
-    {"progress", "a leader is elected once all is well",
+    {"progress", "after faults stop, a leader is elected",
      "Raft paper, section 5.2",
-     "What does each node wait for? Which wait has no end?"},
-    {"calm", "an elected leader stays once all is well",
+     "The report lists what each node is waiting for. Look for a wait that can "
+     "never end."},
+    {"calm", "after faults stop, the elected leader stays leader",
      "Raft paper, section 5.2",
-     "Who stood for election, and which message should have kept it quiet?"},
-    {"node-ends", "a node runs until it is stopped", "handout/runtime/host.h",
-     ""},
-    {"commits", "what is proposed commits, and all apply it, once all is well",
+     "Check that the leader keeps sending heartbeats to every peer, and that "
+     "each heartbeat resets the follower's election timer."},
+    {"node-ends", "a node runs until the test stops it",
+     "handout/runtime/host.h", ""},
+    {"commits",
+     "after faults stop, new proposals commit and every node applies them",
      "Raft paper, section 5.3",
-     "What does the leader send to a node that is behind, a large entry too, "
-     "and what does it do with the answer?"},
-    {"served", "any client is served once all is well",
-     "the assignment of the lab",
-     "What does each node wait for? Which wait has no end?"},
-    {"member", "voters can be changed once all is well",
+     "Check what the leader sends to a follower that is behind, even if the "
+     "next entry is large, and how it handles the reply."},
+    {"served", "after faults stop, every client gets a reply",
+     "the lab's assignment",
+     "The report lists what each node is waiting for. Look for a wait that can "
+     "never end."},
+    {"member", "after faults stop, the set of voters can be changed",
      "labs/9-membership/membership.h, await_member_add",
-     "What does the leader wait for, or what does it take for a change that is "
-     "still under way?"},
+     "Check what the leader is waiting for, and whether it wrongly believes "
+     "that an earlier change is still in progress."},
     {"voters-count",
-     "the votes and copies that count are those of the voters in a node's log",
+     "only the voters in a node's own log count toward its majorities",
      "labs/9-membership/README.md, Task 1 and Part A",
-     "Whom does members_voters name at this moment, and who asks it? The "
-     "latest voters in the log, or else those of the snapshot."},
+     "members_voters must return the latest voters in the log, or the "
+     "snapshot's voters if the log has none. Call it every time you count "
+     "votes or replicas."},
     {"voter-stands",
-     "a node stands for election if it has a vote, or does not know yet that "
-     "its vote was taken away",
+     "a node starts an election only if it is a voter, or does not yet know "
+     "that its removal is committed",
      "labs/9-membership/README.md, Task 3",
-     "What does members_may_lead say of a node that never had a vote? Of one "
-     "that has applied its removal?"},
+     "Check what members_may_lead returns for a node that was never a voter, "
+     "and for a node that has applied its own removal."},
     {"one-change",
-     "one change of the voters is uncommitted at a time, and a leader begins "
-     "one only when it has committed an entry of its own term",
+     "at most one membership change is uncommitted at a time, and a leader "
+     "starts one only after it has committed an entry of its own term",
      "Ongaro's thesis, section 4.1, and raft-dev, 10 July 2015; "
      "labs/9-membership/README.md, Part B",
-     "Committed is more than in the log. And what can happen between the "
-     "check that a change may begin and its entry? If anything suspends "
-     "there, another may begin."},
-    {"one-group", "one group serves a key, and no other does, once all is well",
-     "labs/10-sharding/README.md, The idea",
-     "Was an old step obeyed that came late? Is a number forgotten, by a "
-     "snapshot or a restart? Is what stands beside a refused command refused?"},
+     "Check that the previous change is committed, not just in the log. Do not "
+     "suspend between checking that a change may start and appending its "
+     "entry, or a second change can start in between."},
+    {"one-group", "after faults stop, exactly one group serves each key",
+     "labs/10-sharding/README.md, Background",
+     "Check that a delayed step of an old move is ignored, that shard numbers "
+     "survive snapshots and restarts, and that refusing one command does not "
+     "affect the other commands in its batch."},
     {"held-by-all",
-     "an answer to a client leaves only when all members of the view hold it",
-     "labs/8-failover/README.md, The idea",
-     "What counts as held: that an update was sent, that it was answered, or "
-     "that it was taken, by that member in that life?"},
-    {"one-view", "a view's number stands for one list of members, for ever",
+     "the primary replies to a client only after all members of the view hold "
+     "the update",
+     "labs/8-failover/README.md, Background",
+     "A member holds an update only after it has replied that it accepted the "
+     "update, and only until it restarts. Sending the update, or getting just "
+     "any reply, is not enough."},
+    {"one-view", "a view number always refers to the same list of members",
      "labs/8-failover/view.h",
-     "Does the monitor's disk know a view before anybody else does? And does a "
-     "monitor that starts know its note before it serves the first change?"},
+     "The monitor must sync a view before it tells any node about it. After a "
+     "restart, it must load the saved view before it serves the first change."},
     {"one-store",
-     "each command takes effect at one moment between its call and its answer",
+     "each command takes effect at a single moment between its call and its "
+     "reply",
      "linearizability: Raft paper, section 8",
-     "Is a read answered by who does not know what others have written since: "
-     "a leader that was deposed, a copy that was left out? Is a write done "
-     "twice, or told to be done when it was not?"},
-    {"state", "the same entries make the same state everywhere",
+     "Check whether a node with stale state answers reads, such as a deposed "
+     "leader or a replica that missed writes. Also check whether a write runs "
+     "twice, or is reported as done when it was not."},
+    {"state", "the same entries produce the same state on every node",
      "Raft paper, section 2",
-     "What else than the entries has a say in the state?"},
-    {"seen-commit", "what a client was told is committed stays",
+     "Check that applying entries uses no clock, randomness or node ID."},
+    {"seen-commit",
+     "an entry that was reported to a client as committed is never lost",
      "Raft paper, section 8",
-     "When is the client answered: when its own entry has been applied, or "
-     "when something has been at its index?"},
-    {"applied-once", "a command takes effect once", "Raft paper, section 8",
-     "Who proposes it a second time?"},
-    {"invented", "only what clients propose is applied",
+     "Reply to the client only when its own entry has been applied. A "
+     "different entry may be applied at the same index, so compare the term "
+     "too."},
+    {"applied-once", "a command takes effect at most once",
+     "Raft paper, section 8",
+     "Check whether your code proposes the same command a second time."},
+    {"invented", "nodes apply only commands that clients proposed",
      "Raft paper, section 5.3",
-     "Whose bytes are these: is a buffer used again too early?"},
-    {"schedule", "an exploration's schedule can be obeyed",
+     "Check whether you reuse a buffer before copying its entry."},
+    {"schedule",
+     "the schedule of a randomized test contains only valid simulator commands",
      "grader/sim/orders/orders.h", ""},
 };
 

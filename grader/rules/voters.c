@@ -53,8 +53,9 @@ static void count(struct judge *judge, const struct said *said,
     if (2 * __builtin_popcount(who & voters->who) <=
         __builtin_popcount(voters->who))
         broken(judge, &judge->nodes[said->from], "voters-count", said->term,
-               "node %d %s in term %llu by a majority of %s, the voters in its "
-               "log | frame %llu shows that it was done by %s",
+               "node %d %s in term %llu only with a majority of the voters in "
+               "its log (nodes %s) | frame %llu shows that it did so with only "
+               "these nodes: %s",
                judge->nodes[said->from].id, does, U(said->term),
                list(judge, voters->who, ids), U(said->frame),
                list(judge, who, helped));
@@ -71,13 +72,12 @@ static void may_stand(struct judge *judge, const struct said *said)
            at->row.key[0] > node->applied)
         at = at->before;
     if (at != NULL && (at->who >> said->from & 1) == 0)
-        broken(
-            judge, node, "voter-stands", said->term,
-            "node %d has no vote, and knows of none that is being taken from "
-            "it: it does not stand for election | it asked for votes of term "
-            "%llu in frame %llu; the voters in its log are %s",
-            node->id, U(said->term), U(said->frame),
-            list(judge, node->stood_voters->who, ids));
+        broken(judge, node, "voter-stands", said->term,
+               "node %d does not start an election, because it is not a voter "
+               "and has no uncommitted removal | it requested votes for term "
+               "%llu in frame %llu; the voters in its log are %s",
+               node->id, U(said->term), U(said->frame),
+               list(judge, node->stood_voters->who, ids));
 }
 
 /* A leader has new voters in its log, which it made: was it time for them? */
@@ -91,24 +91,23 @@ static void begun(struct judge *judge, const struct said *said,
     const char *why;
 
     if (voters->before->row.key[0] > said->commit)
-        why = "the change before is not committed";
+        why = "the previous change is not committed";
     else if (old >= said->commit)
-        why = "no entry of its own term is committed";
+        why = "no entry of the leader's term is committed";
     else if (__builtin_popcount(changed) > 1)
-        why = "that is more than one change";
+        why = "this changes more than one voter";
     else if (new != 0 && term->match_index[__builtin_ctz(new)] <= old)
-        why = "the newcomer has stored nothing of that term";
+        why = "the new voter has stored no entry of the leader's term";
     else
         return;
-    broken(
-        judge, &judge->nodes[said->from], "one-change", voters->row.key[0],
-        "the voters %s change one by one, each when the change before and an "
-        "entry of the leader's term are committed, and the newcomer keeps up "
-        "| entry %llu of node %d names %s, and %s: leader_commit is %llu in "
-        "frame %llu",
-        list(judge, voters->before->who, former), U(voters->row.key[0]),
-        judge->nodes[said->from].id, list(judge, voters->who, ids), why,
-        U(said->commit), U(said->frame));
+    broken(judge, &judge->nodes[said->from], "one-change", voters->row.key[0],
+           "the voters (%s) change one at a time, and only after the previous "
+           "change and an entry of the leader's term are committed and the new "
+           "voter has caught up | entry %llu from node %d sets the voters to "
+           "%s, but %s (leader_commit is %llu in frame %llu)",
+           list(judge, voters->before->who, former), U(voters->row.key[0]),
+           judge->nodes[said->from].id, list(judge, voters->who, ids), why,
+           U(said->commit), U(said->frame));
 }
 
 /* Notes the voters in each entry that is sent. Returns those up to the last. */
@@ -158,7 +157,7 @@ void voters_sent(struct judge *judge, const struct said *said)
     if (node->led_term < said->term && node->asked_term == said->term &&
         node->stood_voters != NULL && said->term > node->unclear_term)
         count(judge, said, node->stood_voters, term->votes[said->from],
-              "is elected");
+              "becomes leader");
     /* New voters, and they alone, commit the entry that names them. */
     now = note_entries(judge, said, term);
     if (now == NULL || term->leader != said->from ||
@@ -167,5 +166,5 @@ void voters_sent(struct judge *judge, const struct said *said)
         return;
     for (int i = 0; i < judge->count; i++)
         who |= (uint32_t)(term->match_index[i] >= now->row.key[0]) << i;
-    count(judge, said, now, who, "commits new voters");
+    count(judge, said, now, who, "commits a membership change");
 }

@@ -90,7 +90,7 @@ uint64_t child_run(const struct batch *batch)
         return run_here(batch);
     fflush(stdout);
     if (pipe(ends) != 0 || (child = fork_patiently()) < 0)
-        alloc_refused("no process for trials");
+        alloc_refused("cannot start a process for the randomized test");
     if (child == 0) {
         close(ends[0]);
         to_parent = ends[1];
@@ -109,7 +109,8 @@ uint64_t child_run(const struct batch *batch)
         ;
     if (done < batch->count && is_wanted &&
         !(WIFEXITED(status) && WEXITSTATUS(status) == REPORT_CRASHED)) {
-        fprintf(stderr, "sim: the child died at trial %llu, status %d\n",
+        fprintf(stderr,
+                "sim: the child process died in trial %llu with status %d\n",
                 (unsigned long long)(batch->first + done), status);
         exit(WEXITSTATUS(status) > REFUSED_STATUS ? WEXITSTATUS(status)
                                                   : CHILD_FAILED);

@@ -312,12 +312,12 @@ static bool is_early(struct holders *holders, const struct seen_frame *seen,
         return false;
     *wrong = (struct wrong){.rule = "held-by-all", .node = seen->from};
     snprintf(wrong->expected, sizeof(wrong->expected),
-             "node %d answers a request when all members of view %llu hold an "
-             "update that covers it",
+             "node %d answers a request only after all members of view %llu "
+             "hold an update that covers it",
              seen->from, (unsigned long long)which);
     snprintf(wrong->observed, sizeof(wrong->observed),
-             "it answers in frame %llu; the request was first sent in frame "
-             "%llu, and node %u has taken no update since",
+             "it answered in frame %llu; the request was first sent in frame "
+             "%llu, and node %u has accepted no update since then",
              (unsigned long long)seen->number, (unsigned long long)asked->first,
              lacks->id);
     return true;
@@ -375,10 +375,10 @@ bool holders_sent(struct holders *holders, const struct seen_frame *seen,
         return false;
     *wrong = (struct wrong){.rule = "one-view", .node = seen->from};
     snprintf(wrong->expected, sizeof(wrong->expected),
-             "view %llu has one list of members",
+             "view %llu always has the same members",
              (unsigned long long)holders->twice);
     snprintf(wrong->observed, sizeof(wrong->observed),
-             "it has one in frame %llu, and another in frame %llu",
+             "frame %llu and frame %llu list different members for it",
              (unsigned long long)holders->views[holders->twice].first,
              (unsigned long long)seen->number);
     holders->twice = 0;

@@ -155,8 +155,8 @@ static bool read_file(struct plan *plan)
     fclose(file);
     if (wrong != 0)
         fprintf(stderr,
-                "sim: %s: line %d is no action; write a time in microseconds "
-                "and an order\n",
+                "sim: %s: line %d is invalid; expected a time in microseconds "
+                "and a simulator command\n",
                 plan->file, wrong);
     return wrong == 0;
 }
@@ -169,8 +169,10 @@ bool plan_read(struct plan *plan, const struct code *code, int argc,
     for (int i = 0; i < argc; i++) {
         if (read_word(plan, argv[i]))
             continue;
-        fprintf(stderr, "sim: '%s' makes no sense here; see explore.h\n",
-                argv[i]);
+        fprintf(
+            stderr,
+            "sim: invalid argument '%s'; see grader/sim/explore/explore.h\n",
+            argv[i]);
         return false;
     }
     if (trial_is_of_points(plan->kind))

@@ -110,21 +110,20 @@ void trial_demand_keys(struct run *run)
     if (run->result->has_failed || (found.silent == NO_NODE && wrong < 0))
         return;
     if (found.silent != NO_NODE) {
-        run_fail(
-            run, "served", found.silent,
-            "once all is well a node answers for each key, if only by saying "
-            "who has it, within 30 s of virtual time",
-            "node %d was asked for all keys, and has not answered for all",
-            found.silent);
+        run_fail(run, "served", found.silent,
+                 "after faults stop, every node answers a GET for each key "
+                 "with a value or a redirect within 30 s of virtual time",
+                 "node %d received a GET for every key and did not reply to "
+                 "all of them",
+                 found.silent);
         run_describe(run);
         return;
     }
-    run_fail(
-        run, found.groups[wrong] == 0 ? "served" : "one-group", NO_NODE,
-        "once all is well one group answers for each key, and the others say "
-        "who has it",
-        "%s answers for key %d of %d, when a node is asked for all of them at "
-        "once",
-        found.groups[wrong] == 0 ? "nobody" : "more than one group", wrong + 1,
-        HISTORY_KEYS);
+    run_fail(run, found.groups[wrong] == 0 ? "served" : "one-group", NO_NODE,
+             "after faults stop, exactly one group serves each key, and the "
+             "other groups redirect to it",
+             "%s serves key %d of %d (each node received a GET for every key "
+             "in one pipeline)",
+             found.groups[wrong] == 0 ? "no group" : "more than one group",
+             wrong + 1, HISTORY_KEYS);
 }

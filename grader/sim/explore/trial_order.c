@@ -15,7 +15,8 @@ static bool order_clients(struct run *run, const char *line, char *error)
     unsigned pause_ms;
 
     if (sscanf(line, "clients %u %u", &count, &pause_ms) != 2) {
-        snprintf(error, ORDER_MAX_ERROR, "'%.60s' is no 'clients N PAUSE_MS'",
+        snprintf(error, ORDER_MAX_ERROR,
+                 "invalid command '%.60s'; expected 'clients N PAUSE_MS'",
                  line);
         return false;
     }
@@ -32,7 +33,8 @@ static bool order_propose(struct run *run, const char *line, char *error)
     int id;
 
     if (sscanf(line, "propose %31s %u %u", who, &count, &len) != 3) {
-        snprintf(error, ORDER_MAX_ERROR, "'%.60s' is no 'propose ID N BYTES'",
+        snprintf(error, ORDER_MAX_ERROR,
+                 "invalid command '%.60s'; expected 'propose ID N BYTES'",
                  line);
         return false;
     }
@@ -50,8 +52,8 @@ static bool order_ask(struct run *run, const char *line, char *error)
     int id;
 
     if (sscanf(line, "ask %31s %n", who, &used) != 1 || line[used] == '\0') {
-        snprintf(error, ORDER_MAX_ERROR, "'%.60s' is no 'ask ID WORD ...'",
-                 line);
+        snprintf(error, ORDER_MAX_ERROR,
+                 "invalid command '%.60s'; expected 'ask ID WORD ...'", line);
         return false;
     }
     if (!order_id(&order, who, &id) || id == WORLD_ANYONE)
@@ -67,8 +69,8 @@ static bool order_again(struct run *run, const char *line, char *error)
 
     if (sscanf(line, "again %d %u", &id, &before) != 2 ||
         !world_has(run->world, id)) {
-        snprintf(error, ORDER_MAX_ERROR, "'%.60s' is no 'again ID BEFORE'",
-                 line);
+        snprintf(error, ORDER_MAX_ERROR,
+                 "invalid command '%.60s'; expected 'again ID BEFORE'", line);
         return false;
     }
     echoes_say(run->echoes, run->load, trial_group(run->trial, id), id, before);

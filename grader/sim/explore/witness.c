@@ -227,8 +227,8 @@ static void fix(struct witness *witness, int node, uint64_t index,
     if (command->index != 0 && command->index != index)
         fail(witness, "applied-once", node,
              "a command that was proposed once takes effect once",
-             "node %d applied command n%llu at index %llu; it has been "
-             "applied at index %llu before",
+             "node %d applied command n%llu at index %llu, but the command was "
+             "already applied at index %llu",
              node, (unsigned long long)number, (unsigned long long)index,
              (unsigned long long)command->index);
     command->index = index;
@@ -244,7 +244,7 @@ void witness_applied(struct witness *witness, int node, uint64_t index,
         return; /* out of order: rules/machine.c says so */
     if (!find_number(witness, data, len, &number)) {
         fail(witness, "invented", node,
-             "only what a client proposed is ever applied",
+             "nodes apply only commands that a client proposed",
              "node %d applied %zu bytes at index %llu that no client proposed",
              node, len, (unsigned long long)index);
         return;
@@ -270,13 +270,12 @@ void witness_answered(struct witness *witness, int node, uint64_t number,
         return;
     }
     fail(witness, "seen-commit", node,
-         "PROPOSE is answered with the index and the term at which the "
-         "command has been applied",
+         "PROPOSE returns the index and term at which the command was applied",
          "node %d answered [%llu, %llu] for command n%llu; %s", node,
          (unsigned long long)index, (unsigned long long)term,
          (unsigned long long)number,
-         fixed->term == 0 ? "nobody has applied anything there"
-                          : "something else was applied there");
+         fixed->term == 0 ? "no node has applied an entry at that index"
+                          : "a different entry was applied at that index");
 }
 
 /* ---- The ledger -------------------------------------------------------- */
