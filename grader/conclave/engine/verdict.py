@@ -8,8 +8,8 @@ about, it has held, and keeps its points when another test has lost its own for
 that rule.
 
 A lab is graded on the submission's own earlier labs and on the reference
-solution's, and the better run counts. A bug in an earlier lab that only this lab
-exposes would then cost nothing, so it is charged to one test: see
+solution's, and the better run counts. A bug in an earlier lab that only this
+lab exposes would then cost nothing, so it is charged to one test: see
 charge_earlier_bugs.
 """
 
@@ -41,8 +41,8 @@ _OWED = ("This failure occurred with your own code for the earlier labs. It "
          "code, because this lab asks you to change that code.")
 _EARLIER_BUG = ("This test passes with the reference solution's code for the "
                 "earlier labs and fails with yours, so look for the bug there "
-                "first. No earlier test exposes the bug, so it costs the points "
-                "of this one test.")
+                "first. No earlier test exposes the bug, so it costs the "
+                "points of this one test.")
 
 
 def judge(spec: Test, result: TestResult, error: Optional[BaseException]
@@ -123,8 +123,8 @@ def settled(tests: Sequence[TestResult]) -> List[TestResult]:
     payers = {one.broken: one for one in sorted(
         tests, key=lambda one: (not one.held, one.max_score))}
     return [replace(one, status=PASSED, advice=[*one.advice, (
-                "this test's own checks passed, so it keeps its points; it also "
-                "violated a rule for which another test lost points: "
+                "this test's own checks passed, so it keeps its points; it "
+                "also violated a rule for which another test lost points: "
                 f"{payers[one.broken].rule}")])
             if one.held and one is not payers[one.broken] else one
             for one in tests]
@@ -136,9 +136,9 @@ def charge_earlier_bugs(grade: Grade, chosen: Sequence[Course],
     """Marks one test of a lab as failed on both stacks if it exposes a bug in
     an earlier lab that has cost nothing so far. Call it before settle().
 
-    A bug has cost nothing if the submission's own code passes every public test
-    of every earlier lab in the simulator. So only the first lab that exposes a
-    bug charges for it, whichever labs are graded together.
+    A bug has cost nothing if the submission's own code passes every public
+    test of every earlier lab in the simulator. So only the first lab that
+    exposes a bug charges for it, whichever labs are graded together.
 
     chosen has the tests of this grade; a lab that is graded in part is never
     charged. run_own runs a lab that this grade lacks, and returns no result if
@@ -154,7 +154,8 @@ def charge_earlier_bugs(grade: Grade, chosen: Sequence[Course],
                 and {test.name for test in whole.tests}
                 <= {test.name for test in one.tests}}
     results = {lab.name: run.tests for lab in grade.labs
-               for run in lab.runs if run.stack == OWN and lab.name in complete}
+               for run in lab.runs
+               if run.stack == OWN and lab.name in complete}
 
     def has_failure(course: Course) -> bool:
         if course.lab.name not in results:

@@ -1,16 +1,12 @@
 """A bug in an earlier lab that only a later lab exposes is charged once."""
 
 import dataclasses
-import pathlib
-import sys
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "grader"))
-
-from conclave.course import discover, results  # noqa: E402
-from conclave.course.discover import Course  # noqa: E402
-from conclave.engine.verdict import charge_earlier_bugs, settle  # noqa: E402
+from conclave.course import discover, results
+from conclave.course.discover import Course
+from conclave.engine.verdict import charge_earlier_bugs, settle
+from paths import ROOT
 
 COURSES = {one.lab.name: one for one in discover.load_all(ROOT / "labs")}
 
@@ -61,7 +57,8 @@ class Charge(unittest.TestCase):
                 lab = exposing(name)
                 self.assertEqual(self.lost(lab), [cheapest(name)])
                 self.assertLessEqual({*course.lab.stages[:-1]}, {*self.probed})
-                (failed,) = [one for one in lab.counted.tests if not one.passed]
+                (failed,) = [one for one in lab.counted.tests
+                             if not one.passed]
                 self.assertIn("look for the bug there", failed.hint)
 
     def test_only_the_first_lab_that_exposes_it_charges(self):
@@ -97,12 +94,9 @@ class Charge(unittest.TestCase):
 
     def test_older_kits_and_partial_grades_are_not_charged(self):
         course = COURSES["kv"]
-        older = tuple(dataclasses.replace(one, kit="1.2") for one in course.tests)
+        older = tuple(dataclasses.replace(one, kit="1.2")
+                      for one in course.tests)
         for tests in older, course.tests[:3]:
             self.assertEqual(self.lost(
                 exposing("kv"), chosen=[Course(course.lab, tests)]), [0])
             self.assertEqual(self.probed, [])
-
-
-if __name__ == "__main__":
-    unittest.main()

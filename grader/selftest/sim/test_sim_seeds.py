@@ -30,7 +30,7 @@ class Trials(Base):
         self.assertIn("explored seeds=20 failed=20", text)
         self.assertRegex(text, r"rule=node-ends node=5 at_us=\d+ .*SIGSEGV in "
                                r"coroutine 'bad end' .*\(do_fault\)")
-        self.assertRegex(text, r"rule=progress .*nothing can happen any more")
+        self.assertRegex(text, r"rule=progress .*the cluster is deadlocked")
         again = self.explore("explore", "nodes=5", "seeds=20")[1]
         self.assertEqual(text.split("explored")[0], again.split("explored")[0])
 

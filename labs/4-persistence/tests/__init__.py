@@ -18,9 +18,8 @@ from . import (log, damage, power, crash,
 LAB = Lab(
     title="Lab 4: Persistence",
     hours="12-16",
-    parts={"A": "the log: durable before anything is said, torn, damaged, "
-                "full",
-           "B": "snapshots: taken, passed on, started from"})
+    parts={"A": "the log: syncing, torn and damaged files, a full disk",
+           "B": "snapshots: taking, loading, sending and receiving them"})
 
 # In the order of the parts.
 FILES = (log, damage, power, crash, install,

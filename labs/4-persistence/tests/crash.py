@@ -7,19 +7,18 @@ from conclave import exploration
 from .words import KEPT
 
 
-@exploration("A crash after any write and any sync loses nothing", part="A",
+@exploration("A crash after any write or sync loses no committed "
+             "entry", part="A",
              points=3, seeds=9000, plan="crashes", needs="serves",
              rule=KEPT,
-             hint="The first step says whose crash it is, and at which write "
-                  "or sync. What had been written before it and not synced is "
-                  "gone, or half of it is there: what does recovery make of "
-                  "that?")
+             hint="The first step shows which node crashed, and at which "
+                  "write or sync. Unsynced data is then lost or partly "
+                  "written. Check how recovery handles both cases.")
 def every_crash():
-    """Three nodes are given commands, take snapshots, install one at a follower
-    that missed much, and change their leader. First as it is, to count every
-    write, every sync that is issued and every sync that ends; then once for
-    each of these with a crash exactly there, and for each write once with half
-    of it left on the disk. Where a sync is issued only the process dies: the
-    next one reads what was written, and loses its power a little later. The
-    node starts again, and in the end all that was answered must be there, and
-    new commands must commit."""
+    """Three nodes commit commands, take snapshots, install one on a lagging
+    follower, and change their leader. A first run without faults counts the
+    writes and the start and end of every sync. The scenario is then repeated
+    with a crash at each of these points, and with each write torn in half. For
+    a crash at the start of a sync, only the process dies: the restarted node
+    reads the unsynced data, and loses power a little later. At the end, every
+    acknowledged command must be present, and new commands must commit."""

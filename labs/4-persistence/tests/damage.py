@@ -19,8 +19,8 @@ from .words import (ALONE, CALM, DAMAGE, DISK, DURABLE, FULL, SOON_S,
                     write)
 
 TIGHT = {**ALONE, "segment_bytes": 4096}
-SYNCED = ("What is written is durable when await_disk_sync has returned OK, "
-          "not before: only then may await_store_sync return.")
+SYNCED = ("Data is durable only after await_disk_sync has returned OK. "
+          "await_store_sync must not return before that.")
 
 
 def largest(regions: List[Region]) -> Region:
@@ -33,8 +33,9 @@ async def record_of(c: Any, command: bytes) -> Region:
     before = await c.disk.image(1)
     await write(c, [command])
     regions = changed(before, await c.disk.image(1))
-    c.check(regions, expected=f"{command!r}, which is committed, has changed "
-            "what is durable", observed="what the disk has synced is as it was",
+    c.check(regions, expected=f"committing {command!r} changes the durable "
+                              "contents of the disk",
+            observed="the synced contents of the disk are unchanged",
             rule=DURABLE, hint=SYNCED)
     return largest(regions)
 
@@ -50,15 +51,16 @@ def places(c: Any, region: Region, every: int) -> List[int]:
 
 
 # In the simulated world only: a real disk does not tear where it is told.
-@test("A write that was torn at any byte is as if it had never been", part="A",
+@test("Recovery ignores a write that was torn at any byte", part="A",
       points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
       needs="serves", about="durable",
-      hint="Read the last record as anybody might have left it: a length that "
-           "leads nowhere, a checksum that does not fit. Cut it off, and go "
-           "on from there.")
+      hint="The last record may have any contents, such as an impossible "
+           "length or a wrong checksum. Drop it, and continue the log from "
+           "there.")
 async def torn_writes(c):
-    """The node dies in the middle of a sync that leaves the first k bytes of
-    what was written, for every k. Before, and after, it commits as ever."""
+    """For every k, the node crashes during a sync that leaves only the first k
+    bytes of the write on disk. It must commit commands before and after each
+    crash."""
     await leads(c)
     record = await record_of(c, b"measured")
     count = record.end - record.start + 2
@@ -66,23 +68,26 @@ async def torn_writes(c):
         await c.disk.set(1, torn_at=k)
         await c.crash_at(1, "sync", 1)
         await c.log.propose(1, b"torn%04d" % k, SOON_S)
-        c.check(await c.ended(1), expected="a commit takes a sync",
-                observed=f"command {k} was committed without one",
+        c.check(await c.ended(1), expected="committing a command requires a "
+                                           "sync",
+                observed=f"command {k} was committed without a sync",
                 rule=DURABLE, hint=SYNCED)
         await back(c)
         check_known(c)
     return f"{count} torn writes"
 
 
-@test("A torn record at the end is cut off, and the log goes on", part="A",
+@test("A torn record at the end of the log is dropped, and the log "
+      "continues", part="A",
       points=2, nodes=2, peers=[2], config=CALM, rule=TAIL,
-      hint="What is behind the last whole record must not be taken for one "
-           "later, when the log has grown over it.")
+      hint="Clear the bytes after the last complete record. Otherwise a later "
+           "recovery can mistake them for a record once the log has grown "
+           "over them.")
 async def torn_tail(c):
-    """A follower's last entry, not committed, is on its disk up to some byte
-    only; what follows is as it was. The node starts, stores another entry
-    there, and starts again. One that knows that this entry was synced may call
-    it damage, and refuse."""
+    """A follower's last entry is uncommitted, and only its first bytes are on
+    disk. The node restarts, stores another entry in its place, and restarts
+    again. A store that knows that the torn entry was synced may report damage
+    and refuse to start."""
     two, before, regions = await with_entries(c, ENTRIES)
     region = regions[-1]
     after = await c.disk.image(1)
@@ -90,8 +95,8 @@ async def torn_tail(c):
     for cut in places(c, region, 2):
         await c.disk.restore(1, {**after, region.name:
                                  after[region.name][:cut] + old[cut:]})
-        c.note(f"of the last record, {region}, those from {cut} on are not "
-               "there")
+        c.note(f"the last record, {region}, is torn: its bytes from {cut} on "
+               "are missing")
         seats = await sit_or_refused(c, 2)
         if not seats:
             check_refusal(c, regions, len(regions) - 1)
@@ -101,8 +106,9 @@ async def torn_tail(c):
         await two.give(3, 2, 1, [(3, b"instead")], commit=2)
         two, = await sit_again(c, 2)
         msg = await two.append(3, 3, 3, commit=3)
-        c.check(msg["success"], expected="the entry that was stored over the "
-                "torn one is there", observed="it is not")
+        c.check(msg["success"], expected="the log has the entry that replaced "
+                                         "the torn one",
+                observed="the entry is missing")
         await check_applied(c, [b"one", b"two", b"instead"])
         await c.power_cut(1)
 
@@ -121,8 +127,9 @@ async def with_entries(c: Any, book: List[bytes]
         await two.give(1, last, min(last, 1), [(1, data)], commit=last)
         images.append(await c.disk.image(1))
         found = changed(*images[-2:])
-        c.check(found, expected="an entry that is acknowledged has changed "
-                "what is durable", observed="the disk is as it was")
+        c.check(found, expected="acknowledging an entry changes the durable "
+                                "contents of the disk",
+                observed="the disk is unchanged")
         regions.append(largest(found))
     await c.power_cut(1)
     image = await c.disk.image(1)
@@ -136,10 +143,13 @@ async def check_kept(c: Any, two: Any, book: List[bytes]) -> None:
     """All entries but the last are there; that one whole, or not at all."""
     last = len(book) - 1
     msg = await two.append(2, last, 1, commit=last)
-    c.check(msg["success"], expected=f"entries 1 to {last} are there: they were "
-            "acknowledged, and are not the last write", observed="they are not",
-            rule=TAIL, hint="Cut off the last record only, and only if nothing "
-            "whole is behind it.")
+    c.check(msg["success"], expected=f"the log has entries 1 to {last}, which "
+                                     "were acknowledged and are not part of "
+                                     "the last write",
+            observed="some of "
+            "these entries are missing",
+            rule=TAIL, hint="Drop a bad record only if it is the last one, "
+                            "with no complete record after it.")
     await check_applied(c, book[:-1])
 
 
@@ -166,26 +176,27 @@ def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
         r"0x[0-9a-fA-F]+|\d+", sentence.replace(region.name, ""))]
     c.check(region.name in sentence
             and any(least <= one < region.end for one in numbers),
-            expected=f"a sentence that names the file {region.name} and the "
-                     f"offset of the record, {region.start}",
+            expected=f"an error message that names the file {region.name} and "
+                     f"the record's offset, {region.start}",
             observed=f"'{sentence}'", rule=DAMAGE,
-            hint="An instructor, or you in a year, has to find the place: "
+            hint="The operator needs to find the damage. For example: "
                  "node_fatal(\"log file %s is damaged at offset %llu\", ...).")
 
 
-@test("A bit that flips in the first or a middle record is found", part="A",
+@test("A flipped bit in the first or a middle record is detected", part="A",
       points=3, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
       rule=DAMAGE, needs="serves",
-      hint="A record that is not whole, but is followed by one that is, was "
-           "not torn: it is damaged. Do not take it for the tail: what follows "
-           "it was promised. Refuse, and say which file and where. A log that "
-           "begins in its middle, without a snapshot, has lost a file.")
+      hint="A bad record that is followed by a good one is damage, not a torn "
+           "tail, and the records after it were acknowledged. Refuse to "
+           "start, and report the file and the offset. If the log does not "
+           "start at entry 1 and there is no snapshot, a file is missing.")
 async def flip_in_the_middle(c):
-    """A follower has nine entries, in two files or so. A bit flips in the first
-    that its disk was given, or at the front or the end of a record: that of the
-    sixth entry, which may begin a file, or the seventh's. Or more is lost. It must
-    not start without what it had promised. Only the last write may be missing: a
-    store that writes all anew each time cannot know."""
+    """A follower has nine entries, in about two files. A bit flips in the
+    first data that it wrote, or at the start or end of the record for entry 6
+    (which may start a file) or entry 7. Later, a whole file is lost, or two
+    records are damaged. The node must not start without the entries that it
+    acknowledged. Only the last write may be missing, because a store that
+    rewrites everything each time cannot detect that."""
     book = commands("entry", 9, size=700)
     _, _, regions = await with_entries(c, book)
     image = await c.disk.image(1)
@@ -194,8 +205,8 @@ async def flip_in_the_middle(c):
         if region.end > len(image.get(region.name, b"")):
             continue    # the store has moved that record, or lost it
         c.check(damaged == 0 or region.end - region.start > 8,
-                expected="a command's record has some bytes",
-                observed=f"only {region} have changed")
+                expected="a command's record takes more than 8 bytes on disk",
+                observed=f"only {region} changed")
         front = min(region.end - 1, region.start + 60)
         for at in places(c, region._replace(end=front), 4) + [region.end - 1]:
             await c.disk.restore(1, image)
@@ -221,7 +232,7 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
     for name in sorted({one.name for one in regions[1:-1]}
                        - {regions[-1].name}):
         yield ({other: data for other, data in image.items() if other != name},
-               f"node 1's file {name} is lost")
+               f"node 1's file {name} is deleted")
     one, other = regions[-3:-1]
     if one.name == other.name and \
             max(one.end, other.end) <= len(image.get(one.name, b"")):
@@ -229,16 +240,18 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
         for end in (one.end, other.end):
             data[end - 1] ^= 1
         yield ({**image, one.name: bytes(data)},
-               f"a bit flips in {one}, and one in {other}")
+               f"one bit flips in {one}, and another in {other}")
 
 
-@test("A bit that flips in the last record never becomes an entry", part="A",
+@test("A last record with a flipped bit is never accepted as an "
+      "entry", part="A",
       points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE,
-      hint="The checksum covers every byte of a record, its head included.")
+      hint="The checksum must cover every byte of a record, including its "
+           "header.")
 async def flip_at_the_end(c):
-    """A follower's last entry, stored and not committed, is damaged. That may
-    look like a torn tail: it may be cut off, or refused. It must not be
-    believed."""
+    """A follower's last entry is stored but uncommitted, and is then damaged.
+    That can look like a torn tail, so the node may drop the entry or refuse to
+    start. It must not accept the damaged entry."""
     _, _, regions = await with_entries(c, ENTRIES)
     region = regions[-1]
     image = await c.disk.image(1)
@@ -257,18 +270,18 @@ async def flip_at_the_end(c):
 
 
 # In the simulated world only: a machine's disk does not fill up on demand.
-@test("A full disk loses nothing, and says so", part="A", points=2, nodes=1,
+@test("A full disk loses no acknowledged entry", part="A", points=2, nodes=1,
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
       rule=FULL,
-      hint="await_disk_write returns DISK_FULL: nothing of it is there. Either "
-           "end the node with a sentence, or stop acknowledging, and write what "
-           "is pending in its order when there is room.")
+      hint="If await_disk_write returns DISK_FULL, nothing was written. "
+           "Either exit with an error message, or stop acknowledging and "
+           "write the pending records in order when there is free space.")
 async def full_disk(c):
-    """Commands come one behind the other, some larger than a file, and do not
-    wait for each other, while there is no room for more: none at all, or less
-    than a file, or a little more. Then all of it once more, and there is room
-    again while the node waits. Whatever was acknowledged is there when the
-    node has started anew. (Who has put room aside takes more.)"""
+    """Clients send commands without waiting for replies, and some commands are
+    larger than a log file. The disk has no free space, less than one file's
+    worth, or a little more. This is repeated, but now space is freed while the
+    node waits. After each restart, every acknowledged command must be present.
+    A store that has reserved space may accept more commands."""
     await leads(c)
     for time, room in enumerate((0, 3000, 6000, 12000) * 2):
         await c.disk.set(1, room=room, sync_us=2000)
@@ -281,8 +294,9 @@ async def full_disk(c):
             await asyncio.sleep(0.004 * c.rng.random())
         if await c.ended(1, 1.0):  # else it waits for room
             c.check(c.last_words(1),
-                    expected="a node that ends for a full disk says so",
-                    observed="it ended without a sentence")
+                    expected="a node that exits because its disk is full "
+                             "prints an error message",
+                    observed="it exited without an error message")
         elif time > 3:
             await c.disk.set(1, full=1 << 30)
             await asyncio.gather(*waiting)
@@ -294,13 +308,15 @@ async def full_disk(c):
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A sync that failed is never believed", part="A", points=2, nodes=1,
+@test("A failed sync is never treated as successful",
+      part="A", points=2, nodes=1,
       config=TIGHT, worlds=("sim",), rule=DISK, needs="serves",
-      hint="After a failed sync its bytes are gone, and the next one succeeds "
-           "without them. End the node, or write everything again.")
+      hint="A failed sync loses its data, and the next sync succeeds without "
+           "that data. Either exit, or write the data again.")
 async def failed_sync(c):
-    """The n-th sync from now fails, for n from 1 to 12. Commands that were
-    acknowledged, before and after, are there when the power has been cut."""
+    """The n-th sync fails, for n from 1 to 12. After a power failure, every
+    command that was acknowledged before or after the failed sync must be
+    present."""
     await leads(c)
     for n in range(1, 13):
         await c.disk.set(1, fail_at=n)
@@ -312,22 +328,24 @@ async def failed_sync(c):
             if any(one.outcome == "GONE" for one in pair):
                 break
         if not c.alive(1):
-            c.check(c.last_words(1), expected="a node that ends says why",
-                    observed="it ended without a sentence")
+            c.check(c.last_words(1), expected="a node that exits prints an "
+                    "error message",
+                    observed="it exited without an error message")
         await c.power_cut(1)
         await c.disk.set(1, fail_at=0)
         await back(c)
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash while it recovers, at every write and sync", part="A", points=2,
+@test("Recovery survives a crash at each of its writes and syncs",
+      part="A", points=2,
       nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL,
-      hint="Recovery may repair only what it could do twice: it may be cut "
-           "off anywhere, and then it starts from what it has left.")
+      hint="Every repair must be safe to repeat. Recovery can be interrupted "
+           "at any point, and the next start sees whatever it left on disk.")
 async def crash_in_recovery(c):
-    """The log ends in a torn record, over a few files. The node dies at the
-    n-th write, sync or end of a sync after its start, for every n up to where
-    it leads."""
+    """The log spans several files and ends in a torn record. The node crashes
+    at the n-th write, start of a sync or end of a sync after it starts, for
+    every n until it becomes the leader."""
     await leads(c)
     await write(c, commands("kept", 40, size=250))
     tried = 0
@@ -335,8 +353,10 @@ async def crash_in_recovery(c):
         await c.disk.set(1, torn_at=30)
         await c.crash_at(1, "sync", 1)
         await c.log.propose(1, f"torn {point}".encode(), SOON_S)
-        c.check(await c.ended(1), expected="a commit takes a sync",
-                observed="it was committed without one", rule=DURABLE,
+        c.check(await c.ended(1), expected="committing a command requires a "
+                                           "sync",
+                observed="the command was committed without a sync",
+                rule=DURABLE,
                 hint=SYNCED)
         for n in range(1, 1000):    # a start may write the whole log anew
             await c.disk.set(1, torn_at=c.rng.randrange(60))
@@ -345,6 +365,9 @@ async def crash_in_recovery(c):
             tried += 1
         await has_all(c, [1])
         await write(c, [f"after {point}".encode()])
-    c.check(tried >= 3, expected="a start that leads has written and synced: "
-            "a term, a vote, a no-op", observed=f"it died {tried} times")
+    c.check(tried >= 3, expected="a node writes and syncs a term, a vote and "
+                                 "a no-op between starting and becoming the "
+                                 "leader",
+            observed=f"the test found only {tried} "
+            "crash points")
     return f"{tried} crash points"

@@ -8,25 +8,27 @@ from conclave import exploration
 
 from .words import KEPT
 
-HINT = ("The steps are all that it takes, and the last proposals are below "
-        "them. `--replay` shows every frame, every proposal and its answer, "
-        "and what each coroutine waits for.")
+HINT = ("The steps are the shortest schedule found that causes the failure, "
+        "followed by the last proposals. `--replay` shows every frame, every "
+        "proposal and its reply, and what each coroutine is waiting for.")
 
 
-@exploration("Whatever breaks, disks included, what was committed stays",
+@exploration("Committed entries survive random faults, including disk faults",
              part="B", points=2, seeds=120, plan="disk",
              needs="serves", rule=KEPT, hint=HINT)
 def swarm():
-    """Lab 3's swarm, with small files and small snapshots, so that most seeds
-    compact and install; and with disks that are slow, torn, full or fail a
-    sync, nodes that crash while they recover, and power that goes out
-    everywhere. At chosen moments copies of the nodes start from synced bytes
-    alone, in a world of their own: every commit seen so far must come back."""
+    """This is lab 3's swarm test with small log files and frequent snapshots,
+    so that most seeds compact logs and install snapshots. Disks are slow, tear
+    writes, fill up or fail a sync; nodes crash during recovery; and all nodes
+    lose power at once. At random moments, copies of the nodes start from only
+    their synced data, and must recover every entry committed so far."""
 
 
-@exploration("Figure 8 with crashes on unreliable links", part="B", points=2,
+@exploration("Committed entries survive Figure 8 with crashes and unreliable "
+             "links",
+             part="B", points=2,
              seeds=120, plan="figure8-disk", needs="serves",
              rule=KEPT, hint=HINT)
 def figure8_swarm():
-    """Leaders fall just when they have got commands and passed them on to few;
-    frames are lost and doubled, crashes leave torn writes behind."""
+    """Leaders crash just after they have sent new commands to a minority.
+    Frames are lost and duplicated, and crashes leave torn writes."""

@@ -25,8 +25,9 @@ async def sit_after_fault(c: Any, *seats: int) -> List[Seat]:
     """Node 1, which may have ended itself, starts on a disk without faults;
     the seats are taken anew."""
     if not c.alive(1):
-        c.check(c.last_words(1), expected="a node that ends says why",
-                observed="it ended without a sentence", rule=DISK)
+        c.check(c.last_words(1), expected="a node that exits prints an error "
+                                          "message",
+                observed="it exited without an error message", rule=DISK)
     await c.power_cut(1)
     await c.disk.set(1, fail_at=0, full=ROOM)
     await c.start(1)
@@ -79,16 +80,18 @@ async def die_alone(c: Any, seat: Seat, term: int) -> List[Seat]:
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A vote that the disk did not take is not given", part="A", points=2,
+@test("A vote that could not be made durable is not granted",
+      part="A", points=2,
       peers=[2, 3], config=FILES, worlds=("sim",), rule=DISK,
-      hint="What a failed sync covered is gone; what found no room has still "
-           "to be written. Neither is durable because the next sync succeeds, "
-           "nor is what a start has read: sync it before you count on it.",
+      hint="A failed sync loses its data, and a write that found the disk "
+           "full still has to be done. A later successful sync makes neither "
+           "durable. Data that you read at startup may not be durable either, "
+           "so sync it before you rely on it.",
       about="term-kept")
 async def vote_on_bad_disk(c):
-    """A candidate asks while a sync fails, the disk is full, or node 1's process
-    dies, and is given an error; it asks again. If it gets the vote then, the
-    vote is there when node 1 is back."""
+    """A candidate requests a vote while a sync fails, the disk is full, or
+    node 1's process crashes, and then asks again. If it gets the vote, node 1
+    must remember that vote after a restart."""
     two, three = await sit(c, 2, 3)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
     term = 10
@@ -102,25 +105,27 @@ async def vote_on_bad_disk(c):
         else:
             await c.disk.set(1, fail_at=1 if fault == "a sync fails" else 2)
         asked = [await grants(c, two, term) for _ in range(3)]
-        c.note(f"{fault}: node 2 asks for the vote of term {term} three "
-               f"times, and gets it {sum(asked)} times")
+        c.note(f"disk fault ({fault}): node 2 requests a vote for term {term} "
+               f"three times, and it is granted {sum(asked)} times")
         two, three = await sit_after_fault(c, 2, 3)
         msg = await three.ask_vote(term, 1, 1)
         c.check(not (any(asked) and msg["granted"]),
-                expected=f"refused: node 2 has the vote of term {term}",
+                expected="the vote is refused, because node 1 voted for node "
+                         f"2 in term {term}",
                 observed="granted")
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A file whose sync failed is not counted on", part="A", points=1, nodes=1,
+@test("A new file is not used if its sync failed", part="A", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=DISK,
       needs="serves",
-      hint="A new file needs two syncs, its own and its folder's. If one fails "
-           "the file, or its name, may be gone: make it again.",
+      hint="A new file needs two syncs, one for its contents and one for the "
+           "directory. If either fails, the contents or the name may be lost, "
+           "so create the file again.",
       about="power-cut")
 async def file_on_bad_disk(c):
-    """The n-th sync from now fails, for n from 1 to 12, while a few commands
-    come that need a file each, from 1 to 4; then the power is cut."""
+    """The n-th sync fails, for n from 1 to 12, while 1 to 4 commands arrive
+    that each need a new file. Then the power fails."""
     await leads(c)
     for n in range(1, 13):
         for count in range(1, 5):
@@ -136,18 +141,21 @@ async def file_on_bad_disk(c):
             await back(c)
 
 
-@test("A vote outlives the file that it was written to", part="B", points=1,
+@test("A vote survives the removal of the file that it was written to",
+      part="B", points=1,
       peers=[2, 3], config=FILES, rule=DURABLE,
       needs="serves",
-      hint="A snapshot covers entries, not term, vote and the base's term: "
-           "write them again before the last file that holds them goes.",
+      hint="A snapshot does not contain the current term or the vote. Write "
+           "them again, with the term of the log's base, before you remove "
+           "the last file that holds them.",
       about="vote-kept")
 async def vote_outlives_its_file(c):
-    """A vote; then entries over several files, a snapshot that covers them, and
-    more entries, so that old files are removed. The node dies."""
+    """The node votes, stores entries in several files, takes a snapshot that
+    covers them, and stores more entries, so that old files are removed. Then
+    it crashes."""
     two, three = await sit(c, 2, 3)
     msg = await two.ask_vote(5)
-    c.check(msg["granted"], expected="the vote", observed="refused")
+    c.check(msg["granted"], expected="the vote is granted", observed="refused")
     data = [(5, one) for one in commands("entry", 60, size=250)]
     data[40] = (5, bytes(FILES["segment_bytes"]))   # it begins a file
     await two.give(5, 0, 0, data[:40], commit=40)
@@ -158,9 +166,10 @@ async def vote_outlives_its_file(c):
         await two.give(5, last, 5, data[last:last + 1], commit=last)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(5, 60, 5)
-    await matches(c, two, 5, 40, 5, True, "the snapshot ends with it")
+    await matches(c, two, 5, 40, 5, True, "it is the snapshot's last entry")
     c.check(not msg["granted"] and msg["term"] == 5,
-            expected="refused, in term 5: node 2 has that vote",
+            expected="the vote is refused in term 5, because node 1 voted for "
+                     "node 2",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
                      f"{msg['term']}")
 
@@ -176,15 +185,17 @@ async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A snapshot that the disk did not take is not there", part="B", points=1,
+@test("A snapshot that could not be made durable is not acknowledged",
+      part="B", points=1,
       nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT,
-      hint="When an installation fails, nothing of the transfer is worth "
-           "anything: the next chunk is answered with next_offset 0.")
+      hint="If an installation fails, discard the whole transfer, and reply "
+           "to the next chunk with next_offset 0.")
 async def install_on_bad_disk(c):
-    """The n-th sync after the last piece fails, for n from 1 to 6. The leader
-    sends that piece three times. If it is told that all is there, it is there
-    after a crash. At last a snapshot is half there when the node dies, on a disk
-    that keeps all that was written: it is removed."""
+    """The n-th sync after the last chunk fails, for n from 1 to 6, and the
+    leader sends that chunk three times. If the follower acknowledges the whole
+    snapshot, it must have the snapshot after a crash. Finally, the node
+    crashes with half a snapshot on a disk that keeps all writes, and must
+    remove the partial file."""
     two, = await sit(c, 2)
     for n in range(1, 7):
         last = 10 * n
@@ -193,17 +204,21 @@ async def install_on_bad_disk(c):
         await sends(c, two, last, 0, 50)
         await c.disk.set(1, fail_at=n)
         told = [await sends(c, two, last, 50, end) for _ in range(3)]
-        c.note(f"sync {n} fails: the last piece of a snapshot up to {last}, "
-               f"three times: it wants {told} next")
+        c.note(f"sync {n} fails; the last chunk of a snapshot up to entry "
+               f"{last} is sent three times, and the replies have next_offset "
+               f"{told}")
         two, = await sit_after_fault(c, 2)
         if max(told) >= end:
-            await matches(c, two, 3, last, 2, True, "node 1 has said that it "
-                          "holds the snapshot that ends with it", COMPACT)
+            await matches(c, two, 3, last, 2, True,
+                          "node 1 acknowledged the snapshot that ends with "
+                          "this entry", COMPACT)
     last, end = 70, len(state_of(commands("held", 70)))
     await sends(c, two, last, 0, 50)
     told_last = await sends(c, two, last, 50, end)
-    c.check(told_last == end, expected=f"on a disk that works a snapshot of "
-            f"{end} bytes arrives whole", observed=f"it wants {told_last} next")
+    c.check(told_last == end, expected="with a working disk, a snapshot of "
+                                       f"{end} bytes is received completely",
+            observed="the last reply has "
+            f"next_offset {told_last}")
     mark = beginning(commands("held", 2))
     most = await states_kept(c, mark)
     await c.disk.set(1, through=1)
@@ -222,24 +237,27 @@ async def no_snapshot(c: Any, **fault: int) -> None:
     left = [name for name, size in (await c.disk.files(1)).items()
             if size > 0 and name not in before]
     c.check(not c.alive(1) or reply != b"OK" and not left,
-            expected="an error, and no new file",
-            observed=f"{reply!r}, and {', '.join(left) or 'no new file'}")
+            expected="SNAPSHOT returns an error and leaves no new file",
+            observed=f"it returned {reply!r} and left "
+                     f"{', '.join(left) or 'no new file'}")
 
 
 SHORT = 10    # commands of which the log is not yet too long, and then is
 
 
 # In the simulated world only: a machine's disk is not full on demand.
-@test("A snapshot that finds no room is tried again later, and taken then",
+@test("A snapshot that fails on a full disk is retried when there is space",
       part="B", points=1, nodes=1, worlds=("sim",), rule=COMPACT, needs="serves",
       config={**ALONE, "segment_bytes": 65536, "snapshot_log_bytes": 4096},
-      hint="If any step fails, the last snapshot and the log are as they were, no "
-           "half file is left, and the next attempt waits for a while.")
+      hint="If any step fails, leave the previous snapshot and the log "
+           "unchanged, remove the partial file, and wait before the next "
+           "attempt.")
 async def snapshot_without_room(c):
-    """SNAPSHOT while a sync fails, and on a full disk. Then the log grows too
-    long, and for a while there is room for it, but for no snapshot. When there
-    is, one is taken within seconds. At last the snapshot's file is lost: what the
-    log lacks by then cannot be made up."""
+    """SNAPSHOT is sent while a sync fails, and again on a full disk. Then the
+    log grows too long, and for a while the disk has space for the log but not
+    for a snapshot. Once space is freed, a snapshot must be taken within
+    seconds. Finally, the snapshot file is deleted, and the node must not start
+    without the entries that it covered."""
     await leads(c)
     first = commands("first", SHORT, 300)
     await write(c, first)
@@ -258,16 +276,17 @@ async def snapshot_without_room(c):
     count = (await c.disk.counts(1)).writes - since
     c.check(count <= MANY, expected=f"at most {MANY} writes in a second in which "
             "nothing is proposed", observed=str(count))
-    if not has_ended:
+    is_timed = c.kit_at_least("1.2")    # older assignments set no time limit
+    if is_timed and not has_ended:
         await c.sleep(22_000)
     await c.disk.set(1, full=ROOM)
     if has_ended:
         await back(c)
     await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
                               for act in latest_life(c, 1)),
-                  what="a snapshot is taken when there is room",
-                  limit_s=SOON_S / 2, hint="The pause between two attempts has "
-                  "a longest one.")
+                  what="a snapshot is taken once the disk has free space",
+                  limit_s=SOON_S / 2 if is_timed else SOON_S, hint="Put an "
+                  "upper limit on the delay between two attempts.")
     await take_snapshot(c)
     await write(c, [b"behind it"])
     await c.power_cut(1)
@@ -278,13 +297,17 @@ async def snapshot_without_room(c):
         await has_all(c, [1])
 
 
-@test("A piece that was overtaken disturbs no transfer", part="B", points=1,
+@test("A delayed chunk does not disturb the current transfer",
+      part="B", points=1,
       peers=[2, 3], config=CALM, rule="docs/protocol.md, InstallSnapshot",
-      hint="Is it needed? Is it of the transfer under way, or of an older one?")
+      hint="For each chunk, check whether you need that snapshot at all, and "
+           "whether the chunk belongs to the current transfer or to an older "
+           "one.")
 async def overtaken_pieces(c):
-    """A snapshot of entries that the disk is still to take, and a crash; one of
-    entries that are in the log; then one that reaches further than 32 bits, with
-    a piece of an older one between its two."""
+    """The follower receives a snapshot of entries that it has not synced yet,
+    and crashes. It then receives a snapshot of entries that are in its log.
+    Finally it receives one whose last index needs more than 32 bits, with a
+    chunk of an older snapshot between its two chunks."""
     two, _ = await sit(c, 2, 3)
     held, far = commands("held", 9), (1 << 32) + 9
     await c.disk.set(1, sync_us=SLOW_US)
@@ -293,8 +316,10 @@ async def overtaken_pieces(c):
     await c.disk.set(1, sync_us=0)
     two, _ = await sit_again(c, 2, 3)
     c.check(msg["next_offset"] != HELD or await two.has(5, 4, 5), rule=DURABLE,
-            expected="entries 1 to 4 are there: node 1 has said that it needs no "
-                     "snapshot of them", observed="they are not")
+            expected="the log has entries 1 to 4, because node 1 replied that "
+                     "it needs no snapshot of them",
+            observed="some of these entries are "
+            "missing")
     await two.give(5, 0, 0, [(5, one) for one in held[:4]])
     data, old = state_of(held), state_of(held[:8])
     for last, part, offset, wanted in (
@@ -304,7 +329,8 @@ async def overtaken_pieces(c):
         c.check(msg["next_offset"] == wanted,
                 expected=f"next_offset {wanted}", observed=str(msg["next_offset"]))
     for _ in range(2):
-        await matches(c, two, 5, far, 5, True, "the snapshot ends with it")
+        await matches(c, two, 5, far, 5, True,
+                      "it is the snapshot's last entry")
         two, _ = await sit_again(c, 2, 3)
 
 
@@ -327,17 +353,18 @@ async def crash_among(c: Any, *tasks: Any) -> None:
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash while files of the log come and go", part="B", points=1, nodes=1,
+@test("A crash while log files are created and removed loses nothing",
+      part="B", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=KEPT,
       needs="serves",
-      hint="A disk takes in any order what no sync has put in order. A file "
-           "may go only when what makes it unneeded is durable, and nothing "
-           "may count on a file or a batch that is not.")
+      hint="Unsynced operations can reach the disk in any order. Remove a "
+           "file only after the data that replaces it is durable, and never "
+           "rely on a file or batch that is not durable yet.")
 async def crash_among_files(c):
-    """Commands of about a kilobyte, and a snapshot among them, so that files
-    are begun, filled and removed at the same time. The node dies at some write,
-    sync or end of a sync, many times, and its disk keeps what it likes of
-    what was not synced."""
+    """Commands of about a kilobyte arrive together with SNAPSHOT, so that
+    files are created, filled and removed at the same time. The node crashes
+    many times, at a random write, start of a sync or end of a sync, and its
+    disk keeps a random part of the unsynced data."""
     await leads(c)
     for number in range(ROUNDS * 7 // 4):
         await c.disk.set(1, torn=1, sync_us=2000)
@@ -366,17 +393,19 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash while the log is cut, and goes on", part="B", points=1,
+@test("A crash during compaction loses nothing while commands continue",
+      part="B", points=1,
       nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
       rule=KEPT, needs="serves",
-      hint="Until the first batch of a file is durable, the one before it must "
-           "stay, even if a snapshot covers all that there is, and the one "
-           "behind it must not be made.")
+      hint="Until the first batch of a file is durable, keep the previous "
+           "file, even if a snapshot covers the whole log, and do not create "
+           "the next file.")
 async def crash_at_the_cut(c):
-    """A snapshot covers all that there is, in a few files; when it has begun
-    its last sync, a command comes that needs a new file, or, at the one before,
-    one that does not. The node dies three syncs later, and its disk keeps what
-    it likes of what was not synced. Many times."""
+    """A snapshot covers the whole log, which spans several files. During its
+    last sync, a command arrives that needs a new file; or, during the sync
+    before that, a command that does not. The node crashes three syncs later,
+    and its disk keeps a random part of the unsynced data. This is repeated
+    many times."""
     await leads(c)
     await write(c, [b"first"])
     await c.sleep(40)

@@ -12,17 +12,16 @@ from .words import (ALONE, COMPACT, back, beginning, commands, leads,
 FILLED = 24000   # bytes of commands in one life: several files
 
 
-@test("A large state is not written again and again", part="B", points=1,
+@test("A larger state is snapshotted less often", part="B", points=1,
       nodes=1, config={**ALONE, "snapshot_log_bytes": 16384}, worlds=("sim",),
       rule=COMPACT, needs="serves",
-      hint="The larger the state, the dearer is a snapshot: take the next one "
-           "when the log has snapshot_log_bytes, and a quarter of the last "
-           "snapshot's length.")
+      hint="Snapshots of a large state are expensive. Take the next one when "
+           "the log exceeds both snapshot_log_bytes and a quarter of the last "
+           "snapshot's size.")
 async def seldom_if_large(c):
-    """The state has 256 KB at least when another 640 KB are committed. The
-    snapshots that are taken meanwhile come to no more than eight times that,
-    and are not too few.
-    """
+    """The state is at least 256 KB, and another 640 KB are committed. The test
+    counts the snapshots taken during that time: there must be at least 3 and
+    at most 20."""
     await leads(c)
     await write(c, commands("first ", 40, size=8000))
     before = sum(act.kind == SNAPSHOT for act in c.log.acts(1))
@@ -32,9 +31,11 @@ async def seldom_if_large(c):
     count = sum(act.kind == SNAPSHOT for act in c.log.acts(1)) - before
     c.check(count <= 20, expected="at most 20 snapshots of 256 KB or more "
             "while 640 KB are committed", observed=f"{count} snapshots")
-    c.check(count >= 3, expected="a snapshot when the log has a quarter of "
-            "the last one's length: 3 or more of at most 600 KB while 640 KB "
-            "are committed", observed=f"{count} snapshots")
+    c.check(count >= 3, expected="at least 3 snapshots while 640 KB are "
+                                 "committed, because one is due when the log "
+                                 "reaches a quarter of the last snapshot's "
+                                 "size (at most 600 KB)",
+            observed=f"{count} snapshots")
     return f"{count} snapshots"
 
 
@@ -57,19 +58,21 @@ async def one_life(c: Any, number: int) -> int:
 
 
 # In the simulated world only: it looks at what is not durable yet.
-@test("Files that a former life has filled go as well", part="B", points=1,
+@test("Log files from before a restart are also removed", part="B", points=1,
       nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
-      rule="labs/4-persistence/README.md, Task 8: segments that nobody needs "
-           "any"
-           "more are removed", needs="restart_from_snapshot",
-      hint="A start finds out all that the housekeeper has to know: which "
-           "files there are, and from which base on each is not needed.")
+      rule="labs/4-persistence/README.md, Task 10: segments that are no "
+           "longer needed are removed",
+      needs="restart_from_snapshot",
+      hint="Recovery must rebuild the list of log files, and for each file "
+           "the base index at which it becomes unnecessary.")
 async def former_files_go(c):
-    """Six times the log is filled, the node restarted, and the log cut behind
-    a snapshot. It does not take more and more of the disk."""
+    """Six times, the log is filled, the node is restarted, and the log is
+    compacted. Disk usage must not keep growing."""
     await leads(c)
     sizes = [await one_life(c, number) for number in range(6)]
     c.check(min(sizes[-2:]) <= max(sizes[:2]) + FILLED, node=1,
-            expected="a log that has just been cut takes about as much room "
-            "after six restarts as after two", observed="its files have "
-            + ", ".join(f"{size >> 10}" for size in sizes) + " KiB in turn")
+            expected="a newly compacted log uses about as much disk space "
+                     "after six restarts as after two",
+            observed="after each restart, "
+            "its files used "
+            + ", ".join(f"{size >> 10}" for size in sizes) + " KiB")

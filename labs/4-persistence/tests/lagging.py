@@ -20,7 +20,9 @@ SEDATE = {"heartbeat_ms": 500, "election_min_ms": 1000,
           "snapshot_chunk_bytes": 16384, "append_max_bytes": COMMAND,
           "append_window": 1}
 TASK = "labs/4-persistence/README.md, Task 14: "
-SLOW, FAST, SILENT = "takes a byte of each chunk", "takes all", "is silent"
+SLOW = "accepts one byte of each chunk"
+FAST = "accepts whole chunks"
+SILENT = "stops replying"
 
 
 def count_taken(c: Any) -> int:
@@ -70,7 +72,7 @@ class Lagger:
         self.set_pace(FAST)
         await self.seat.c.until(
             lambda: self.has == self.offered, limit_s=SOON_S, rule=COMPACT,
-            what=f"node {self.seat.id} is sent all of a snapshot")
+            what=f"node {self.seat.id} receives the whole snapshot")
 
 
 class Turn:
@@ -99,7 +101,7 @@ class Turn:
                 name = b"%d." % len(c.log.proposals)
                 await c.log.commit(name.ljust(COMMAND), among=[1])
                 self.grown += COMMAND
-        c.note(f"{self.grown // 1000} KB are committed behind entry "
+        c.note(f"{self.grown // 1000} KB are committed after entry "
                f"{self.base}; snapshot_log_bytes is {WORTH // 1000} KB")
         await c.sleep(2 * SEDATE["heartbeat_ms"])
 
@@ -109,8 +111,10 @@ class Turn:
     def check_waits(self, when: str) -> None:
         self.c.check(
             self.has_waited() or not self.is_cut(), node=1,
-            expected="node 5's transfer, which gets on, is not begun anew",
-            observed=f"{when}, node 1 took the next snapshot, and sent that")
+            expected="node 5's snapshot transfer is not restarted while it is "
+                     "making progress",
+            observed=f"{when}, node 1 took a new snapshot and sent that "
+                     "instead")
 
     async def check_cut(self) -> None:
         """The log grows to three times its size, and a little more."""
@@ -122,12 +126,16 @@ class Turn:
             await self.c.sleep(SEDATE["heartbeat_ms"])
         self.c.check(
             False, node=1, expected=f"a log of {self.grown // 1000} KB is "
-            f"cut: node 3, which has all up to entry {self.base}, is sent a "
-            "newer snapshot", observed="it is not, after "
-            f"{count_taken(self.c) - self.taken} more were taken",
-            rule=TASK + "a log that is three times as long as it should be is "
-            "cut", hint="Neither the snapshot nor the cut waits for a peer "
-            "then. What was left for a peer before is part of the log.")
+                                    "compacted, so node 3, which has the "
+                                    f"entries up to {self.base}, is sent a "
+                                    "newer snapshot",
+            observed="node 3 was sent no newer snapshot; node 1 took "
+                     f"{count_taken(self.c) - self.taken} more snapshots",
+            rule=TASK + "the log is compacted when it reaches three times its "
+                        "normal maximum size",
+            hint="At that size, neither the snapshot nor the compaction waits "
+                 "for a follower. Entries that you kept for a follower count "
+                 "toward the log's size.")
 
 
 # What may come when the next snapshot is due
@@ -145,11 +153,14 @@ async def ends_late(turn: Turn) -> None:
     await turn.one_more()
     turn.c.check(
         not turn.is_cut(), node=1,
-        expected=f"node 5 is sent the entries behind {turn.base}, the last "
-        "one of its snapshot", observed="they are cut off: it is sent the "
-        "next snapshot", rule=TASK + "leave the log as it is for the peer "
-        "that was sent the last one", hint="When a transfer has ended, the "
-        "follower needs what came behind that snapshot.")
+        expected=f"node 5 is sent the entries after {turn.base}, the last "
+                 "entry of its snapshot",
+        observed="those entries were compacted, and node 5 was sent the next "
+                 "snapshot",
+        rule=TASK + "keep the log for a follower that was sent the last "
+                    "snapshot",
+        hint="When a transfer has finished, the follower needs the entries "
+             "that follow that snapshot.")
 
 
 async def breaks_off(turn: Turn) -> None:
@@ -180,7 +191,7 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
         turn = Turn(c, two, three, five)
         await turn.grow(WORTH + COMMAND)
         if waits and turn.grown == WORTH + COMMAND:
-            turn.check_waits("unlike in a former transfer")
+            turn.check_waits("although it had waited for an earlier transfer")
         has_waited = turn.has_waited()
         waits = waits or has_waited
         await three.finish()
@@ -189,26 +200,27 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
             turn, has_waited = Turn(c, two, three, five), False
         await turn.one_more()
         if has_waited:
-            turn.check_waits("when node 3's had ended")
+            turn.check_waits("when node 3's transfer had finished")
         await event(turn)
         await turn.check_cut()
         five.pace = SLOW
 
 
 # In the simulated world only: each chunk has to be answered in time.
-@test("The next snapshot waits for the slower of two transfers, not for ever",
+@test("The next snapshot waits for the slower of two transfers, up to a limit",
       part="B", points=1, nodes=5, peers=[2, 3, 4, 5], worlds=("sim",),
       config=SEDATE, needs="send_in_chunks",
       rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
-           "snapshot while a transfer gets on",
-      hint="Several peers may be sent the snapshot at once, and one transfer "
-           "follows another. Each counts as long as its peer accepts chunks.")
+           "snapshot while a transfer is making progress",
+      hint="Several followers can receive the snapshot at once, and transfers "
+           "can follow one another. A transfer counts as active as long as "
+           "its follower accepts chunks.")
 async def two_transfers(c: Any) -> None:
-    """Two followers are sent a snapshot, and the log grows a little beyond
-    snapshot_log_bytes. One gets it all. If the next snapshot has waited so
-    far, it waits on. The other transfer goes on, ends, or breaks off;
-    or the leader is deposed, or asked for a snapshot. The log grows until it
-    is cut, and all begins again."""
+    """Two followers are sent a snapshot while the log grows slightly beyond
+    snapshot_log_bytes. One transfer finishes. If the leader has postponed its
+    next snapshot so far, it must keep doing so. Then the other transfer
+    continues, finishes or stalls; or the leader is deposed or receives
+    SNAPSHOT. The log grows until it is compacted, and the scenario repeats."""
     two, three, four, five = await sit(c, 2, 3, 4, 5)
     laggers = Lagger(three), Lagger(five)
     tasks = [asyncio.ensure_future(work) for work in (

@@ -105,7 +105,7 @@ class Leader:
         told = ", ".join(f"{name} {msg[name]}" for name in (
             "term", "granted", "success", "match_index", "next_offset", "text")
             if name in msg)
-        self.c.note(f"node 1 answers {what}: {told or 'not at all'}")
+        self.c.note(f"node 1's reply to {what}: {told or 'none'}")
         if msg["outcome"] != 0:
             return None
         self.named = max(self.named, msg["term"])
@@ -168,9 +168,11 @@ class Leader:
                     return
                 await self.c.sleep(50)
         self.c.check(it.has_ended or not self.c.alive(1), rule=INSTALL,
-                     expected=f"the snapshot up to entry {it.last} arrives: "
-                     "the disk works, and the log takes entries",
-                     observed=f"{TRIES} chunks have taken it no further")
+                     expected=f"the snapshot up to entry {it.last} is "
+                              "received, because the disk works and the log "
+                              "accepts entries",
+                     observed=f"the transfer made no progress after {TRIES} "
+                              "chunks")
 
     async def has_log(self) -> bool:
         """Whether node 1's log works: after a fault it need not."""
@@ -197,9 +199,10 @@ class Leader:
         if self.look() < last:
             await self.c.until(
                 lambda: self.look() >= last or not self.c.alive(1),
-                what=f"node 1 stores and applies all up to entry {last}",
-                limit_s=SOON_S, rule=COMPACT, hint="The machine's state, "
-                "last_applied and the log's base change together.")
+                what=f"node 1 stores and applies all entries up to {last}",
+                limit_s=SOON_S, rule=COMPACT, hint="Change the state machine, "
+                "last_applied and the log's base together, with no await_ "
+                "between them.")
 
     # What was promised
 
@@ -215,8 +218,10 @@ class Leader:
                 self.began_with = self.began_with or act.index
                 self.c.check(
                     act.head in self._states.get(act.index, ()), node=1,
-                    expected=f"the state after entry {act.index} is restored "
-                    "as it was sent or taken", observed="it has other bytes",
+                    expected=f"the restored state after entry {act.index} "
+                             "equals the snapshot that was sent or taken",
+                    observed="the restored state "
+                    "has different contents",
                     rule="docs/protocol.md, InstallSnapshot: the follower has "
                     "the first n bytes of this transfer")
             self.applied = max(self.applied, act.index)
@@ -229,21 +234,25 @@ class Leader:
             not self.stored
             or await self.two.has(self.term, self.stored, ENTRY_TERM),
             rule=rule,
-            expected=f"node 1 has all up to entry {self.stored}, in its log "
-            "or its snapshot: it has said so", observed="it has not", node=1)
+            expected=f"node 1 has all entries up to {self.stored} in its log "
+                     "or its snapshot, because it acknowledged them",
+            observed="some of these "
+            "entries are missing", node=1)
 
     async def restart(self) -> None:
         """The power fails. Node 1 starts, and has all that it has promised."""
         c = self.c
         words = "" if c.alive(1) else c.last_words(1)
-        c.check(c.alive(1) or words, expected="a node that ends says why",
-                observed="it ended without a sentence", rule=DISK)
+        c.check(c.alive(1) or words, expected="a node that exits prints an "
+                "error message",
+                observed="it exited without an error message", rule=DISK)
         await c.power_cut(1)
         await c.disk.set(1, sync_us=0, op_us=0)
         seats = await sit_or_refused(c, 2, 3)
-        c.check(seats, expected="node 1 starts from a whole snapshot, the "
-                "last one or the new one, and the log behind it", node=1,
-                observed=f"it refuses: '{c.last_words(1)}'",
+        c.check(seats, expected="node 1 starts from a complete snapshot, "
+                                "either the previous one or the new one, and "
+                                "the log after it", node=1,
+                observed=f"it refused to start: '{c.last_words(1)}'",
                 rule=DISK if self.may_end else DURABLE)
         self.two, self.three = seats
         self.may_end = False
@@ -255,13 +264,16 @@ class Leader:
         # Node 3 asks: a seat whose streams stay unused dials later each time.
         msg = await self.three.answer_to(await self.three.send_append(1))
         c.check(msg["term"] >= self.named, rule=DURABLE, node=1,
-                expected=f"term {self.named}, which an answer of node 1 has "
-                "named", observed=f"term {msg['term']} after a crash",
-                hint="Another term may begin at any await_: the one that an "
-                "answer names is durable before the answer leaves.")
+                expected=f"term {self.named}, which node 1 sent in a reply",
+                observed=f"term {msg['term']} after a crash",
+                hint="The term can change during any await_. Make sure that "
+                     "the term in a reply is durable before you send the "
+                     "reply.")
         await self.check_log(DURABLE)
         self.look()
         c.check(self.began_with >= self.taken, rule=TAKEN, node=1,
-                expected="node 1 begins with a snapshot of entry "
-                f"{self.taken} or a later one: SNAPSHOT was answered OK",
-                observed=f"it begins with that of entry {self.began_with}")
+                expected="node 1 starts from a snapshot of entry "
+                         f"{self.taken} or later, because SNAPSHOT returned "
+                         "OK",
+                observed="it started from the snapshot of entry "
+                         f"{self.began_with}")

@@ -13,23 +13,26 @@ from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
                     write)
 
 
-@test("A node opens its store, leads and commits", part="A", points=1, nodes=1,
+@test("A node opens its store, becomes the leader and commits",
+      part="A", points=1, nodes=1,
       config=ALONE, rule=GROUP,
-      hint="await_store_open begins a log where there is none, and "
-           "await_store_sync returns OK when the changes are on the disk.")
+      hint="await_store_open must start a log if there is none, and "
+           "await_store_sync must return OK once the changes are on disk.")
 async def serves(c):
-    """The simplest case: nothing fails, and nobody dies."""
+    """The simplest case: one node and no faults."""
     await leads(c)
     await write(c, commands("a", 3))
 
 
-@test("Entries outlive a crash", part="A", points=1, nodes=1, config=ALONE,
+@test("Entries survive a crash", part="A", points=1, nodes=1, config=ALONE,
       rule=DURABLE,
-      hint="await_store_open reads the log's files back, in order, into memory;"
-           " await_store_sync has put there what store_append was told.",
+      hint="await_store_sync must write the entries from store_append to the "
+           "log files, and await_store_open must read those files back into "
+           "memory in order.",
       about="power-cut")
 async def entries_survive(c):
-    """One node, three lives. Each begins with all that was promised."""
+    """One node is started three times. Each time, it must recover every
+    command that it acknowledged."""
     await leads(c)
     for life in "abc":
         await write(c, commands(life, 5))
@@ -37,14 +40,16 @@ async def entries_survive(c):
         await back(c)
 
 
-@test("A vote outlives a crash", part="A", points=2, ids=[0, 1, 2],
+@test("A vote survives a crash", part="A", points=2, ids=[0, 1, 2],
       peers=[0, 2], config=CALM,
-      rule=DURABLE, hint="await_store_sync before the vote's reply leaves.",
+      rule=DURABLE, hint="The vote must be on disk when await_store_sync "
+                         "returns, before the reply is sent.",
       about=("durable", "vote-kept"))
 async def vote_survives(c):
-    """Syncs are slow, and the node dies as soon as its vote arrives. It must
-    know it again, twice; node 0 is a node as well. The second time it is in
-    that term already: it has refused a candidate whose log is too short."""
+    """Syncs are slow, and the node crashes as soon as it has granted a vote to
+    node 0, which is a valid ID. It must remember the vote. The second time, it
+    is already in the candidate's term, because it refused a candidate with a
+    shorter log."""
     zero, two = await sit(c, 0, 2)
     await two.give(1, 0, 0, [(1, b"kept")])
     zero, two = await sit_again(c, 0, 2)
@@ -53,21 +58,23 @@ async def vote_survives(c):
         if term == 6:
             await two.ask_vote(term)
         msg = await zero.ask_vote(term, 1, 1)
-        c.check(msg["granted"], expected=f"node 0 gets the vote of term {term}",
+        c.check(msg["granted"], expected="node 1 grants its vote to node 0 in "
+                                         f"term {term}",
                 observed="refused")
         zero, two = await sit_again(c, 0, 2)
         msg = await two.ask_vote(term, 1, 1)
         c.check(not msg["granted"] and msg["term"] == term,
-                expected=f"refused, in term {term}: node 0 has that vote",
+                expected=f"the vote is refused in term {term}, because node 1 "
+                         "voted for node 0",
                 observed=f"{'granted' if msg['granted'] else 'refused'}, in "
                          f"term {msg['term']}")
 
 
-@test("A term outlives a crash", part="A", points=2, nodes=2, peers=[2],
+@test("A term survives a crash", part="A", points=2, nodes=2, peers=[2],
       config=CALM, rule=DURABLE,
-      hint="A new term is durable before any answer that names it.")
+      hint="A new term must be durable before any reply carries it.")
 async def term_survives(c):
-    """The node learns of a term from a heartbeat, answers, and dies."""
+    """The node learns a new term from a heartbeat, replies, and crashes."""
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     msg = await two.append(9)
@@ -75,60 +82,70 @@ async def term_survives(c):
     two, = await sit_again(c, 2)
     msg = await two.ask_vote(8)
     c.check(not msg["granted"] and msg["term"] == 9,
-            expected="refused: the node was in term 9",
+            expected="the request is refused, because the node was in term 9 "
+                     "before the crash",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
                      f"{msg['term']}")
 
 
-@test("What a follower has acknowledged outlives a crash", part="A", points=2,
+@test("Entries that a follower acknowledged survive a crash",
+      part="A", points=2,
       nodes=2, peers=[2], config=CALM, rule=DURABLE,
-      hint="AppendEntries is answered after await_store_sync has returned OK.",
+      hint="The entries must be on disk when await_store_sync returns OK, "
+           "before the reply to AppendEntries is sent.",
       about="term-kept")
 async def append_survives(c):
-    """Syncs are slow, and the node dies as soon as its answer arrives."""
+    """Syncs are slow, and the node crashes as soon as it has replied."""
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     last, last_term = 0, 0
     for term in (1, 1, 2):
         await two.give(term, last, last_term,
-                        [(term, b"%d.%d" % (last, n)) for n in range(4)])
+                       [(term, b"%d.%d" % (last, n)) for n in range(4)])
         last, last_term = last + 4, term
         two, = await sit_again(c, 2)
         msg = await two.append(term, last, last_term)
-        c.check(msg["success"], expected=f"entry {last} is there again: the "
-                "node had acknowledged it", observed="its log does not match "
-                f"there; it suggests {msg['conflict_index']}")
+        c.check(msg["success"], expected=f"the log has entry {last} after the "
+                                         "restart, because the node "
+                                         "acknowledged it",
+                observed="its log does not match "
+                "at that index; it replied with conflict_index "
+                f"{msg['conflict_index']}")
 
 
-@test("Entries that were cut off stay away", part="A", points=2, peers=[2, 3],
+@test("Truncated entries do not come back after a crash",
+      part="A", points=2, peers=[2, 3],
       config=CALM, rule=DURABLE,
-      hint="A truncation is a change as any other: it needs a record of its "
-           "own, or the old entries come back from the disk.")
+      hint="A truncation needs a record like any other change. Otherwise "
+           "recovery reads the old entries back from the disk.")
 async def truncation_survives(c):
-    """A new leader replaces entries 3 to 6 by one. The node dies."""
+    """A new leader replaces entries 3 to 6 with a single entry. Then the node
+    crashes."""
     two, three = await sit(c, 2, 3)
     await two.give(1, 0, 0, [(1, b"old%d" % n) for n in range(6)])
     await c.disk.set(1, sync_us=SLOW_US)
     await three.give(2, 2, 1, [(2, b"new")])
     two, three = await sit_again(c, 2, 3)
     msg = await three.append(2, 4, 1)
-    c.check(not msg["success"], expected="no entry 4: it was cut off",
-            observed="entry 4 of term 1 is back")
+    c.check(not msg["success"], expected="the log has no entry 4, because it "
+                                         "was truncated",
+            observed="entry 4 of term 1 is in the log again")
     msg = await three.append(2, 3, 2)
-    c.check(msg["success"], expected="entry 3 of term 2 is there",
-            observed="it is not")
+    c.check(msg["success"], expected="the log has entry 3 of term 2",
+            observed="the entry is missing")
     await three.give(2, 3, 2, [(2, b"newer")])
     two, three = await sit_again(c, 2, 3)
     msg = await three.append(2, 5, 1)
-    c.check(not msg["success"], expected="no entry 5",
-            observed="entry 5 of term 1 is back")
+    c.check(not msg["success"], expected="the log has no entry 5",
+            observed="entry 5 of term 1 is in the log again")
 
 
-@test("A candidate's own vote outlives a crash", part="A", points=1,
+@test("A candidate's vote for itself survives a crash", part="A", points=1,
       peers=[2, 3], config=PATIENT, rule=DURABLE)
 async def own_vote_survives(c):
-    """A candidate is killed when its first request arrives. It has voted for
-    itself, and must not vote for another in that term when it is back."""
+    """A candidate is killed as soon as it sends its first RequestVote. It has
+    voted for itself, so after the restart it must not vote for another node in
+    that term."""
     await c.disk.set(1, sync_us=SLOW_US // 4)
     two, _ = await sit(c, 2, 3)
     term = (await two.asked(Method.REQUEST_VOTE)).msg["term"]
@@ -136,14 +153,15 @@ async def own_vote_survives(c):
     await two.ask_vote(term)
 
 
-@test("A leader counts itself only once its entry is durable", part="A",
+@test("A leader counts itself only after its entry is durable", part="A",
       points=2, peers=[2, 3], config=PATIENT, rule=DURABLE,
-      hint="The leader's own match index is what await_store_sync has covered, "
-           "not the end of its log.", about="own-disk")
+      hint="The leader's own match index is the last entry that "
+           "await_store_sync has covered, not the end of its log.",
+      about="own-disk")
 async def leader_counts_itself(c):
-    """One follower acknowledges at once, the leader's own disk is slow, and the
-    leader dies as soon as it has told its client that the command is
-    committed. Two of three had to have it: the leader is one of them."""
+    """One follower acknowledges at once, the leader's disk is slow, and the
+    leader crashes as soon as it reports the command as committed. Two of the
+    three nodes must have had the entry, so the leader must have it on disk."""
     two, _ = await sit(c, 2, 3)
     await two.accept(await two.elect())
     await c.disk.set(1, sync_us=SLOW_US)
@@ -152,26 +170,32 @@ async def leader_counts_itself(c):
         made = await c.log.propose(1, b"counted", SOON_S)
     finally:
         following.cancel()
-    c.check(made.ok, expected="the command is committed: node 2 has it, and "
-            "the leader", observed=made.text or made.outcome)
+    c.check(made.ok, expected="the command commits, because node 2 and the "
+                              "leader have it",
+            observed=made.text or made.outcome)
     await c.power_cut(1)
     await c.disk.set(1, sync_us=0)  # it is the entry that we ask for, not haste
     await c.start(1)
     two, _ = await sit(c, 2, 3)
     msg = await two.append(made.term + 100, made.index, made.term)
-    c.check(msg["success"], expected=f"entry {made.index} is on node 1's disk: "
-            "without it, it was only on node 2's", observed="it is not",
+    c.check(msg["success"], expected=f"entry {made.index} is on node 1's "
+                                     "disk; otherwise only node 2 had it when "
+                                     "it was committed",
+            observed="the entry is "
+            "missing",
             rule=KEPT)
 
 
 # In the simulated world only: it counts syncs.
-@test("Many changes share a sync", part="A", points=2, nodes=3, config=BRISK,
+@test("Concurrent changes share one sync",
+      part="A", points=2, nodes=3, config=BRISK,
       worlds=("sim",), rule=GROUP, needs="serves",
-      hint="While one sync runs, gather what comes; write it all at once when "
-           "the sync is over, and let the next sync cover all of it.")
+      hint="While a sync is in progress, collect new changes. When it "
+           "completes, write them all as one batch and sync once.")
 async def group_sync(c):
-    """A sync takes 5 ms. A hundred commands come at once; then nothing does. Then
-    one comes, and heartbeats while a follower's disk makes it durable."""
+    """A sync takes 5 ms. A hundred commands arrive at once, and then the
+    cluster is idle. Finally one command arrives, followed by heartbeats while
+    a follower's slow disk syncs it."""
     leader, _ = await c.wait_for_leader(limit_s=SOON_S)
     await c.log.commit(b"first", limit_s=SOON_S)
     for node in c.ids:
@@ -179,20 +203,21 @@ async def group_sync(c):
     before = {node: await c.disk.counts(node) for node in c.ids}
     done = await asyncio.gather(*(c.log.propose(leader, one)
                                   for one in commands("c", 100)))
-    c.check(all(one.ok for one in done), expected="all are committed",
+    c.check(all(one.ok for one in done), expected="all commands are committed",
             observed=", ".join(sorted({one.outcome for one in done})))
     await has_all(c, c.ids)
     for node in c.ids:
         syncs = (await c.disk.counts(node)).syncs - before[node].syncs
         c.check(syncs <= 25, expected="at most 25 syncs for 100 commands that "
-                "came together", observed=f"{syncs} on node {node}", node=node)
+                                      "arrived together",
+                observed=f"{syncs} on node {node}", node=node)
     await c.sleep(2000)     # a store may do what is not urgent a little later
     before = {node: await c.disk.counts(node) for node in c.ids}
     await c.sleep(2000)
     for node in c.ids:
         syncs = (await c.disk.counts(node)).syncs - before[node].syncs
-        c.check(syncs == 0, expected="no sync while nothing changes: "
-                "heartbeats bring nothing new",
+        c.check(syncs == 0, expected="no sync while nothing changes, because "
+                                     "heartbeats add nothing to the store",
                 observed=f"{syncs} in 2 s on node {node}", node=node)
     node = next(one for one in c.ids if one != leader)
     await c.disk.set(node, sync_us=SLOW_US * 10)
@@ -201,7 +226,8 @@ async def group_sync(c):
     await c.disk.set(node, sync_us=0)
     await c.sleep(3000)
     syncs = (await c.disk.counts(node)).syncs - before[node].syncs
-    c.check(syncs <= 12, expected="a few syncs for one command, whoever waits "
-            "for it", observed=f"{syncs} on node {node}", node=node,
-            hint="When a caller's turn comes, a sync for others may have covered "
-                 "all that he waits for.")
+    c.check(syncs <= 12, expected="only a few syncs for one command, however "
+                                  "many callers wait for it",
+            observed=f"{syncs} on node {node}", node=node,
+            hint="Before a waiting caller writes a batch, check whether "
+                 "another caller's sync has already covered its changes.")

@@ -25,15 +25,17 @@ class Model(Leader):
         why."""
         former = self.under_way
         if it.last <= self.stored:
-            return len(it.state), 3, "node 1 holds all that it covers"
+            return len(it.state), 3, ("node 1 already has every entry that it "
+                                      "covers")
         if former and former.term == it.term and former.last > it.last:
-            return 0, 4, f"its leader sends one up to {former.last} by now"
+            return 0, 4, ("its leader has since started sending a snapshot up "
+                          f"to entry {former.last}")
         why = f"node 1 had {self.has_bytes} bytes of it"
         if it is not former:
             self.under_way, self.has_bytes = it, 0
-            why = "it begins a transfer" + (
-                f", in the place of term {former.term}'s up to entry "
-                f"{former.last}" if former else "")
+            why = "the chunk starts a new transfer" + (
+                f", which replaces the transfer from term {former.term} up to "
+                f"entry {former.last}" if former else "")
         if start == self.has_bytes:
             self.has_bytes = end
         return self.has_bytes, 5 if it is former else 4, why
@@ -47,23 +49,24 @@ class Model(Leader):
         end = min(size, start + it.chunk_bytes * (c.rng.random() < 0.9))
         msg = await self.send_bytes(it, start, end)
         c.check(msg and msg["term"] == self.term, node=1, rule=STEP.format(1),
-                expected=f"an answer in term {self.term}",
-                observed=f"term {msg['term']}" if msg else "an error, to a "
-                f"chunk of {end - start} bytes")
+                expected=f"a reply with term {self.term}",
+                observed=f"term {msg['term']}" if msg else "an error in reply "
+                f"to a chunk of {end - start} bytes")
         if it.term < self.term:
             return
         wanted, step, why = self.foresee(it, start, end)
         c.check(min(msg["next_offset"], size) == wanted, node=1,
-                expected=f"next_offset {wanted}{' or more' * (wanted == size)}"
-                f" after bytes {start} to {end} of term {it.term}'s snapshot "
-                f"up to entry {it.last}: {why}",
+                expected="next_offset "
+                         f"{wanted}{' or more' * (wanted == size)} after "
+                         f"bytes {start} to {end} of the snapshot from term "
+                         f"{it.term} up to entry {it.last}: {why}",
                 observed=str(msg["next_offset"]), rule=STEP.format(step))
         if wanted == size and it.last > self.stored:
             self.stored, self.under_way = it.last, None
             c.check(self.look() >= it.last, node=1, rule=STEP.format(6),
                     expected=f"the snapshot up to entry {it.last} is restored "
-                    "before its last chunk is answered",
-                    observed=f"the machine is at entry {self.applied}")
+                             "before the reply to its last chunk",
+                    observed=f"the state machine is at entry {self.applied}")
             if c.rng.random() < 0.5:
                 await self.restart()
 

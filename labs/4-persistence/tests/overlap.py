@@ -13,9 +13,9 @@ from .leader import ENTRY_TERM, Leader, Transfer
 from .steps import LAST_MS, STEP_MS, STEPS, begin, next_state
 from .words import CALM, INSTALL, PATIENT, stopped
 
-AT_ONCE = ("labs/4-persistence/README.md, Whose turn it is: a follower may "
-           "take a snapshot of its own, receive one, and serve two copies of "
-           "the same chunk, all at once")
+AT_ONCE = ("labs/4-persistence/README.md, Concurrency: a follower may be "
+           "taking its own snapshot, receiving another, and handling two "
+           "copies of the same chunk at the same time")
 
 
 # What may come while a snapshot is installed
@@ -88,23 +88,24 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
         await lead.restart()
     else:
         await c.disk.set(1, sync_us=0, op_us=0)
-        await lead.check_log(INSTALL + ", rule 6: what follows the snapshot's "
-                             "last entry stays")
+        await lead.check_log(INSTALL + ", rule 6: the entries after the "
+                                       "snapshot's last entry are kept")
     return bool(beside)
 
 
 # In the simulated world only: it needs a disk whose every step is slow.
-@test("Whatever comes while a snapshot is installed, each answer is true",
+@test("Replies stay correct when requests arrive during an installation",
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
       worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks",
-      hint="After each await_ the term, the log and the machine may be "
-           "others. What was found before it has to be asked again, and what "
-           "an answer shows has to be durable, whenever it came.")
+      hint="The term, the log and the state machine can change during any "
+           "await_. Repeat your checks after each one, and make sure that "
+           "everything a reply reports is durable.")
 async def any_step_overlaps(c: Any) -> str:
-    """During each operation of the disk in turn come candidates, entries that
-    reach beyond the snapshot or end before it, their commit, a copy of the
-    chunk, the next leader's snapshot, or SNAPSHOT. The node goes on, or loses
-    its power when it has answered the transfer's last chunk."""
+    """During each disk operation of an installation in turn, something else
+    arrives: RequestVote, entries that end before or after the snapshot, a
+    higher commit index, a duplicate chunk, the next leader's snapshot, or
+    SNAPSHOT. The node then continues, or loses power right after its reply to
+    the last chunk."""
     lead = await begin(c)
     tried = 0
     for event, crashes, stride in (
@@ -119,7 +120,7 @@ async def any_step_overlaps(c: Any) -> str:
                 break
         await lead.go_on()
         await lead.restart()
-    return f"{tried} moments"
+    return f"{tried} interleavings"
 
 
 async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
@@ -142,29 +143,33 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
         await c.sleep(PATIENT["heartbeat_ms"])
     term = max((frame.msg["term"] for frame in c.frames[seen:]
                 if frame.frm == 1 and "term" in (frame.msg or {})), default=0)
-    c.check(term <= it.term, node=1, expected=f"node 1 hears its leader while "
-            f"{why}", observed=f"it has stood for election, in term {term}")
+    c.check(term <= it.term, node=1, expected="node 1 treats chunks as "
+            f"messages from the leader while {why}",
+            observed=f"it started an election for term {term}")
 
 
 # In the simulated world only: it needs a slow disk, and a punctual sender.
-@test("A chunk is a sign of the leader, however long it has to wait", part="B",
+@test("A chunk resets the election timer, however long it waits for the "
+      "disk", part="B",
       points=1, peers=[2, 3], config=PATIENT, worlds=("sim",), about="silence",
-      rule="labs/4-persistence/README.md, Where others fell: a chunk is a "
-           "sign of a leader, and the disk may be slow",
+      rule="labs/4-persistence/README.md, Common mistakes: every chunk counts "
+           "as a message from the leader, even while the disk is slow",
       needs="install_in_chunks",
-      hint="Call election_heard_leader when a chunk comes, before any await_.")
+      hint="Call election_heard_leader as soon as a chunk arrives, before any "
+           "await_.")
 async def heard_while_busy(c: Any) -> None:
-    """Nothing but chunks comes, while the disk takes longer than an election
-    timeout: for a new term, for the node's own snapshot, for a chunk, for the
-    installation; or the chunk is not needed. Then chunks of a deposed leader
-    come, which are no sign."""
+    """The follower receives only chunks, while its disk takes longer than an
+    election timeout to sync a new term, take a snapshot, write a chunk or
+    install the snapshot. It also receives chunks that it does not need.
+    Finally, chunks from a deposed leader arrive, which must not reset the
+    timer."""
     lead = Leader(c)
     lead.term = 50      # node 1 may have campaigned
     await lead.sit()
     for why, chunks, ahead in (
             ("a new term is synced", 2, 2), ("it takes a snapshot", 2, 2),
-            ("a chunk is written", 3, 2), ("it installs", 1, 2),
-            ("it needs nothing of that snapshot", 2, 0)):
+            ("a chunk is written", 3, 2), ("it installs the snapshot", 1, 2),
+            ("it does not need that snapshot", 2, 0)):
         await lead.go_on()
         lead.term += why == "a new term is synced"
         it = lead.transfer(lead.top + ahead, next_state(lead), chunks)
@@ -177,7 +182,7 @@ async def heard_while_busy(c: Any) -> None:
         await repeat_chunk(lead, it, why)
         await asyncio.gather(*taking)
     await lead.two.append(lead.term + 1)
-    c.note(f"node 3 sends chunks of term {lead.term}, which is over")
+    c.note(f"node 3 sends chunks with the old term {lead.term}")
     seen = len(c.frames)
     for _ in range(5 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]):
         await lead.three.send(
@@ -186,7 +191,7 @@ async def heard_while_busy(c: Any) -> None:
         await c.sleep(PATIENT["heartbeat_ms"])
         if any(one.method == Method.REQUEST_VOTE for one in c.frames[seen:]):
             return
-    c.check(False, node=1, expected="node 1 stands for election",
-            observed="it has not, after five election timeouts",
+    c.check(False, node=1, expected="node 1 starts an election",
+            observed="it started none within five election timeouts",
             rule="labs/2-election/election.h, election_heard_leader",
-            hint="A chunk of a term that is over is no sign of a leader.")
+            hint="A chunk with an old term must not reset the election timer.")

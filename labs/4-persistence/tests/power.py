@@ -11,20 +11,22 @@ from .words import (BRISK, KEPT, SOON_S, commands, commit_all,
                     everyone_back, has_all, others, stopped)
 
 
-@test("A whole cluster restarts with all that was committed", part="A",
+@test("A whole cluster restarts with all committed entries", part="A",
       points=2, nodes=3, config=BRISK, rule=KEPT, needs="serves")
 async def all_restart(c):
-    """Three nodes lose their power at the same moment, twice."""
+    """Three nodes lose power at the same moment, twice."""
     for time in "ab":
         await commit_all(c, commands(time, 5), limit_s=SOON_S)
         await c.power_cut()
         await everyone_back(c, f"after {time}")
 
 
-@test("A leader restarts, and then a follower", part="A", points=1, nodes=3,
+@test("A restarted leader and a restarted follower both catch up",
+      part="A", points=1, nodes=3,
       config=BRISK, rule=KEPT, needs="serves")
 async def one_restarts(c):
-    """Each misses what is committed meanwhile, and catches up."""
+    """Each node misses the commands that are committed while it is down, and
+    must catch up."""
     for name in ("leader", "follower"):
         done = await c.log.commit(f"before the {name}".encode())
         chosen = done.node if name == "leader" else others(c, done.node)[0]
@@ -33,11 +35,11 @@ async def one_restarts(c):
         await everyone_back(c, f"after the {name}")
 
 
-@test("Rolling restarts, while commands are committed", part="A", points=1,
+@test("Commands keep committing during rolling restarts", part="A", points=1,
       nodes=3, config=BRISK, rule=KEPT, needs="serves")
 async def rolling_restarts(c):
-    """One node after the other is killed and started; the client never
-    stops."""
+    """The nodes are killed and restarted one after another, while a client
+    keeps proposing commands."""
     done: List[Any] = []
 
     async def client() -> None:
@@ -56,12 +58,13 @@ async def rolling_restarts(c):
     await everyone_back(c, "last")
 
 
-@test("A partition and a crash at the same time", part="A", points=1, nodes=5,
+@test("Committed entries survive a partition combined with crashes",
+      part="A", points=1, nodes=5,
       config=BRISK, rule=KEPT, needs="serves")
 async def partition_and_crash(c):
-    """The leader and one more are cut off with a command that cannot be
-    committed. The rest commits, and loses its power. Then the cut-off ones
-    lose theirs, and all is healed."""
+    """The leader and one follower are partitioned with a command that cannot
+    commit. The other nodes commit more commands and lose power. Then the two
+    partitioned nodes lose power, and the partition heals."""
     old = (await c.log.commit(b"shared")).node
     side = [old, others(c, old)[0]]
     rest = others(c, *side)
@@ -75,12 +78,13 @@ async def partition_and_crash(c):
     await everyone_back(c, "whole again")
 
 
-@test("A majority that loses its power at once still has what it committed",
+@test("A majority that loses power at once keeps its committed entries",
       part="A", points=3, nodes=5, config=BRISK, rule=KEPT,
       needs="serves")
 async def majority_power(c):
-    """Only three of five are there to commit, so each of the three holds it.
-    They lose their power as soon as the last answer arrives."""
+    """Only three of five nodes are available, so all three must store each
+    committed entry. They lose power as soon as the client has its last
+    reply."""
     leader = (await c.log.commit(b"by five")).node
     for time in "ab":
         few = others(c, leader)[:2] if time == "a" else others(c, leader)[2:]
@@ -95,15 +99,16 @@ async def majority_power(c):
         await has_all(c, c.ids)
 
 
-@test("Whenever the power fails, every commit that was seen comes back",
+@test("Every acknowledged commit survives a power failure at any moment",
       part="A", points=3, nodes=3, config=BRISK, rule=KEPT, seeds=6,
       needs="serves",
-      hint="A sync that was under way when a change was made does not cover "
-           "it: await_store_sync waits for one that began later.",
+      hint="A sync that was already in progress when a change was made does "
+           "not cover that change. await_store_sync must wait for a sync that "
+           "starts later.",
       about="durable")
 async def power_cuts(c):
-    """Clients propose without pause; at three moments that the seed draws, all
-    nodes lose their power."""
+    """Clients propose commands continuously. At three random moments, all
+    nodes lose power."""
     for round_number in range(3 if c.proxy.name == "sim" else 2):
         leader = (await c.log.commit(b"round %d" % round_number)).node
         cut_after = c.rng.randrange(1, 30)
@@ -126,12 +131,14 @@ async def power_cuts(c):
     await everyone_back(c, "in the end")
 
 
-@test("Figure 8 with crashes, on links that lose", part="A", points=4, nodes=5,
+@test("Logs agree after Figure 8 with crashes and lossy links",
+      part="A", points=4, nodes=5,
       config=BRISK, rule=KEPT, seeds=4, needs="serves")
 async def crashing_leaders(c):
-    """Leaders take a command, and are killed before or after they have passed
-    it on; nodes come back when too few are left. Messages are lost, late and
-    out of order. In the end all must agree, and nothing be missing."""
+    """Leaders accept a command and are killed before or after they replicate
+    it. Nodes restart when too few are running. Messages are lost, delayed and
+    reordered. At the end, all nodes must agree, and no committed entry may be
+    missing."""
     await c.link("*", "*", loss=0.1, jitter_ms=5, reorder=(0.2, 30))
     tasks = []
     for number in range(16 if c.proxy.name == "sim" else 4):
@@ -150,5 +157,6 @@ async def crashing_leaders(c):
     await c.heal()
     await everyone_back(c, "in the end")
     for made in await asyncio.gather(*tasks):
-        c.check(made.outcome, expected=f"an answer to {made.shown}: committed, "
-                "lost, or not taken", observed=made.text)
+        c.check(made.outcome, expected=f"a reply to {made.shown} that reports "
+                                       "it as committed, lost or rejected",
+                observed=made.text)

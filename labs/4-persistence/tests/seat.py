@@ -34,11 +34,12 @@ class Seat(conclave.Seat):
                              leader=self.id, last_included_index=last,
                              last_included_term=last_term, offset=offset,
                              done=done, data=data)
-        self.c.note(f"node {self.id}, leading term {term}, sends bytes "
+        self.c.note(f"node {self.id}, the leader of term {term}, sends bytes "
                     f"{offset} to {offset + len(data)} of a snapshot up to "
-                    f"entry {last}{', the last ones' if done else ''}: "
-                    + ("has it" if msg["next_offset"] == HELD else
-                       f"wants {msg['next_offset']} next")
+                    f"entry {last}{' (the last chunk)' if done else ''}: "
+                    + ("node 1 does not need "
+                       "it" if msg["next_offset"] == HELD else
+                       f"next_offset {msg['next_offset']}")
                     + f", term {msg['term']}")
         return msg
 
@@ -52,10 +53,10 @@ class Seat(conclave.Seat):
             if msg["next_offset"] >= len(data):
                 return
             self.c.check(not done and msg["next_offset"] == offset + len(part),
-                         expected=f"next_offset {offset + len(part)}: what "
-                                  "follows this chunk" if not done else
-                                  "next_offset after the last chunk is the "
-                                  f"state's length, {len(data)}, or more",
+                         expected=f"next_offset {offset + len(part)}, the end "
+                                  "of this chunk" if not done else
+                                  "next_offset after the last chunk is at "
+                                  f"least the state's length, {len(data)}",
                          observed=str(msg["next_offset"]),
                          rule="docs/protocol.md, InstallSnapshot")
 
@@ -90,8 +91,10 @@ class Seat(conclave.Seat):
             if request.method != Method.REQUEST_VOTE:
                 return request
             await self.accept(request)
-        raise Failure("a leader: the votes that it lacked were granted",
-                      f"node {self.node} sent sixty requests for votes")
+        raise Failure("the node becomes the leader, because it was granted "
+                      "the votes that it needed",
+                      f"node {self.node} sent sixty RequestVote messages "
+                      "instead")
 
     async def follow(self) -> None:
         """Says yes for ever."""
@@ -131,7 +134,8 @@ async def sit_or_refused(c: Any, *seats: int) -> List[Seat]:
     except Failure:
         if not await c.ended(1, 1.0):
             raise
-    c.check(c.last_words(1), expected="a node that does not start says why",
-            observed="it ended without a sentence", rule=DAMAGE)
-    c.note(f"node 1 refuses: {c.last_words(1)}")
+    c.check(c.last_words(1), expected="a node that refuses to start prints an "
+                                      "error message",
+            observed="it exited without an error message", rule=DAMAGE)
+    c.note(f"node 1 refuses to start: {c.last_words(1)}")
     return []

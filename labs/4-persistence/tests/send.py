@@ -30,14 +30,15 @@ async def lead_with_snapshot(c: Any, seats: Sequence[Seat] = ()
     made = await asyncio.gather(*(c.log.propose(1, one, SOON_S)
                                   for one in LED))
     c.check(all(one.ok for one in made),
-            expected="node 2's word makes a majority",
+            expected="the commands commit, because node 1 and node 2 are a "
+                     "majority",
             observed=", ".join(sorted({one.outcome for one in made})))
     await take_snapshot(c)
     return three, sorted(made, key=lambda one: one.index), following
 
 
-NOT_SENT = ("await_snapshot_send is for peers whose next index is at or below "
-            "store_base_index().")
+NOT_SENT = ("Call await_snapshot_send for a peer whose next index is at or "
+            "below store_base_index().")
 
 
 async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
@@ -50,9 +51,9 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
             return frame
         if frame.method == Method.APPEND_ENTRIES:
             await seat.reply(frame, success=False, conflict_index=1)
-    c.check(False, expected="InstallSnapshot for a follower whose next entry "
-            f"is in the snapshot, from byte {wanted} on",
-            observed="200 other requests", rule=COMPACT, hint=hint)
+    c.check(False, expected=f"InstallSnapshot from byte {wanted}, because the "
+                            "follower's next entry has been compacted",
+            observed="200 other requests were sent", rule=COMPACT, hint=hint)
 
 
 def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
@@ -64,31 +65,35 @@ def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
             expected="at most snapshot_chunk_bytes in a chunk",
             observed=f"{len(msg['data'])} bytes")
     c.check(msg["data"] == state[start:end],
-            expected=f"bytes {start} to {end} of the machine's state after "
-                     f"entry {last}", observed="other bytes",
-            hint="A piece is of the snapshot that it names: not of the file "
-                 "around the state, nor of a newer one in its place.")
+            expected=f"bytes {start} to {end} of the state after entry {last}",
+            observed="the chunk has different "
+            "contents",
+            hint="A chunk must come from the snapshot that it names. Do not "
+                 "send the file's header, or bytes from a newer snapshot that "
+                 "replaced the file.")
     c.check(msg["done"] == (end == len(state)),
-            expected="done in the piece that ends the state alone",
+            expected="done is set in the last chunk, and in no other",
             observed=f"done is {msg['done']} at byte {end}")
     return end
 
 
-@test("A leader sends its snapshot piece by piece, as it is asked to",
+@test("A leader sends the snapshot chunks that the follower asks for",
       part="B", points=2, peers=[2, 3], config=CHUNKS, rule=INSTALL,
-      hint="The reply's next_offset decides where the next chunk begins.")
+      hint="The reply's next_offset determines where the next chunk starts.")
 async def send_in_chunks(c):
-    """A follower has nothing. It takes the chunks one by one, forgets what it
-    had in the middle, and wants it again; once more when there is a newer
-    snapshot. There is another one when it answers the last chunk. Then it goes
-    on with the log behind what it has."""
+    """An empty follower accepts chunks one by one, then discards them and asks
+    for the start again. It does so again after the leader has taken a newer
+    snapshot. The leader takes yet another snapshot before the reply to the
+    last chunk. It must then continue with the entries after the snapshot that
+    the follower has."""
     three, led, following = await lead_with_snapshot(c)
     have, forgot, last = b"", 0, 0
     try:
         for _ in range(100):
             frame = await next_chunk(
-                c, three, len(have), "Node 3 says with next_offset what it "
-                "wants next, be it less than before." if forgot else NOT_SENT)
+                c, three, len(have),
+                "Send the chunk at node 3's next_offset, even if that is "
+                "lower than before." if forgot else NOT_SENT)
             end = check_piece(c, frame.msg, led)
             if frame.msg["last_included_index"] != last:
                 have, last = b"", frame.msg["last_included_index"]
@@ -97,7 +102,7 @@ async def send_in_chunks(c):
             done = frame.msg["done"] and len(have) == end
             if len(have) > PIECE and forgot < 2:
                 have, forgot, done = b"", forgot + 1, False
-                c.note("node 3 has forgotten what it had of the snapshot")
+                c.note("node 3 discards the chunks that it has received")
                 if forgot == 2:
                     led.append(await c.log.propose(1, bytes(PIECE - 4),
                                                    SOON_S))
@@ -108,8 +113,10 @@ async def send_in_chunks(c):
             await three.reply(frame, next_offset=len(have))
             if done:
                 break
-        c.check(forgot == 2 and done, expected="a whole snapshot, begun anew",
-                observed=f"{len(have)} bytes, and then not the ones wanted")
+        c.check(forgot == 2 and done, expected="the leader restarts the "
+                "transfer and sends the whole snapshot",
+                observed=f"node 3 received {len(have)} bytes, and then chunks "
+                         "that it had not asked for")
         made = asyncio.ensure_future(c.log.propose(1, b"one more", SOON_S))
         for _ in range(LATE):
             frame = await three.asked()
@@ -122,10 +129,13 @@ async def send_in_chunks(c):
             else:
                 last = max(last, await three.accept(frame))
         else:
-            c.check(False, expected=f"entries behind {last}, the last one "
-                    "that node 3 has", observed=f"{LATE} other requests",
-                    hint="*match_index is the last entry of the snapshot that "
-                         "was sent. There may be a newer one by now.")
+            c.check(False, expected="AppendEntries with the entries after "
+                                    f"{last}, node 3's last entry",
+                    observed=f"{LATE} other requests were "
+                    "sent",
+                    hint="Set *match_index to the last entry of the snapshot "
+                         "that you sent. The current snapshot may be newer by "
+                         "now.")
         await three.accept(frame)
         await made
     finally:
@@ -147,12 +157,14 @@ async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
             break
     c.check(frame.msg["term"] != later
             or frame.method != Method.INSTALL_SNAPSHOT,
-            expected=f"no chunk in term {later}, which node 2 leads",
-            observed="node 1 sent one", node=1,
-            rule="labs/4-persistence/README.md, Task 14: stop when you lead "
-                 "no longer",
-            hint="A read of the disk is an await_: send in the term for which "
-                 "the transfer was begun, if you still lead it.")
+            expected=f"node 1 sends no chunk with term {later}, in which node "
+                     "2 is the leader",
+            observed="node 1 sent a chunk with that term", node=1,
+            rule="labs/4-persistence/README.md, Task 14: stop when you are no "
+                 "longer the leader",
+            hint="The term can change while you read the chunk from disk. "
+                 "Send it with the term in which the transfer started, and "
+                 "only if you are still the leader in that term.")
 
 
 async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
@@ -161,28 +173,33 @@ async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
     frame = await next_chunk(c, three)
     later = frame.msg["term"] + 100
     await three.asked_on.reply(frame, term=later, next_offset=next_offset)
-    c.note(f"node 3 answers in term {later}, with next_offset {next_offset}")
+    c.note(f"node 3 replies with term {later} and next_offset {next_offset}")
     for _ in range(LATE):
         frame = await three.asked()
         if frame.msg["term"] > later:
             return
         c.check(frame.method != Method.INSTALL_SNAPSHOT,
-                expected="no more of the snapshot from a leader that was "
-                         f"told of term {later}",
-                observed=f"another piece, in term {frame.msg['term']}")
-    c.check(False, expected=f"a campaign in a term above {later}",
-            observed=f"{LATE} requests of earlier terms")
+                expected="the leader stops sending chunks after it learns of "
+                         f"term {later}",
+                observed="it sent another chunk, with term "
+                         f"{frame.msg['term']}")
+    c.check(False, expected="node 1 starts an election for a term above "
+                            f"{later}",
+            observed=f"it sent {LATE} requests with earlier terms")
 
 
-@test("A higher term in the answer to a snapshot deposes the leader", part="B",
+@test("A higher term in a reply to InstallSnapshot deposes the "
+      "leader", part="B",
       points=1, peers=[2, 3], config=CHUNKS,
       rule="Raft paper, Figure 2, Rules for Servers, All Servers 2",
-      hint="election_saw_term(answer.term), as after every other call.",
+      hint="Call election_saw_term(answer.term), as you do after every other "
+           "call.",
       about="steps-down")
 async def deposed_by_chunk(c):
-    """A follower that is sent a snapshot is in a later term, and says so,
-    with any offset. Node 1 must campaign in a term above that: it leads no
-    more. At last another leader's heartbeat comes while it reads a chunk."""
+    """A follower replies to a chunk with a higher term and various offsets.
+    Node 1 must step down, and later start an election above that term.
+    Finally, another leader's heartbeat arrives while node 1 reads a chunk from
+    disk."""
     two, three = await sit(c, 2, 3)
     _, _, following = await lead_with_snapshot(c, (two, three))
     try:
@@ -193,13 +210,14 @@ async def deposed_by_chunk(c):
         following.cancel()
 
 
-@test("A transfer that broke off is begun anew", part="B", points=1,
+@test("An interrupted transfer is restarted", part="B", points=1,
       peers=[2, 3], config=CHUNKS, rule=INSTALL,
-      hint="Whatever a failed call leaves behind, the next transfer begins "
-           "with what the follower wants: offset 0 if nobody knows better.")
+      hint="After a failed call, continue from the offset that the follower "
+           "asks for. If you do not know it, start at offset 0.")
 async def transfer_broken_off(c):
-    """The follower's stream breaks in the middle of a transfer, and the
-    follower has lost what it had: it must get every byte from the first."""
+    """The stream to the follower breaks in the middle of a transfer, and the
+    follower loses the chunks that it had. It must receive the whole snapshot
+    from the start."""
     three, _, following = await lead_with_snapshot(c)
     try:
         for _ in range(2):
@@ -218,9 +236,10 @@ async def transfer_broken_off(c):
                 if frame.msg["done"]:
                     break
             await three.reply(frame, next_offset=len(have))
-        c.check(frame.msg["done"] and have, expected="all of the snapshot",
-                observed=f"{len(have)} bytes and no end: the last request was "
-                         f"for offset {frame.msg['offset']}")
+        c.check(frame.msg["done"] and have, expected="node 3 receives the "
+                "whole snapshot",
+                observed=f"it received {len(have)} bytes but no final chunk; "
+                         f"the last request had offset {frame.msg['offset']}")
     finally:
         following.cancel()
 
@@ -230,32 +249,36 @@ async def check_pause(c: Any, three: Seat, answer: str) -> None:
     """
     clock = asyncio.get_event_loop().time
     end, count, most = clock() + 0.5, 0, 3 * 500 // CHUNKS["heartbeat_ms"]
-    c.note(f"node 3 answers each chunk with {answer}")
+    c.note(f"node 3 replies to each chunk with {answer}")
     while clock() < end and count <= most:
-        frame = await next_chunk(c, three, hint="Only a next_offset at the "
-                                 "state's end or beyond ends a transfer.")
+        frame = await next_chunk(c, three, hint="A transfer is complete only "
+                                 "when next_offset is at or beyond the end of "
+                                 "the state.")
         count += 1
         if answer == "an error":
             await three.asked_on.reply(frame, outcome=FAILED, text="no room")
         else:
             await three.reply(frame, next_offset=max(
                 0, frame.msg["offset"] - (answer == "a lower offset")))
-    c.check(count <= most, expected=f"at most {most} pieces in 0.5 s, at a "
-            f"heartbeat interval of {CHUNKS['heartbeat_ms']} ms",
-            observed=f"more, when each is answered with {answer}")
+    c.check(count <= most, expected=f"at most {most} chunks in 0.5 s, with a "
+                                    "heartbeat interval of "
+                                    f"{CHUNKS['heartbeat_ms']} ms",
+            observed=f"more chunks were sent when each reply had {answer}")
 
 
-@test("A follower that takes no piece is not pressed", part="B", points=1,
+@test("A leader slows down when a follower accepts no chunks",
+      part="B", points=1,
       peers=[2, 3], rule=INSTALL, config=CHUNKS,
-      hint="An answer that takes a transfer no further is no reason to hurry: "
-           "wait for about a heartbeat interval before the next piece.")
+      hint="If a reply makes no progress, wait for about one heartbeat "
+           "interval before you send the next chunk (docs/protocol.md, "
+           "InstallSnapshot).")
 async def patient_sender(c):
-    """A follower wants a piece again and again, or earlier bytes, or answers
-    with errors: at the first piece, and at the last."""
+    """A follower keeps asking for the same chunk, asks for earlier bytes, or
+    replies with errors. It does so at the first chunk and at the last."""
     three, led, following = await lead_with_snapshot(c)
     try:
-        await check_pause(c, three, "its own offset")
-        for answer in "its own offset", "a lower offset", "an error":
+        await check_pause(c, three, "the chunk's own offset")
+        for answer in "the chunk's own offset", "a lower offset", "an error":
             frame = await whole_snapshot(c, three, led)
             await three.reply(frame, next_offset=frame.msg["offset"])
             await check_pause(c, three, answer)
@@ -272,8 +295,8 @@ async def whole_snapshot(c: Any, three: Seat, led: List[Any]) -> Any:
         if frame.msg["done"]:
             return frame
         await three.reply(frame, next_offset=end)
-    c.check(False, expected="all of a snapshot",
-            observed=f"{LATE} pieces, no end")
+    c.check(False, expected="node 3 receives a whole snapshot",
+            observed=f"{LATE} chunks were sent, but no final chunk")
 
 
 async def follow_to_its_end(two: Seat) -> None:
@@ -312,16 +335,17 @@ async def send_after_fault(c: Any, n: int, led: List[Any]) -> bool:
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("A chunk is of the snapshot that it names, whatever becomes of the file",
+@test("A chunk matches the snapshot that it names, even if the file changes",
       part="B", points=1, peers=[2, 3], config=CHUNKS, worlds=("sim",),
       rule=INSTALL, needs="send_in_chunks",
-      hint="Which snapshot would a read of the file give now: after the "
-           "rename, after a step that has failed? A node that cannot know "
-           "ends with a sentence.")
+      hint="Keep track of which snapshot the file holds after the rename, and "
+           "after each step that can fail. If the node cannot determine that, "
+           "it must exit with an error message.")
 async def sends_what_it_names(c):
-    """A follower takes a byte of each chunk, while the leader takes the next
-    snapshot on a slow disk. Then the n-th operation of the leader's disk
-    fails, for every n of a snapshot and the first chunks after it."""
+    """A follower accepts one byte of each chunk while the leader takes the
+    next snapshot on a slow disk. Then the n-th operation of the leader's disk
+    fails, for every operation of a snapshot and of the first chunks after
+    it."""
     three, led, following = await lead_with_snapshot(c)
     try:
         led.append(await c.log.propose(1, b"one more", SOON_S))

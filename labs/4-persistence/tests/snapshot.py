@@ -26,23 +26,25 @@ def check_restored(c: Any, node: int) -> None:
     """The latest life began with a snapshot."""
     first = next(iter(latest_life(c, node)), None)
     c.check(first is not None and first.kind == RESTORE,
-            expected=f"node {node} begins with its snapshot: what the snapshot "
-                     "covers is gone from the log",
-            observed="it began with "
+            expected=f"node {node} starts from its snapshot, because the "
+                     "entries that it covers have been compacted",
+            observed="it started by applying "
             + (f"entry {first.index}" if first else "nothing"), rule=COMPACT,
-            node=node, hint="await_snapshot_open restores the machine; "
-                            "store_compact has cut the log behind it.")
+            node=node, hint="await_snapshot_open must restore the state "
+                            "machine from the snapshot, because store_compact "
+                            "has dropped the entries that it covers.")
 
 
-@test("A node starts from its snapshot and the log behind it", part="B",
+@test("A node restarts from its snapshot and the entries after it", part="B",
       points=2, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
-      hint="The snapshot's file is durable under its name (sync, rename, sync "
-           "of the folder) before store_compact; at the start the machine is "
-           "restored first, then the rest of the log is applied.",
+      hint="Make the snapshot durable (sync, rename, sync the directory) "
+           "before you call store_compact. At startup, restore the state "
+           "machine first, and then apply the rest of the log.",
       about="durable")
 async def restart_from_snapshot(c):
-    """Twenty commands, a snapshot, five more, and the power fails. Then with
-    nothing behind the snapshot."""
+    """The node commits twenty commands, takes a snapshot, commits five more,
+    and loses power. It then restarts again with no entries after the
+    snapshot."""
     await leads(c)
     await write(c, commands("before", 20))
     await take_snapshot(c)
@@ -55,12 +57,13 @@ async def restart_from_snapshot(c):
         await take_snapshot(c)
 
 
-@test("One snapshot after the other", part="B", points=1, nodes=1,
+@test("Concurrent and repeated snapshots are taken correctly",
+      part="B", points=1, nodes=1,
       config=ALONE, rule=COMPACT, needs="serves")
 async def twice_in_a_row(c):
-    """Two at once, and one that is asked for after a command, while they are
-    taken; then one with nothing between; a restart after each turn. What the disk
-    holds does not pile up."""
+    """Two snapshots are requested at once, and a third after another command.
+    A fourth is requested when nothing has changed. The node restarts after
+    each round. Files must not accumulate."""
     await leads(c)
     await c.disk.set(1, sync_us=SLOW_US // 10)
     sizes = []
@@ -72,32 +75,38 @@ async def twice_in_a_row(c):
         taken = len(latest_life(c, 1))
         await take_snapshot(c)
         c.check(len(latest_life(c, 1)) == taken, rule=TAKEN,
-                expected="OK at once: nothing has been applied since the last "
-                         "snapshot", observed="the same state is written again")
+                expected="SNAPSHOT returns OK at once, because nothing has "
+                         "been applied since the last snapshot",
+                observed="the same state was written "
+                "again")
         await c.power_cut(1)
         sizes.append(len(await c.disk.files(1)))
         await back(c)
         await has_promised(c, 1)
     c.check(sizes[-1] <= sizes[1] + 2, expected="old snapshots are removed",
-            observed=f"{sizes[-1]} files after six turns, {sizes[1]} after two")
+            observed=f"{sizes[-1]} files after six rounds, and {sizes[1]} "
+                     "after two")
 
 
 async def snapshot_taken(c: Any) -> bool:
     """SNAPSHOT to a node that may die of it: whether it lives, and has taken one."""
     reply = await snapshot_soon(c, 0)
     c.check(not c.alive(1) or reply == b"OK", expected="a snapshot is taken",
-            observed=f"SNAPSHOT is answered {reply!r}")
+            observed=f"SNAPSHOT returned {reply!r}")
     return c.alive(1)
 
 
 # In the simulated world only: it counts syncs.
-@test("A start does not count on a snapshot that it has only read", part="B",
+@test("A node does not assume that the snapshot it finds at startup is "
+      "durable", part="B",
       points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves",
-      hint="The last process may have died before it synced the snapshot's name. "
-           "Sync the folder before the log is cut behind that snapshot.")
+      hint="The previous process may have crashed before it synced the "
+           "snapshot's name. Sync the directory before you compact the log "
+           "for that snapshot.")
 async def die_twice(c):
-    """The process dies alone at the n-th sync of a snapshot, for every n; then
-    the power fails as one of the first syncs of the next process ends."""
+    """The process crashes at the n-th sync of a snapshot, for every n, and its
+    unsynced writes stay in the cache. Then the power fails at the end of one
+    of the restarted node's first syncs."""
     await leads(c)
     for count in range(5, 300):
         await write(c, [b"alone %d" % count])
@@ -115,16 +124,17 @@ async def die_twice(c):
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash anywhere in a snapshot loses nothing", part="B", points=2,
+@test("A crash at any point of a snapshot loses nothing", part="B", points=2,
       nodes=1, config=ALONE, worlds=("sim",), rule=KEPT,
       needs="serves",
-      hint="First the new file is durable, then its name, then the log is cut. "
-           "At each point a start must find one of the two whole, and must "
-           "not apply what the snapshot has already.")
+      hint="Make the new file durable, then its name, and then compact the "
+           "log. After a crash at any point, either the old or the new "
+           "snapshot must be complete, and entries that it covers must not be "
+           "applied again.")
 async def crash_in_snapshot(c):
-    """The node dies at the n-th write, sync or end of a sync after SNAPSHOT was
-    asked for, for every n up to where it is taken. At last its disk keeps all: a
-    half snapshot is removed."""
+    """The node crashes at the n-th write, start of a sync or end of a sync
+    after SNAPSHOT, for every n until the snapshot is complete. Finally its
+    disk keeps all writes, and the node must remove a partial snapshot."""
     await leads(c)
     mark = beginning(commands("write 1.", 2))
     died = 0
@@ -141,9 +151,9 @@ async def crash_in_snapshot(c):
             await has_promised(c, 1)
             if taken:
                 break
-    c.check(died >= 3, expected="a snapshot is written, and synced",
-            observed=f"{died} crash points in all of it",
-            hint="A file and its name need a sync each.")
+    c.check(died >= 3, expected="a snapshot is written and synced",
+            observed=f"taking a snapshot had only {died} crash points",
+            hint="The file's contents and its name each need a sync.")
     most = await states_kept(c, mark)
     await c.disk.set(1, through=1)
     for n in 1, 2:      # the first sync may be that of an empty file's name
@@ -156,14 +166,15 @@ async def crash_in_snapshot(c):
     return f"{died} crash points"
 
 
-@test("A snapshot that is damaged is not believed", part="B", points=2,
+@test("A damaged snapshot is detected", part="B", points=2,
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
-      hint="The file needs a checksum over all of it. The log behind it does "
-           "not have what it covers, so there is nothing to start from.",
+      hint="A checksum must cover the whole file. The entries that the "
+           "snapshot covers are no longer in the log, so the node cannot "
+           "start without it.",
       about="snapshot-equal")
 async def damaged_snapshot(c):
-    """A bit flips in the file that SNAPSHOT has made. The node refuses, or has
-    all it promised from elsewhere."""
+    """A bit flips in the snapshot file. The node must refuse to start, or
+    recover every acknowledged command from somewhere else."""
     await leads(c)
     await write(c, commands("kept", 12))
     before = await c.disk.image(1)
@@ -172,8 +183,9 @@ async def damaged_snapshot(c):
     image = await c.disk.image(1)
     region = max(changed(before, image), key=lambda one: one.end - one.start,
                  default=None)
-    c.check(region, expected="a snapshot changes what is durable",
-            observed="the disk is as it was", rule=COMPACT)
+    c.check(region, expected="taking a snapshot changes the durable contents "
+                             "of the disk",
+            observed="the disk is unchanged", rule=COMPACT)
     count = region.end - region.start
     spots = range(0, count, 7) if c.proxy.name == "sim" else [0, count // 2]
     for at in spots:
@@ -184,7 +196,7 @@ async def damaged_snapshot(c):
         if sentence:
             rest = sentence.replace(region.name, "")
             c.check(region.name in sentence and re.search(r"\d", rest),
-                    expected="a sentence that names the file "
+                    expected="an error message that names the file "
                              f"{region.name} and an offset",
                     observed=f"'{sentence}'")
             continue
@@ -192,15 +204,15 @@ async def damaged_snapshot(c):
         await c.power_cut(1)
 
 
-@test("Logs stay under their bound", part="B", points=1, nodes=3, config=TIGHT,
+@test("Disk usage stays bounded", part="B", points=1, nodes=3, config=TIGHT,
       rule=COMPACT, needs="serves",
-      hint="The log's size is watched (store_log_bytes); behind a snapshot the "
-           "log's files go, and so do old snapshots.",
+      hint="Watch store_log_bytes. After a snapshot, remove the log files "
+           "that it covers, and older snapshots.",
       about="leader-append-only")
 async def logs_stay_bounded(c):
-    """Over thirty times the bound is committed, by whoever leads. Each node's
-    disk holds a few snapshots and a short log, all the time, beside what it had
-    put aside at first."""
+    """More than thirty times snapshot_log_bytes is committed. Apart from the
+    space that it reserved at the start, each node's disk must hold only a few
+    snapshots and a short log."""
     leader = (await c.log.commit(b"first")).node
     await has_all(c, c.ids)
     await c.sleep(100)
@@ -220,8 +232,9 @@ async def logs_stay_bounded(c):
     # Who is behind all the time may be sent each snapshot by the leader.
     have = [node for node in c.ids if any(act.kind in (SNAPSHOT, RESTORE)
                                           for act in c.log.acts(node))]
-    c.check(have == list(c.ids), expected="every node takes snapshots, or is "
-            "sent them", observed=f"only {have} did")
+    c.check(have == list(c.ids), expected="every node takes or receives a "
+                                          "snapshot",
+            observed=f"only nodes {have} did")
     await c.power_cut()
     await everyone_back(c, "again")
     for node in c.ids:
@@ -237,13 +250,15 @@ async def comes_under(c: Any, node: int, most: int, stored: int) -> None:
         return seen[0] <= most
 
     try:
-        await c.until(is_under, what=f"at most {most >> 10} KiB on a disk: two "
-                      f"snapshots of at most {STATE >> 10} KiB, a log that is "
-                      f"compacted at {BOUND >> 10} KiB, and what was there "
-                      "before", limit_s=SOON_S)
+        await c.until(is_under, what=f"at most {most >> 10} KiB on a disk: "
+                                     f"two snapshots of at most {STATE >> 10} "
+                                     "KiB, a log that is compacted at "
+                                     f"{BOUND >> 10} KiB, and the space used "
+                                     "at the start",
+                      limit_s=SOON_S)
     except Failure as failure:
-        failure.observed = (f"{seen[0] >> 10} KiB on node {node}, and they "
-                            f"stay, after {stored >> 10} KiB of commands")
+        failure.observed = (f"node {node} keeps using {seen[0] >> 10} KiB "
+                            f"after {stored >> 10} KiB of commands")
         raise
 
 
@@ -272,23 +287,25 @@ async def caught_up(c: Any, node: int, name: str) -> None:
     await c.log.commit(name.encode(), among=others(c, node))
     await has_all(c, c.ids)
     c.check(any(act.kind == RESTORE for act in c.log.acts(node)),
-            expected=f"node {node}, which needs entries that are gone, gets a "
-                     "snapshot", observed="it never did", rule=COMPACT)
+            expected=f"node {node} receives a snapshot, because the entries "
+                     "that it needs were compacted",
+            observed="it never restored a snapshot",
+            rule=COMPACT)
     for one in c.ids:
         await has_promised(c, one)
 
 
-@test("A follower that lags behind the log gets a snapshot", part="B",
+@test("A follower that needs compacted entries receives a snapshot", part="B",
       points=2, nodes=3, config=SMALL, rule=COMPACT,
       needs="serves")
 async def lagging_follower(c):
-    """A follower misses commands that the others have compacted. It
-    gets the snapshot in pieces, and loses its power soon after."""
+    """A follower misses commands that the other nodes then compact. It
+    receives the snapshot in chunks, and loses power soon afterward."""
     lagging = await leave_behind(c)
     await c.heal()
     await caught_up(c, lagging, "healed")
     await c.settle()
-    c.check(len(was_sent(c, lagging)) > 3, expected="pieces of at most "
+    c.check(len(was_sent(c, lagging)) > 3, expected="chunks of at most "
             f"{SMALL['snapshot_chunk_bytes']} bytes",
             observed=f"{len(was_sent(c, lagging))} InstallSnapshot requests")
     await c.restart(lagging)
@@ -298,8 +315,8 @@ async def lagging_follower(c):
 @test("A new node with an empty disk catches up", part="B", points=1, nodes=3,
       config=SMALL, start=False, rule=COMPACT, needs="serves")
 async def new_node(c):
-    """Two of three run, commit and compact. Then the third starts for the
-    first time."""
+    """Two of three nodes commit commands and compact their logs. Then the
+    third starts for the first time."""
     await c.start(1)
     await c.start(2)
     await commit_all(c, commands("early ", 20, size=60), among=[1, 2])
@@ -311,13 +328,14 @@ async def new_node(c):
     await caught_up(c, 3, "all three")
 
 
-@test("A transfer survives the deaths of both its ends", part="B", points=1,
+@test("A snapshot transfer survives crashes of the follower and the leader",
+      part="B", points=1,
       nodes=3, config={**SMALL, "snapshot_chunk_bytes": 40}, rule=COMPACT,
       needs="serves")
 async def death_in_transfer(c):
-    """Every message takes a while. In the middle of a transfer the follower
-    dies, and starts; later its leader does, so that the next one has to begin
-    anew."""
+    """All messages are delayed. The follower restarts in the middle of a
+    transfer. Later the leader restarts, so the next leader has to start the
+    transfer again."""
     lagging = await leave_behind(c)
     await c.partition(list(c.ids))
     await c.link("*", "*", delay_ms=8)
@@ -326,21 +344,24 @@ async def death_in_transfer(c):
         await c.until(lambda: len(was_sent(c, lagging)) > count + 4
                       or any(one.kind == RESTORE
                              for one in c.log.acts(lagging)),
-                      what="a snapshot is under way", limit_s=SOON_S)
+                      what="a snapshot transfer is in progress",
+                      limit_s=SOON_S)
         sent = was_sent(c, lagging)
         await c.restart(lagging if victim == "follower" else sent[-1].frm)
     await c.heal()
     await caught_up(c, lagging, "healed")
 
 
-@test("Snapshots and commands go on while one is sent", part="B", points=1,
+@test("Commands and snapshots continue during a transfer", part="B", points=1,
       nodes=3, config={**SMALL, "snapshot_chunk_bytes": 40}, rule=COMPACT,
       needs="serves",
-      hint="A transfer belongs to one snapshot: when there is a newer one, "
-           "either finish with the old one's bytes or begin anew.")
+      hint="A transfer belongs to one snapshot. If you take a newer one, "
+           "either finish with the old snapshot's bytes or restart the "
+           "transfer.")
 async def snapshot_in_transfer(c):
-    """While a follower gets a snapshot piece by piece, the leader commits and
-    takes the next ones; the follower is asked for one too."""
+    """While a follower receives a snapshot in chunks, the leader commits
+    commands and takes more snapshots. The follower is also asked to take
+    one."""
     lagging = await leave_behind(c)
     await c.partition(list(c.ids))
     await c.link("*", "*", delay_ms=4)
@@ -349,7 +370,8 @@ async def snapshot_in_transfer(c):
         await c.until(lambda: len(was_sent(c, lagging)) > count + 4
                       or any(one.kind == RESTORE
                              for one in c.log.acts(lagging)),
-                      what="a snapshot is under way", limit_s=SOON_S)
+                      what="a snapshot transfer is in progress",
+                      limit_s=SOON_S)
         done = await c.log.commit(b"meanwhile %d" % turn,
                                   among=others(c, lagging))
         await take_snapshot(c, done.node)
@@ -358,18 +380,20 @@ async def snapshot_in_transfer(c):
     await caught_up(c, lagging, "healed")
 
 
-@test("A follower catches up though commands go on", part="B", points=1,
+@test("A follower catches up while commands keep arriving", part="B", points=1,
       nodes=3, config={**BRISK, "snapshot_log_bytes": 40000,
                        "snapshot_chunk_bytes": 1000, "append_window": 1,
                        "append_max_bytes": 8000}, worlds=("sim",),
       rule=COMPACT, needs="serves",
-      hint="If each new snapshot takes the place of the one that is being sent, "
-           "a transfer never ends. Let the next one wait while a transfer gets "
-           "on, and keep the log behind the snapshot that was sent.")
+      hint="If each new snapshot replaces the one that is being sent, the "
+           "transfer never finishes. Postpone the next snapshot while a "
+           "transfer is making progress, and keep the entries after the "
+           "snapshot that you sent.")
 async def catches_up_under_load(c):
-    """A follower has missed 60 KB. While it is sent the snapshot the log grows
-    by more than snapshot_log_bytes, and so on until it has caught up. A command
-    is as long as the leader's chunks."""
+    """A follower has missed 60 KB of commands. During the transfer, the log
+    grows by more than snapshot_log_bytes, and it keeps growing until the
+    follower has caught up. Each command is as large as one of the leader's
+    chunks."""
     lagging = await leave_behind(c)
     rest = others(c, lagging)
     await commit_all(c, commands("much ", 40, size=1500), among=rest)
@@ -385,7 +409,7 @@ async def catches_up_under_load(c):
         done = await c.log.commit((b"%05d" % turn).ljust(size), among=rest)
         if any(act.index >= done.index - 5 for act in c.log.acts(lagging)):
             return f"caught up after {turn} commands"
-    c.check(False, expected=f"node {lagging} is sent a snapshot, and then the "
-            "log behind it, while commands are committed",
-            observed="it has not caught up after 1000 commands, "
-            f"{len(was_sent(c, lagging))} pieces of snapshots were sent")
+    c.check(False, expected=f"node {lagging} receives a snapshot and then the "
+                            "entries after it, while commands keep committing",
+            observed="it had not caught up after 1000 commands; "
+                     f"{len(was_sent(c, lagging))} snapshot chunks were sent")

@@ -18,9 +18,9 @@ LAST_MS = 35_000  # of virtual time: a node with many steps is not tried longer
 FILE = CALM["segment_bytes"]
 LARGE = 1150_000  # bytes of a state that is not synced at once
 LARGE_CHUNKS = 12  # all but the last are more than a megabyte
-ANY_STEP = ("labs/4-persistence/README.md, Task 10: if any step fails, the "
-            "last snapshot and the log are as they were, and no half file is "
-            "left")
+ANY_STEP = ("labs/4-persistence/README.md, Task 11: if any step fails, the "
+            "previous snapshot and the log are unchanged, and no partial file "
+            "remains")
 
 Fault = Dict[str, Any]
 
@@ -69,8 +69,11 @@ async def take_at_last(lead: Leader) -> None:
     for _ in range(3):
         if await lead.snapshot() or not await lead.has_log():
             return
-    lead.c.check(False, expected="a snapshot is taken: the disk works, and "
-                 "the log takes entries", observed="three errors", rule=TAKEN)
+    lead.c.check(False, expected="a snapshot is taken, because the disk works "
+                                 "and the log accepts entries",
+                 observed="SNAPSHOT returned an "
+                 "error three times",
+                 rule=TAKEN)
 
 
 async def restart_at_once(lead: Leader, is_taken: bool) -> None:
@@ -86,8 +89,8 @@ async def restart_at_once(lead: Leader, is_taken: bool) -> None:
     await c.disk.set(1, through=0)
     await lead.restart()
     c.check(not left or lead.began_with >= last, rule=ANY_STEP, node=1,
-            expected="a snapshot that is not taken leaves no file",
-            observed=f"{', '.join(left)} holds its state")
+            expected="a failed snapshot leaves no file",
+            observed=f"{', '.join(left)} still holds its state")
 
 
 async def failed_take(lead: Leader, fault: Fault, then: str) -> None:
@@ -193,20 +196,21 @@ async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("Whichever step of a snapshot fails, nothing else is harmed", part="B",
+@test("A failure at any step of a snapshot damages nothing else", part="B",
       points=1, peers=[2, 3], config={**CALM, "snapshot_log_bytes": 1 << 20},
       worlds=("sim",), rule=ANY_STEP, needs="install_in_chunks",
-      hint="Every function of disk.h can fail, a removal too. What do memory "
-           "and the folder say afterwards, of the last snapshot and of a "
-           "transfer? A failed sync of the folder takes along every name that "
-           "was not durable, whoever has made it.")
+      hint="Every function in disk.h can fail, including removal. After a "
+           "failure, check that your state in memory still matches the files, "
+           "both for the previous snapshot and for a transfer. A failed sync "
+           "of the directory loses every name that was not durable, including "
+           "names that other coroutines created.")
 async def any_step_fails(c):
-    """A follower takes a snapshot, or is sent one, and the n-th operation of
-    its disk fails, for every n; or two in a row, or the disk is full. Then it
-    is restarted, or asked again, or the transfer goes on. It may answer with
-    errors or end itself; what it says must be so, and it must start again.
-    The same for the operations of a start, and for a sync of the folder that
-    the log and a snapshot share."""
+    """A follower takes or receives a snapshot, and the n-th disk operation
+    fails, for every n; or two fail in a row, or the disk is full. Then the
+    node is restarted or asked again, or the transfer continues. The node may
+    reply with errors or exit, but its replies must be true and it must be able
+    to restart. The same applies to the operations at startup, and to a sync of
+    the directory that the log and a snapshot share."""
     lead = await begin(c)
     await lead.go_on()
     takes = await count_of(lead, "operations", lead.snapshot())
@@ -240,17 +244,18 @@ async def any_step_fails(c):
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
-@test("No sync of a large snapshot fails unnoticed", part="B", points=1,
+@test("No failed sync of a large snapshot goes unnoticed", part="B", points=1,
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), rule=DISK, needs="install_in_chunks",
-      hint="The last sync of a file does not make up for an earlier one that "
-           "has failed, nor does your sync of the folder for the log's.")
+      hint="A successful last sync of a file does not make up for an earlier "
+           "one that failed. Likewise, your sync of the directory does not "
+           "make up for a failed one that the log started.")
 async def large_on_bad_disk(c):
-    """A state of more than a megabyte is taken, and then installed. The n-th
-    sync fails, for every n but the last two, which a small state has as well.
-    The transfer goes on, and then the power fails. Before, a sync of the
-    folder fails that the log and a snapshot share; here the log has no old
-    files to use again."""
+    """A snapshot of more than a megabyte is taken, and then installed. The
+    n-th sync fails, for every n except the last two, which small snapshots
+    also have. The transfer continues, and then the power fails. Before that, a
+    sync of the directory that the log and a snapshot share fails, at a time
+    when the log has no old files to reuse."""
     lead = await begin(c)
     for after_ms in BESIDE_MS:
         await beside_the_log(lead, after_ms, 1000 * STEP_MS,

@@ -29,15 +29,15 @@ PAST_TAIL = 110    # entries: more than may stay behind a snapshot (snapshot.h)
 
 DURABLE = ("Raft paper, Figure 2, State: persistent state is updated on stable "
            "storage before responding to RPCs")
-KEPT = ("Leader Completeness (Raft paper, Figure 3): what was committed stays, "
-        "whoever loses power")
-TAIL = ("labs/4-persistence/README.md, Part A: what a crash has torn was never "
-        "promised; everything before it was")
-DAMAGE = ("labs/4-persistence/README.md, Part A: what was durable and is not "
-          "whole any more ends the node, with the file and the offset")
-FULL = ("labs/4-persistence/README.md, Part A: on a full disk nothing that was "
-        "acknowledged is lost")
-DISK = "handout/runtime/disk.h: what a failed sync covered is gone"
+KEPT = ("Leader Completeness (Raft paper, Figure 3): committed entries "
+        "survive any power failure")
+TAIL = ("labs/4-persistence/README.md, Part A: recovery drops a torn tail and "
+        "keeps everything before it")
+DAMAGE = ("labs/4-persistence/README.md, Part A: if durable data is damaged, "
+          "the node exits and reports the file and the offset")
+FULL = ("labs/4-persistence/README.md, Part A: a full disk loses nothing that "
+        "was acknowledged")
+DISK = "handout/runtime/disk.h: a failed sync loses the data that it covered"
 GROUP = ("handout/raft/store.h, await_store_sync: one sync covers all changes "
          "made before it")
 COMPACT = "Raft paper, section 7 (Log compaction)"
@@ -52,7 +52,8 @@ async def leads(c: Any, node: int = 1, limit_s: float = SOON_S) -> None:
     async def confirmed() -> bool:
         return await c.log.confirm(node) == "OK"
 
-    await c.until(confirmed, what=f"node {node} leads", limit_s=limit_s,
+    await c.until(confirmed, what=f"node {node} becomes the leader",
+                  limit_s=limit_s,
                   rule="Raft paper, section 5.2 (Leader election)")
 
 
@@ -60,8 +61,9 @@ async def write(c: Any, commands: Iterable[bytes], node: int = 1) -> None:
     """Proposes one after the other to the leader, which must take them."""
     for command in commands:
         made = await c.log.propose(node, command, SOON_S)
-        c.check(made.ok, expected=f"node {node}, which leads, commits "
-                f"{made.shown}", observed=made.text or made.outcome)
+        c.check(made.ok, expected=f"node {node}, the leader, commits "
+                                  f"{made.shown}",
+                observed=made.text or made.outcome)
 
 
 async def leads_again(c: Any, node: int = 1) -> None:
@@ -91,12 +93,12 @@ def check_known(c: Any) -> None:
     for node in c.nodes:
         for act in c.log.applied(node):
             c.check(not act.size or act.head in known,
-                    expected="what is applied is what was proposed, byte for "
-                             "byte",
+                    expected="applied entries equal the proposed commands, "
+                             "byte for byte",
                     observed=f"node {node} applied {act.head!r} at index "
-                             f"{act.index}, which nobody has proposed",
-                    node=node, hint="A record counts only if its checksum "
-                                    "says so.")
+                             f"{act.index}, which no client proposed",
+                    node=node, hint="Accept a record only if its checksum is "
+                                    "correct.")
 
 
 def commands(prefix: str, count: int, size: int = 0) -> List[bytes]:
@@ -155,7 +157,7 @@ async def snapshot_soon(c: Any, wait_s: float) -> Any:
     try:
         return await client.cmd("SNAPSHOT", timeout_s=SOON_S)
     except Exception as failure:
-        c.check(not c.alive(1), expected="an answer to SNAPSHOT",
+        c.check(not c.alive(1), expected="a reply to SNAPSHOT",
                 observed=str(failure))
 
 
@@ -164,16 +166,18 @@ async def nothing_left(c: Any, mark: bytes, most: int) -> None:
     async def is_so() -> bool:
         return await states_kept(c, mark) <= most
 
-    await c.until(is_so, what="the half snapshot that a crash has left is removed",
-                  rule="labs/4-persistence/README.md, Task 11: remove what a crash "
-                       "has left half done", limit_s=SOON_S)
+    await c.until(is_so, what="the partial snapshot file left by the crash is "
+                              "removed",
+                  rule="labs/4-persistence/README.md, Task 11: remove any "
+                       "partial files that a crash left behind",
+                  limit_s=SOON_S)
 
 
 async def ledger(c: Any, node: int) -> Tuple[int, int]:
     """How many commands a node's machine has entered, and their digest."""
     reply = await c.cmd(node, "LEDGER")
     c.check(isinstance(reply, list) and len(reply) == 2,
-            expected="LEDGER is answered by two numbers", observed=repr(reply))
+            expected="LEDGER returns two numbers", observed=repr(reply))
     return reply[0], reply[1] & _MASK
 
 
@@ -184,7 +188,7 @@ async def has_book(c: Any, node: int, book: Sequence[bytes], why: str) -> None:
 
 async def has_promised(c: Any, node: int) -> None:
     """A node's machine comes to be that of all commands that take effect."""
-    await _has(c, node, c.log.commands, "all that was promised")
+    await _has(c, node, c.log.commands, "all acknowledged commands")
 
 
 async def _has(c: Any, node: int, wanted: Callable[[], Sequence[bytes]],
@@ -197,14 +201,15 @@ async def _has(c: Any, node: int, wanted: Callable[[], Sequence[bytes]],
         return seen[0] == (len(book), digest_of(book))
 
     try:
-        await c.until(is_so, what=f"node {node}'s machine: {why}",
+        await c.until(is_so, what=f"the state machine of node {node} holds "
+                                  f"{why}",
                       limit_s=SOON_S)
     except Failure as failure:
         count = len(wanted())
         failure.observed = (f"its ledger holds {seen[0][0]} commands, not "
                             f"{count}" if seen[0][0] != count else
-                            "its ledger holds as many commands, but not the "
-                            "same in the same order")
+                            "its ledger holds the right number of commands, "
+                            "but their contents or order differ")
         raise
 
 
@@ -222,14 +227,18 @@ async def take_snapshot(c: Any, node: int = 1) -> None:
     held = c.log.reached(node)
     reply = await c.cmd(node, "SNAPSHOT", timeout_s=SOON_S)
     c.check(reply == b"OK", expected=f"node {node} takes a snapshot",
-            observed=f"it answered {reply!r}", rule=COMPACT, node=node)
+            observed=f"it returned {reply!r}", rule=COMPACT, node=node)
     last = max((act.index for act in latest_life(c, node)
                 if act.kind in (SNAPSHOT, RESTORE)), default=0)
-    c.check(last >= held, expected=f"SNAPSHOT is answered OK when a snapshot "
-            f"has entry {held}, which was applied before",
-            observed=f"node {node}'s last one ends with entry {last}",
-            rule=TAKEN, node=node, hint="While another one is being taken, wait "
-            "for it, and then take one of what it lacks.")
+    c.check(last >= held, expected="SNAPSHOT returns OK only when a snapshot "
+                                   f"covers entry {held}, which was already "
+                                   "applied",
+            observed=f"the latest snapshot of node {node} ends with entry "
+                     f"{last}",
+            rule=TAKEN, node=node, hint="If a snapshot is already being "
+                                        "taken, wait for it, and then take "
+                                        "another if more entries have been "
+                                        "applied.")
 
 
 # Clusters
@@ -245,7 +254,7 @@ async def commit_all(c: Any, wanted: Iterable[bytes], **where: Any) -> None:
 
 async def commit_past_tail(c: Any, name: str, among: Sequence[int]) -> None:
     """Commits more entries than may stay in a log behind a snapshot."""
-    c.note(f"nodes {list(among)} commit {PAST_TAIL} commands more")
+    c.note(f"nodes {list(among)} commit {PAST_TAIL} more commands")
     with c.story.quiet():
         await asyncio.gather(*(c.log.commit(one, among=among)
                                for one in commands(name, PAST_TAIL)))

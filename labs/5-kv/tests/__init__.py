@@ -17,8 +17,8 @@ LAB = Lab(
     title="Lab 5: A key-value store", hours="10-14",
     parts={"A": "the state machine: commands, versions, expiry, snapshots",
            "B": "writes go through the log",
-           "C": "reads are linearizable, and cost no entry",
-           "D": "sessions: at most once, whatever fails"})
+           "C": "reads are linearizable and need no log entry",
+           "D": "sessions: each request executes at most once"})
 
 # In the order of the parts.
 FILES = (state, drawn, expiry, writes, clocks,

@@ -8,15 +8,17 @@ from .words import (BRISK, EXPIRY, HOUR_MS, STATE, Lead, equal_states,
                     lead_of, leader, others, same_place, says)
 
 
-@test("What has expired never comes back, whoever leads", part="B", points=1,
+@test("An expired key never comes back after a change of leader",
+      part="B", points=1,
       nodes=3, config=BRISK, worlds=("sim",), clocks={1: 3.0},
       needs="sets_and_gets", rule=EXPIRY,
-      hint="Nobody's clock is asked when an entry is applied, nor when a state "
-           "is read: the time is that of the latest entry.")
+      hint="Do not read a clock when you apply an entry or read the state. "
+           "The state's time is the timestamp of the latest entry.")
 async def never_comes_back(c):
-    """Node 1 leads, for its clock runs three times as fast as the others': a key
-    goes early. Then another node leads, by whose clock it should still be there.
-    Later node 1 has been away for 20 s, is sent a snapshot, and leads at once."""
+    """Node 1 becomes the leader because its clock runs three times as fast as
+    the others, and a key expires early. Then another node becomes the leader,
+    by whose clock the key would still exist. Later, node 1 is down for 20 s,
+    receives a snapshot, and immediately becomes the leader."""
     first = await leader(c)
     await says(c, first, b"OK", "SET", "mortal", "x", "PX", 1800)
     await c.sleep(700)
@@ -42,13 +44,13 @@ async def never_comes_back(c):
     await says(c, second, None, "GET", "mortal", rule=EXPIRY)
 
 
-@test("A lock holds for as long as it was given", part="B", points=1, nodes=3,
+@test("A lock is held for its full time to live", part="B", points=1, nodes=3,
       config=BRISK, worlds=("sim",), needs="sets_and_gets", rule=EXPIRY,
-      hint="A clock on the wall may be wrong, and may jump. What has passed since "
-           "the last entry, kv_now_ms() knows.")
+      hint="A wall clock can be wrong and can jump. Use kv_now_ms(), which "
+           "adds the time since the last entry to the state's time.")
 async def lock_holds(c):
-    """The wall clocks of all but the leader are a minute slow, and the leader dies.
-    Later the next one's jumps, ahead and back."""
+    """The followers' wall clocks are a minute slow, and the leader crashes.
+    Later the new leader's wall clock jumps forward and backward."""
     first = await leader(c)
     for other in c.ids:
         if other != first:
@@ -67,14 +69,15 @@ async def lock_holds(c):
         await says(c, second, None, "GET", "lock", rule=EXPIRY)
 
 
-@test("Replicas whose clocks differ hold the same", part="B", points=2,
+@test("Replicas with different clocks have the same state", part="B", points=2,
       nodes=3, config=BRISK, start=False, needs="sets_and_gets", rule=STATE,
-      hint="When a key goes is decided once, by the leader's stamp in the "
-           "entry.", about="snapshot-equal")
+      hint="Compute a key's expiry once, from the leader's timestamp in the "
+           "entry.",
+      about="snapshot-equal")
 async def clocks_differ(c):
-    """One node's clock is an hour ahead, one an hour behind. Keys with an
-    expiry are written while the leaders change; then all take a snapshot after
-    the same entry, byte for byte the same."""
+    """One node's clock is an hour fast, and another's is an hour slow. Keys
+    with an expiry are written while the leader changes. Then all nodes take a
+    snapshot at the same entry, and the snapshots must be identical."""
     for node, offset in zip(c.ids, (0, HOUR_MS, -HOUR_MS)):
         await c.start(node, wall_offset_ms=offset)
     led = set()
@@ -90,6 +93,6 @@ async def clocks_differ(c):
         await says(c, lead, b"stays", "GET", f"{turn}", rule=EXPIRY)
         led |= {one, lead.node}
         await c.start(one, wall_offset_ms=c.rng.choice([0, HOUR_MS, -HOUR_MS]))
-    c.note(f"nodes {sorted(led)} have led")
+    c.note(f"nodes {sorted(led)} have been the leader")
     await leader(c)
     await equal_states(c)

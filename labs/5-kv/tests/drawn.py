@@ -52,7 +52,7 @@ class Drawn:
         client.close()
         self.model.answered(self.c.now_ms())
         for words, reply in zip(commands, replies):
-            self.c.note(f"of one packet: {describe(words)} -> "
+            self.c.note(f"pipelined: {describe(words)} -> "
                         f"{describe_reply(reply)}")
         for words, reply in zip(commands, replies):
             self.judge(words, reply)
@@ -86,9 +86,9 @@ class Drawn:
         is_done = watched == self.versions(keys)
         self.c.check(
             isinstance(replies, list) if is_done else replies is None,
-            expected="EXEC is done: the watched keys have their versions"
+            expected="EXEC runs, because the watched keys are unchanged"
             if is_done else
-            "EXEC is answered by nil: a watched key has another version",
+            "EXEC returns nil, because a watched key has changed",
             observed=describe_reply(replies), node=self.node, rule=COMMANDS)
         for words, reply in zip(commands, replies or ()):
             self.judge(words, reply)
@@ -102,35 +102,39 @@ class Drawn:
         wanted = self.model.answer(words)
         error = str(reply) if isinstance(reply, RespError) else ""
         rule, hint = self.why(words, wanted, reply) if is_new else (
-            ONCE, "Of each session the last request done is known, and its "
-            "own answer: no other one's of the same entry.")
+            ONCE,
+            "For each session, remember the last request executed and only "
+            "its own reply, not the replies to other commands in the same "
+            "entry.")
         if (wanted == "NOSESSION") != error.startswith("NOSESSION"):
             rule, hint = BOUND, (
-                "Who has written nothing for the longest is forgotten. A read "
-                "is no write, nor is a request that is told KV_OLD_SEQUENCE.")
+                "Evict the session whose last write is the oldest. A request "
+                "that returns KV_OLD_SEQUENCE does not count as a write.")
         self.c.check(
             is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
-            expected=f"{describe(words)} is answered by {in_words(wanted)}",
-            observed=f"node {self.node} answered {describe_reply(reply)}")
+            expected=f"{describe(words)} returns {in_words(wanted)}",
+            observed=f"node {self.node} returned {describe_reply(reply)}")
 
     def why(self, words: Words, wanted: Any, reply: Any) -> Why:
         """Whose rule a wrong answer breaks."""
         if words[0] == "SESSION":
-            return VERSIONS, "A session's number is a version, the next one."
+            return VERSIONS, "A new session's number is the next version."
         if self.was_left_out:
-            return COMMANDS, ("EXEC was refused: all commands that hang on "
-                              "its KV_CHECK are left out, a KV_CHECK among "
-                              "them too.")
+            return COMMANDS, ("EXEC was refused, so all commands that depend "
+                              "on its KV_CHECK must be skipped, including any "
+                              "other KV_CHECK among them.")
         if self.is_restored:
-            return STATE, ("The node has started again since. What does its "
-                           "snapshot leave out, what does it count anew?")
+            return STATE, ("The node has restarted since the last check. Look "
+                           "for state that your snapshot omits, or a counter "
+                           "that restarts from zero.")
         if self.model.gone and words[0] in READS:
             return EXPIRY, (f"{' and '.join(self.model.gone)} had expired. "
-                            "Any read that finds the time come puts it into "
-                            "the log.")
+                            "Every kind of read must put the time into the "
+                            "log when it finds that an expiry has passed.")
         if words[0] == "GETM" and wanted and isinstance(reply, list) and \
                 reply[0] == wanted[0]:
-            return VERSIONS, "Every write takes the next number, reads none."
+            return VERSIONS, ("Every write takes the next version, and reads "
+                              "take none.")
         return COMMANDS, None
 
     async def look(self, first: int) -> None:
@@ -166,7 +170,9 @@ class Drawn:
             # Not its last request again: kits before 1.2 did not say whether
             # that counts when it comes to who is forgotten.
             old = self.request_of(held[0], -1)
-            packet = [old, ("REQ", held[0], old[2] + 2, "GET", "a")]
+            packet = [old]
+            if self.c.kit_at_least("1.3"):  # says that a read is no request
+                packet.append(("REQ", held[0], old[2] + 2, "GET", "a"))
             if self.rng.random() < 0.3:
                 await self.send(packet)
                 await self.restart()
@@ -203,14 +209,14 @@ async def drawn(c: Any) -> Drawn:
     return Drawn(c, one, await version_of(c, one, "who leads", b"?") - 1)
 
 
-@test("Whatever is asked together, each command does what it says", part="A",
+@test("Random pipelined commands behave as specified", part="A",
       points=3, nodes=1, config=ALONE, worlds=("sim",), seeds=4,
       needs="sets_and_gets", rule=COMMANDS)
 async def any_commands(c):
-    """Packets of up to six drawn commands on three keys, with numbers of up to
-    64 bits and times to live; the node starts again in between, or time
-    passes; and transactions, of which some are refused. A model says what each
-    is answered."""
+    """The client sends batches of up to six random commands on three keys,
+    with 64-bit numbers and expiries, and transactions of which some are
+    refused. Between batches, the node restarts or time passes. Every reply is
+    compared with a model."""
     one = await drawn(c)
     for turn in range(10):
         for _ in range(c.rng.randint(1, 4)):

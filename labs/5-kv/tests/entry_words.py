@@ -9,7 +9,7 @@ from conclave import BadBytes, Reader
 FORMAT = 2
 _OPS = {1: "GET", 2: "MGET", 3: "EXISTS", 4: "TTL", 5: "DBSIZE", 16: "SET",
         17: "DEL", 18: "INCRBY", 19: "APPEND", 20: "CAS", 21: "EXPIRE",
-        22: "CHECK", 32: "a new session", 33: "the time"}
+        22: "CHECK", 32: "a new session", 33: "a timestamp"}
 _INCRBY = 18
 # The fields that a command may have, in their order, each by its bit.
 _FIELDS = [(1, "session", "u64"), (1, "sequence", "u64"),
@@ -23,7 +23,7 @@ def entry_in_words(entry: bytes) -> str:
     """An entry's commands: 'SET x "new"; INCRBY n 7'."""
     reader = Reader(entry)
     if reader.number("u8") != FORMAT:
-        raise BadBytes("no entry of lab 5's")
+        raise BadBytes("not a lab 5 entry")
     reader.number("u64")  # its time
     reader.number("u32")  # how many commands
     return commands_in_words(reader.value("rest"))

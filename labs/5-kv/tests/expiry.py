@@ -15,11 +15,13 @@ async def read_when_gone(c: Any, node: int, key: str, wait_ms: int) -> None:
     """GET of a key, when its time has come."""
     await c.sleep(wait_ms)
     reply = await c.cmd(node, "GET", key)
-    c.check(reply is None, expected=f"GET {key} is answered by nil: it has expired",
-            observed=f"{reply!r}, while other clients read too", node=node,
-            hint="Each read waits until the state's time is the one that it has "
-                 "found, whoever proposes it. An entry under way may have an "
-                 "earlier one.")
+    c.check(reply is None, expected=f"GET {key} returns nil, because the key "
+                                    "has expired",
+            observed=f"{reply!r}, while other clients were also "
+                     "reading", node=node,
+            hint="Each read must wait until the state's time has reached the "
+                 "expiry, no matter which read proposes the KV_TICK. An entry "
+                 "that is already in flight may have an earlier timestamp.")
 
 
 async def readers_at_once(c: Any, node: int) -> None:
@@ -33,24 +35,24 @@ async def readers_at_once(c: Any, node: int) -> None:
                            for key, life_ms in keys.items() for _ in range(2)))
 
 
-@test("A key with an expiry goes when its time has come", part="A", points=3,
+@test("A key disappears when it expires", part="A", points=3,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=EXPIRY,
-      hint="A read that finds the time come by its own clock, but not yet by "
-           "the state's, puts the time into the log first.")
+      hint="If a key has expired by the node's clock but not yet by the "
+           "state's time, a read must first put the time into the log.")
 async def expires(c):
-    """SET with EX and PX, and TTL; nothing is written while time passes. At last,
-    in the simulated world, many clients read at once.
-    """
+    """The client uses SET with EX and PX, and TTL, and writes nothing while
+    time passes. Finally, in the simulator only, many clients read at once."""
     one = await leader(c)
     await says(c, one, b"OK", "SET", "long", "1", "EX", 1000)
     await c.sleep(200)
     left = await number(c, one, "PTTL", "long")
-    c.check(0 < left <= 999_800, expected="PTTL long falls while nothing is written",
-            observed=f"{left} ms of 1,000,000 are left after 200")
+    c.check(0 < left <= 999_800, expected="'PTTL long' decreases even though "
+                                          "nothing is written",
+            observed=f"{left} ms of 1,000,000 ms are left after 200 ms")
     await says(c, one, b"OK", "SET", "short", "1", "PX", 300)
     await says(c, one, b"OK", "SET", "stays", "1")
     left = await number(c, one, "TTL", "long")
-    c.check(0 < left <= 1000, expected="TTL long: up to 1000 s",
+    c.check(0 < left <= 1000, expected="'TTL long' returns at most 1000 s",
             observed=str(left))
     await says(c, one, -1, "TTL", "stays")
     await says(c, one, -2, "TTL", "no")
@@ -68,15 +70,15 @@ async def expires(c):
         await readers_at_once(c, one)
 
 
-@test("The state's time never goes back, not over a snapshot either", part="A",
+@test("The state's time never goes backward, even across a snapshot", part="A",
       points=1, nodes=1, config=ALONE, start=False,
       needs="sets_and_gets", rule=EXPIRY,
-      hint="The state's time is part of the state, and so of a snapshot.")
+      hint="The time is part of the state, so include it in the snapshot.")
 async def time_kept(c):
-    """The node's clock is an hour ahead, and so is the time of the log. It
-    starts again with a clock that is right, and is given a lock before it has
-    applied its log. Then it starts from a snapshot: a key that had 200 ms left
-    has an hour, by this clock."""
+    """The node's clock is an hour fast, and so are the timestamps in its log.
+    It restarts with a correct clock, and grants a lock before it has applied
+    its log. Then it restarts from a snapshot. A key with 200 ms left must
+    expire on time, although by the node's clock it has an hour left."""
     await c.start(1, wall_offset_ms=HOUR_MS)
     one = await leader(c)
     await c.disk.set(one, sync_us=25_000)
@@ -94,11 +96,12 @@ async def time_kept(c):
     await says(c, one, None, "GET", "mortal", rule=EXPIRY)
 
 
-@test("A value replaced loses its expiry, a value changed keeps it", part="A",
+@test("Replacing a value clears its expiry, and modifying it keeps the "
+      "expiry", part="A",
       points=2, nodes=1, config=ALONE, needs="sets_and_gets", rule=COMMANDS)
 async def expiry_kept(c):
-    """SET without EX, INCRBY, APPEND, CAS, and KEEPTTL with both; PERSIST; a counter
-    that has expired; and expiries that make no sense."""
+    """The test covers SET without EX, INCRBY, APPEND, CAS, KEEPTTL with SET
+    and CAS, PERSIST, an expired counter, and invalid expiries."""
     one = await leader(c)
     await says(c, one, b"OK", "SET", "gone", "5", "PX", 50)
     for key in ("set", "incr", "append", "cas", "kept", "kept if there"):
@@ -115,8 +118,8 @@ async def expiry_kept(c):
                          ("kept if there", True)):
         left = await number(c, one, "TTL", key)
         c.check(left > 0 if is_kept else left == -1,
-                expected=f"the key '{key}' " + ("goes when it was to go" if
-                                                is_kept else "stays for ever"),
+                expected=f"the key '{key}' " + ("keeps its expiry" if
+                                                is_kept else "has no expiry"),
                 observed=f"TTL {left}")
     await says(c, one, 1, "PERSIST", "kept")
     await says(c, one, -1, "TTL", "kept")

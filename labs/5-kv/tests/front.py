@@ -13,12 +13,12 @@ from .words import (BRISK, COMMANDS, FRONT, SLOW, WRITES, check_answer,
                     in_one_reign, leader, says, word_of)
 
 
-@test("Commands that come together are done, and answered, in their order",
+@test("Pipelined commands are executed and answered in order",
       part="B", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=WRITES)
 async def pipelined(c):
-    """Five hundred commands of one connection at once: counters, writes, some
-    that are refused, with what hangs on them, and reads between them."""
+    """One connection sends 500 commands at once: counters, writes, refused
+    commands with others that depend on them, and reads in between."""
     async def at_once(one, turn):
         client = await c.client(one)
         batch = []
@@ -35,24 +35,25 @@ async def pipelined(c):
             reply = await client.reply()
             check_answer(c, (word_of(reply) or reply) == want, reply, node=one,
                          expected=f"{describe(words)}, command {place + 1} of "
-                         f"500, is answered by {want!r}",
-                         observed=f"{describe_reply(reply)}; before it came "
-                         f"{before}")
-            before = f"{describe(words)}, answered by {describe_reply(reply)}"
+                                  f"500, returns {want!r}",
+                         observed=f"{describe_reply(reply)}; the previous "
+                                  f"command was {before}")
+            before = (f"{describe(words)}, which returned "
+                      f"{describe_reply(reply)}")
         await says(c, one, b"100", "GET", f"n {turn}")
 
     await in_one_reign(c, at_once)
 
 
-@test("A read behind a write that is not committed yet waits for it",
+@test("A read waits for an uncommitted write on the same connection",
       part="B", points=1, peers=[2, 3], config=SLOW, needs="sets_and_gets",
       worlds=("sim",), rule=WRITES,
-      hint="A connection's next command begins when await_kv has returned from "
-           "the one before. Does it return too early?")
+      hint="A connection's next command starts when await_kv returns. Check "
+           "that await_kv does not return before the write has been applied.")
 async def in_turn(c):
-    """A connection sends SET, and GET in a packet of its own while nobody has
-    stored the SET; then the followers store it. In the simulated world, where
-    followers may keep quiet without being given up."""
+    """A client sends SET, and then GET in a separate packet, while no follower
+    has stored the SET. Then the followers store it. This test runs only in the
+    simulator, where followers can stay silent without timing out."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -68,7 +69,8 @@ async def in_turn(c):
     for words in (("SET", "k", "new"), ("GET", "k"), ("DEL", "k")):
         await client.send(encode_command(*words))
         await c.sleep(50)
-    c.check(not replies, expected="no answer while no follower has stored SET",
+    c.check(not replies, expected="no reply while no follower has stored the "
+                                  "SET",
             observed=f"{replies!r}", node=1)
     await two.release()
     await three.release()
@@ -77,11 +79,11 @@ async def in_turn(c):
             "was set, then 1", observed=f"{replies!r}", node=1)
 
 
-@test("Two connections do not wait for each other's replies", part="B",
+@test("Concurrent connections each get correct replies", part="B",
       points=1, nodes=3, config=BRISK, needs="sets_and_gets", rule=FRONT)
 async def connections(c):
-    """Ten connections, thirty commands each, all at once: every counter is
-    raised by everybody, and every client's answers rise."""
+    """Ten connections send thirty commands each, all at once. Every client
+    increments the same counter, and each client's replies must increase."""
     async def at_once(one, turn):
         async def client():
             mine = await c.client(one)
@@ -92,30 +94,36 @@ async def connections(c):
         answers = await asyncio.gather(*(client() for _ in range(10)))
         for reply in itertools.chain(*answers):
             check_answer(c, isinstance(reply, int), reply, node=one,
-                         expected="a client's answers are numbers",
+                         expected="each client's replies are numbers",
                          observed=f"{reply!r}")
         return answers
 
     answers = await in_one_reign(c, at_once)
     for mine in answers:
-        c.check(mine == sorted(mine), expected="a client's answers are "
-                "numbers that rise", observed=f"{mine[:8]!r} ...")
+        c.check(mine == sorted(mine), expected="each client's replies are "
+                "increasing numbers",
+                observed=f"{mine[:8]!r} ...")
     together = sorted(reply for mine in answers for reply in mine)
-    c.check(together == list(range(1, 301)), expected="300 INCRs are answered "
-            "by 1 to 300, each once", observed=f"{len(set(together))} "
-            "different answers", rule=COMMANDS)
+    c.check(together == list(range(1, 301)), expected="300 INCRs return the "
+            "numbers 1 to 300, each once",
+            observed=f"{len(set(together))} "
+            "different replies",
+            rule=COMMANDS)
 
 
-@test("Bytes may come in any pieces; bad commands change nothing", part="B",
+@test("Commands may arrive in fragments, and invalid commands change "
+      "nothing", part="B",
       points=2, nodes=1, config=dict(BRISK), needs="sets_and_gets", rule=FRONT)
 async def pieces(c):
-    """A command byte by byte; commands with too many words, too few, too long
-    ones; bytes that are no command."""
+    """The client sends a command one byte at a time; commands with too many,
+    too few or overlong arguments; and bytes that are not a command."""
     one = await leader(c)
     client = await c.client(one)
     for byte in encode_command("SET", "slow", b"a\r\n\0b"):
         await client.send(bytes([byte]))
-    c.check(await client.reply() == b"OK", expected="OK", observed="not so")
+    reply = await client.reply()
+    c.check(reply == b"OK", expected="a SET sent byte by byte returns OK",
+            observed=describe_reply(reply))
     client.close()
     await says(c, one, b"a\r\n\0b", "GET", "slow")
     large = b"v" * (512 << 10)
@@ -130,6 +138,7 @@ async def pieces(c):
     await says(c, one, b"OK", "SET", "k" * 1024, "x")
     bad = await c.client(one)
     await bad.send(b"*1\r\n$-5\r\nGET\r\n" + b"\xff" * 300)
-    c.check(word_of(await bad.reply()) == "ERR", expected="bytes that are no "
-            "command are answered by an error", observed="not so", node=one)
+    c.check(word_of(await bad.reply()) == "ERR", expected="bytes that are not "
+            "a command return an error",
+            observed="the reply was not ERR", node=one)
     await says(c, one, 4, "DBSIZE")

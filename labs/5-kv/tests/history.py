@@ -19,17 +19,19 @@ async def finish(c: Any, clients: Clients, least: int) -> None:
         if not c.alive(node):
             await c.start(node)
     await c.until(lambda: clients.done >= least,
-                  what=f"{least} operations were answered")
+                  what=f"{least} operations got a reply")
     await clients.stop()
-    c.note(f"{clients.done} operations in all")
+    c.note(f"{clients.done} operations in total")
     await equal_states(c)
 
 
-@test("Many clients of few keys see one store", part="C", points=2, nodes=3,
+@test("Histories are linearizable with many clients and few keys",
+      part="C", points=2, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=READS)
 async def many_clients(c):
-    """Nothing is broken. One client writes, and at once others read, each at
-    another node; then five clients read, write, append, compare and set."""
+    """There are no faults. One client writes, and others immediately read from
+    different nodes. Then five clients read, write, append and compare-and-set
+    concurrently."""
     kv, readers = c.kv.client(), {node: c.kv.client() for node in c.ids}
     for number in range(10):
         await kv.set("x", f"mark {number}")
@@ -38,20 +40,22 @@ async def many_clients(c):
     await finish(c, Clients(c, 5), 200)
 
 
-@test("On links that lose, repeat, delay and reorder, too", part="C", points=1,
+@test("Histories stay linearizable on unreliable links", part="C", points=1,
       nodes=3, config=BRISK, needs="sets_and_gets", rule=READS)
 async def unreliable_links(c):
-    """A tenth of all messages is lost, a tenth comes twice, some are late."""
+    """A tenth of all messages are lost, a tenth are duplicated, and some are
+    delayed."""
     await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30",
                  chunk=400)
     await finish(c, Clients(c, 4), 100)
 
 
-@test("While partitions move", part="C", points=2, nodes=5, config=BRISK,
+@test("Histories stay linearizable under changing partitions",
+      part="C", points=2, nodes=5, config=BRISK,
       needs="sets_and_gets", rule=READS)
 async def partitions(c):
-    """Six times the nodes fall apart in another way, the leader on the smaller
-    side where it can be."""
+    """The cluster is partitioned in six different ways, with the leader on the
+    smaller side where possible."""
     clients = Clients(c, 4, pace_ms=40)
     kv = c.kv.client()
     kv.answer_s = 0.3
@@ -63,10 +67,11 @@ async def partitions(c):
     await finish(c, clients, 60)
 
 
-@test("While leaders crash", part="C", points=2, nodes=3, config=BRISK,
+@test("Histories stay linearizable when leaders crash",
+      part="C", points=2, nodes=3, config=BRISK,
       needs="sets_and_gets", rule=READS)
 async def crashes(c):
-    """Four times whoever leads is killed, and comes back, and clocks jump. One
+    """The leader is killed and restarted four times, and clocks jump. One
     client watches keys expire."""
     clients = Clients(c, 4)
     mortal = asyncio.ensure_future(_mortal(c, clients))
@@ -97,17 +102,19 @@ async def _mortal(c: Any, others_too: Clients) -> None:
                 return
             value = await kv.run("GET", key)
             c.check(value in ((None,) if is_gone else (None, b"x")),
-                    expected=f"'{key}', which nobody sets again, is "
-                    + ("gone for good" if is_gone else "x, or gone"),
+                    expected=f"'{key}', which no client sets again, is "
+                    + ("still expired" if is_gone else "either x or expired"),
                     observed=repr(value), rule=EXPIRY)
             is_gone = value is None
             await c.sleep(c.rng.randint(10, 150))
 
 
-@exploration("Whatever breaks, all clients see one store", part="C", points=3,
+@exploration("Histories stay linearizable under random faults",
+             part="C", points=3,
              seeds=110, plan="store", needs="sets_and_gets", rule=READS)
 def swarm():
-    """Clients read, write, append, count and delete while all of lab 4's faults
-    strike: crashes, pauses, partitions, one-way cuts, bad links, slow and torn
-    disks, clocks that jump and drift. Small files and small snapshots. Once all is
-    well, clients are served, and what they saw from the beginning is judged."""
+    """Clients read, write, append, increment and delete under all of lab 4's
+    faults: crashes, pauses, partitions, one-way link failures, unreliable
+    links, slow disks, torn writes, and clocks that jump and drift. Log files
+    are small and snapshots are frequent. After faults stop, clients must get
+    replies, and the whole history must be linearizable."""

@@ -19,13 +19,13 @@ from .words import (BRISK, READS, REFUSALS, SLOW, applied, lead_of,
                     word_of)
 
 
-@test("Reads cost no entry", part="C", points=2, nodes=3, config=BRISK,
+@test("Reads add no log entries", part="C", points=2, nodes=3, config=BRISK,
       needs="sets_and_gets", rule=READS,
-      hint="A read asks await_leadership, not await_propose.")
+      hint="A read must call await_leadership, not await_propose.")
 async def no_entries(c):
-    """A hundred reads while nothing is written, of keys that stay and one that has an
-    hour to live: no node applies anything for them. (A leader may have entries of its
-    own: its first, or the time.)"""
+    """The client sends a hundred reads and no writes, for keys without an
+    expiry and one key with an hour to live. No node may apply an entry for
+    them. (The leader may add its no-op, or a timestamp.)"""
     kv = c.kv.client()
     kv.answer_s = COMMAND_LIMIT_S   # no late copy of the SET
     await kv.set("x", "1")
@@ -37,34 +37,37 @@ async def no_entries(c):
                               (("MGET", "x", "y"), [b"1", None]),
                               (("EXISTS", "x"), 1), (("GET", "mortal"), b"2")):
             reply = await kv.run(*words)
-            c.check(reply == wanted, expected=f"{' '.join(words)} is answered "
-                    f"by {wanted}", observed=repr(reply), node=kv.found)
+            c.check(reply == wanted, expected=f"{' '.join(words)} returns "
+                    f"{wanted}",
+                    observed=repr(reply), node=kv.found)
     await same_place(c)
     for node in c.nodes:
         acts = applied(c, node)
         grown = sum(act.term == acts[place - 1].term
                     for place, act in enumerate(acts) if place >= before[node])
         c.check(grown <= 10, expected="a hundred reads append nothing to the "
-                "log", observed=f"{grown} entries were applied meanwhile")
+                "log", observed=f"{grown} entries were applied during the "
+                                "reads")
 
 
 async def are_equal(c, reader):
     """What a client has read with one packet."""
     seen = [await reader.reply(), await reader.reply()]
-    c.check(seen[0] == seen[1], expected="x and y of one moment: they are only ever "
-            "written together", observed=f"x {seen[0]!r} and y {seen[1]!r}", node=1)
+    c.check(seen[0] == seen[1], expected="x equals y, because they are always "
+                                         "written together",
+            observed=f"x is {seen[0]!r} and y is {seen[1]!r}", node=1)
 
 
-@test("Reads that came together show one moment", part="C", points=3,
+@test("Pipelined reads see the state at a single moment", part="C", points=3,
       peers=[2, 3], config=SLOW, needs="sets_and_gets", worlds=("sim",),
       rule="labs/5-kv/kv.h, await_kv: all of them take effect at one moment",
-      hint="Confirm once, wait once, and read all: an await_ between two reads "
-           "lets a write come between them.")
+      hint="Confirm leadership once, wait once, and then do all the reads. An "
+           "await_ between two reads lets a write come between them.")
 async def one_moment(c):
-    """A client reads x and y with one packet. While the node asks whether it
-    leads, another client writes both, with one packet, too. Then they go on for a
-    while in which a key expires every few milliseconds. At last both read and
-    write a counter with one packet each."""
+    """A client reads x and y in one packet. While the node confirms its
+    leadership, another client writes both keys in one packet. They continue
+    while a key expires every few milliseconds. Finally both clients read and
+    increment a counter, each in one packet."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -77,7 +80,7 @@ async def one_moment(c):
         await reader.send(encode_command("GET", "x")
                           + encode_command("GET", "y"))
         await c.until(lambda: two.held or three.held, limit_s=10,
-                      what="a peer is asked whether node 1 leads")
+                      what="node 1 sends a request to confirm its leadership")
         await writer.send(encode_command("SET", "x", turn + 1)
                           + encode_command("SET", "y", turn + 1))
         await c.sleep(100)
@@ -115,19 +118,23 @@ async def one_moment(c):
         for one in (reader, writer):
             seen = [int(await one.reply() or 0) for _ in range(3)]
             c.check(seen[0] + 1 == seen[1] == seen[2], node=1,
-                    expected="GET, INCR and GET of one moment",
-                    observed=f"{seen}", hint="Reads that come with a write are "
-                    "part of its entry.")
+                    expected="GET, INCR and GET take effect at a single "
+                             "moment",
+                    observed=f"{seen}", hint="Reads that are pipelined with a "
+                                             "write belong in the write's "
+                                             "entry.")
 
 
-@test("A leader that is cut off answers no read", part="C", points=2, nodes=3,
+@test("A partitioned leader answers no reads", part="C", points=2, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=READS,
-      hint="Before a read is answered a majority must have said, since it "
-           "came, that this node leads.", about="confirmed")
+      hint="Answer a read only after a majority has confirmed your leadership "
+           "since the read arrived.",
+      about="confirmed")
 async def stale_leader(c):
-    """The leader is cut off and asked at once, and again when the others have
-    written. As long as it is alone it can say no value, not even the right
-    one; and once it is back, not the old one."""
+    """The leader is partitioned and receives a read at once, and another after
+    the other nodes have written. While it is alone it must return no value,
+    not even the correct one. After the partition heals, it must not return the
+    old value."""
     lead = await lead_of(c)
     await says(c, lead, b"OK", "SET", "x", "old")
     await says(c, lead, b"old", "GET", "x")
@@ -143,25 +150,27 @@ async def stale_leader(c):
     await c.sleep(400)
     early = [task.result() for task in asked if task.done()]
     c.check(all(word_of(one) in REFUSALS for one in early),
-            expected=f"node {old}, alone, answers no read, or MOVED or "
-                     "CLUSTERDOWN", observed=f"it answered {early!r}",
+            expected=f"node {old}, which is partitioned, gives no reply to "
+                     "the read, or returns MOVED or CLUSTERDOWN",
+            observed=f"it returned {early!r}",
             node=old)
     await c.heal()
     for reply in await asyncio.gather(*asked):
         c.check(word_of(reply) in REFUSALS or reply == b"new",
                 expected="MOVED, CLUSTERDOWN, or the new value",
-                observed=f"node {old} answered {reply!r}", node=old)
+                observed=f"node {old} returned {reply!r}", node=old)
 
 
-@test("A read waits until a majority has answered since it came", part="C",
+@test("A read waits for replies from a majority to requests sent after it "
+      "arrived", part="C",
       points=3, peers=[2, 3], config=SLOW, needs="no_entries",
       worlds=("sim",), rule=READS,
-      hint="An answer to a request that was sent before the read came proves "
-           "nothing about now.")
+      hint="A reply to a request that was sent before the read arrived does "
+           "not prove that you are still the leader.")
 async def majority_confirms(c):
-    """The followers are the test's. Both keep quiet: no answer. Then one of
-    them answers what it was sent since. In the simulated world, where waiting
-    costs nothing."""
+    """The test scripts the followers. While both are silent, the read must
+    wait. Then one of them replies to a request sent after the read arrived.
+    This test runs only in the simulator."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -172,15 +181,18 @@ async def majority_confirms(c):
     asked = [asyncio.ensure_future(c.cmd(1, "GET", "x")) for _ in range(60)]
     await c.sleep(300)
     c.check(not any(task.done() for task in asked),
-            expected="no read is answered while no follower answers",
-            observed="node 1 answered", node=1)
+            expected="no read is answered while no follower replies",
+            observed="node 1 answered the read", node=1)
     await two.release()
     for reply in await asyncio.gather(*asked):
         c.check(reply == b"1", expected="x is '1'", observed=f"{reply!r}")
     sent = len(two.appends) - start
-    c.check(sent <= 10, expected="sixty reads that wait share a round or two: "
-            "10 AppendEntries or less", observed=f"{sent} were sent to node 2")
-    c.check(len(two.log) <= count + 3, expected="no entries for sixty reads",
+    c.check(sent <= 10, expected="sixty waiting reads share one or two "
+                                 "rounds, so at most 10 AppendEntries are "
+                                 "sent",
+            observed=f"{sent} were sent to node 2")
+    c.check(len(two.log) <= count + 3, expected="sixty reads add no log "
+            "entries",
             observed=f"{len(two.log) - count} entries")
 
 
@@ -199,14 +211,15 @@ async def any_reads(c: Any, turn: int) -> List[Ask]:
     ] + [Ask([("EXISTS", new), ("GET", new)], b"last")]
 
 
-@test("A new leader serves reads without a write, once it has applied what is "
-      "committed", part="C", points=3, peers=[2, 3], config=STALLED,
+@test("A new leader serves reads once it has applied all committed entries",
+      part="C", points=3, peers=[2, 3], config=STALLED,
       needs="majority_confirms", worlds=("sim",), rule=READS)
 async def idle_reads(c):
-    """The followers hold back the leader's first entry: they confirm that it
-    leads, but it cannot know what is committed. Then they store it. So it goes
-    in its first term, after others have led, and after restarts: to apply its
-    log takes it a while, in which once a write is committed."""
+    """The followers confirm the leader but do not store its no-op, so it
+    cannot know which entries are committed. Then they store it. This is done
+    in the node's first term, after other leaders, and after restarts. Applying
+    the log takes a while, and in one round a write commits during that
+    time."""
     stalls = await stalled(c, any_reads, [Ask([("GET", "x")], None)])
     await stalls.run(AGAIN)
     await stalls.begin(RESTARTED)
@@ -216,16 +229,17 @@ async def idle_reads(c):
     await stalls.run(RESTORED)
 
 
-@test("A read of a leader that is deposed meanwhile is refused", part="C",
+@test("A waiting read is refused when the leader is deposed", part="C",
       points=2, peers=[2, 3], config=STALLED, needs="majority_confirms",
       worlds=("sim",), rule=READS, about="confirmed",
-      hint="After each await_: does this node still lead, in the same term? "
-           "If the time could not be put into the log, there is no answer "
-           "either.")
+      hint="After every await_, check that this node is still the leader in "
+           "the same term. If the KV_TICK could not be committed, do not "
+           "answer the read either.")
 async def deposed(c):
-    """Reads wait: for a majority, for the time to be stored, for the no-op.
-    The followers answer from a higher term; when the node leads again, the
-    reads come again. At last it is deposed while it applies its log."""
+    """Reads wait for a majority, for a timestamp to commit, or for the no-op.
+    The followers then reply with a higher term. When the node is the leader
+    again, the reads are repeated. Finally it is deposed while it applies its
+    log."""
     stalls = await stalled(c, any_reads)
     for stall in (SILENT, EXPIRED, RESTARTED):
         await stalls.run(stall, is_deposed=True)
@@ -234,11 +248,11 @@ async def deposed(c):
     await stalls.depose(may_answer=True)
 
 
-@test("An idle cluster answers reads after a change of leaders", part="C",
+@test("An idle cluster answers reads after a change of leader", part="C",
       points=1, nodes=3, config=BRISK, needs="sets_and_gets", rule=READS,
       about="broadcast")
 async def idle_cluster(c):
-    """Three times the leader falls, and only reads are asked from then on."""
+    """The leader crashes three times, and clients send only reads."""
     kv = c.kv.client()
     await kv.set("x", "1")
     for _ in range(3):
@@ -249,15 +263,16 @@ async def idle_cluster(c):
         await c.start(one)
 
 
-@test("A leader that was stopped answers nothing old when it goes on",
+@test("A leader that resumes after a pause returns no stale value",
       part="C", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=READS,
-      hint="Whatever was known before a pause is worth nothing after it: ask "
-           "again, or know that time has passed.", about="confirmed")
+      hint="A confirmation from before a pause says nothing about the time "
+           "after it. Confirm your leadership again for each new read.",
+      about="confirmed")
 async def paused_leader(c):
-    """The leader serves reads, is stopped (SIGSTOP) while the others write,
-    and goes on with reads that wait at its door, before it hears from anybody.
-    Its wall clock has jumped back meanwhile, as if no time had passed."""
+    """The leader serves reads and is paused (SIGSTOP) while the other nodes
+    write. It resumes with reads already queued, before it hears from any other
+    node. Its wall clock has jumped back, as if no time had passed."""
     lead = await lead_of(c)
     await says(c, lead, b"OK", "SET", "x", "old")
     for _ in range(5):
@@ -268,4 +283,4 @@ async def paused_leader(c):
             c, old, [partial(one.cmd, "GET", "x") for one in waiting]):
         c.check(word_of(reply) in REFUSALS or reply == b"new",
                 expected="MOVED, CLUSTERDOWN, or the new value",
-                observed=f"node {old} answered {reply!r}", node=old)
+                observed=f"node {old} returned {reply!r}", node=old)

@@ -16,17 +16,18 @@ from .words import (ALONE, BOUND, BRISK, ONCE, Deposed,
                     others, restart_all, says)
 
 
-@test("A request that comes again is answered again, not done again",
+@test("A repeated request gets the same reply and is not executed again",
       part="D", points=2, nodes=1, config=ALONE, needs="sets_and_gets",
       rule=ONCE)
 async def at_most_once(c):
-    """One node. Requests are repeated at once, late, and within another
-    session; refusals of each kind are answers too. A read that comes together
-    with a write, and with its number, is not taken for it."""
+    """One node receives requests that are repeated immediately, repeated late,
+    and repeated in another session. Each kind of refusal must be remembered
+    like any other reply. A read in a session returns the current value."""
     one = await leader(c)
     first = await number(c, one, "SESSION", rule=ONCE)
     second = await number(c, one, "SESSION", rule=ONCE)
-    c.check(0 < first != second > 0, expected="two sessions, two numbers",
+    c.check(0 < first != second > 0, expected="two sessions have different "
+            "numbers",
             observed=f"{first} and {second}", rule=ONCE)
     await says(c, one, b"OK", "SET", "n", 0)
     for _ in range(3):
@@ -48,27 +49,31 @@ async def at_most_once(c):
         await says(c, one, None, "GET", "text", rule=ONCE)
     written = await number(c, one, "REQ", first, 9, "CAS", "k", 0, "A")
     await says(c, one, written, "REQ", first, 9, "CAS", "k", 0, "A", rule=ONCE)
-    await says(c, one, b"A", "REQ", first, 9, "GET", "k", rule=ONCE)
+    # Older assignments did not say that a read inside REQ ignores its session.
+    # For them, each read gets an unused number, which is correct either way.
+    spare = 0 if c.kit_at_least("1.3") else 1
+    await says(c, one, b"A", "REQ", first, 9 + spare, "GET", "k", rule=ONCE)
     await says(c, one, "-NOSESSION", "REQ", first + second + 1000, 1, "SET",
                "k", "B", rule=ONCE)
     await says(c, one, b"A", "GET", "k", rule=ONCE)
     for _ in range(2):  # numbers have 64 bits
         await says(c, one, 7, "REQ", second, 1 << 40, "INCR", "n", rule=ONCE)
     client = await c.client(one)
-    await client.send(encode_command("REQ", first, 10, "GET", "n")
-                      + encode_command("REQ", first, 10, "INCR", "n"))
+    await client.send(encode_command("REQ", first, 11, "GET", "n")
+                      + encode_command("REQ", first, 11 + spare, "INCR", "n"))
     replies = [await client.reply(), await client.reply()]
-    c.check(replies == [b"7", 8], expected="GET is answered by '7', and INCR by 8",
+    c.check(replies == [b"7", 8], expected="GET returns '7', and INCR returns "
+                                           "8",
             observed=repr(replies), node=one)
 
 
-@test("Whatever a session repeats, and among what, is done once", part="D",
+@test("Random session requests execute at most once", part="D",
       points=3, nodes=1, config=dict(ALONE, sessions_max=SESSIONS_MAX),
       worlds=("sim",), seeds=4, needs="at_most_once", rule=ONCE)
 async def any_requests(c):
-    """Requests of several sessions, drawn, new and old ones, alone and in
-    packets with others; two sessions are remembered. The node starts again in
-    between."""
+    """Several sessions send random new and repeated requests, alone and
+    pipelined with other commands. The table holds two sessions. The node
+    restarts between rounds."""
     one = await drawn(c)
     for turn in range(10):
         if turn % 2 == 0:
@@ -80,13 +85,14 @@ async def any_requests(c):
         await one.look(turn)
 
 
-@test("The next leader knows what was done", part="D", points=3, nodes=3,
+@test("The next leader recognizes a repeated request",
+      part="D", points=3, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=ONCE,
-      hint="The table is part of the replicated state: every node keeps it "
-           "when it applies.")
+      hint="The session table is part of the replicated state, so every node "
+           "must update it when it applies an entry.")
 async def failover(c):
-    """A request is answered, the leader falls, and the request comes again to
-    its successor; twice."""
+    """A request gets its reply, the leader crashes, and the client repeats the
+    request to the next leader. This happens twice."""
     lead = await lead_of(c)
     session = await number(c, lead, "SESSION", rule=ONCE)
     await says(c, lead, b"OK", "SET", "n", 0)
@@ -100,15 +106,16 @@ async def failover(c):
         await lead.find()
 
 
-@test("A request whose answer was lost with the leader is done once",
+@test("A request whose reply was lost in a leader crash executes once",
       part="D", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=ONCE,
-      hint="A repeated request is a second entry; whether it was done is known "
-           "when it is applied, not when it is proposed.")
+      hint="A repeated request becomes a second entry. Check for a duplicate "
+           "when you apply the entry, not only when you propose it.")
 async def answer_lost(c):
-    """What the followers answer is dropped: they store a request that the
-    leader cannot commit. The leader falls; the next one commits what it finds,
-    and the client sends its request again, to all that may listen."""
+    """The followers' replies are dropped, so they store a request that the
+    leader cannot commit. The leader crashes, and the next leader commits the
+    request. The client then sends the request again, to every node that might
+    accept it."""
     for turn in range(3):
         lead = await lead_of(c)
         session = await number(c, lead, "SESSION", rule=ONCE)
@@ -129,9 +136,9 @@ async def answer_lost(c):
         again = await asked
         value = await c.kv.client().get(f"n {turn}")
         c.check(answer == 1 and value == b"1",
-                expected="the request is answered by 1, and the counter is 1",
-                observed=f"it is answered by {answer!r}, the counter is "
-                         f"{value!r}; the old leader said {again!r}")
+                expected="the request returns 1, and the counter is 1",
+                observed=f"it returned {answer!r}, and the counter is "
+                         f"{value!r}; the old leader returned {again!r}")
 
 
 async def next_requests(c: Any, turn: int) -> List[Ask]:
@@ -146,15 +153,15 @@ async def next_requests(c: Any, turn: int) -> List[Ask]:
             Ask([("REQ", unused + 1000, 1, "INCR", key)], "NOSESSION")]
 
 
-@test("A request that comes twice before it is done is done once", part="D",
+@test("A request that arrives twice before it commits executes once", part="D",
       points=1, peers=[2, 3], config=STALLED, needs="sets_and_gets",
       worlds=("sim",), rule=ONCE)
 async def asked_twice(c):
-    """A client asks over two connections while the followers store nothing:
-    both copies wait. Then both are committed; or the leader is deposed, and
-    they come again. After a restart they come before the sessions are in the
-    table. In the simulated world, where followers may keep quiet without being
-    given up."""
+    """A client sends a request on two connections while the followers store
+    nothing, so both copies wait. Then both commit; or the leader is deposed
+    and the copies are sent again. After a restart, they arrive before the
+    session table has been rebuilt. This test runs only in the simulator, where
+    followers can stay silent without timing out."""
     stalls = await stalled(c, next_requests)
     await stalls.run(SILENT)
     await stalls.run(SILENT, is_deposed=True)
@@ -162,12 +169,13 @@ async def asked_twice(c):
     await stalls.one_by_one()
 
 
-@test("Sessions outlive restarts and snapshots", part="D", points=2, nodes=3,
+@test("Sessions survive restarts and snapshots", part="D", points=2, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=ONCE,
-      hint="The table, with its answers, is part of the snapshot.")
+      hint="Include the session table, with its replies, in the snapshot.")
 async def kept(c):
-    """Requests of ten sessions; all nodes take snapshots and lose their power,
-    twice; then every request comes again, and the first one of an eleventh."""
+    """Ten sessions send requests. All nodes take snapshots and lose power,
+    twice. Then every request is repeated, and an eleventh session sends its
+    first request."""
     lead = await lead_of(c)
     *sessions, unused = [await number(c, lead, "SESSION", rule=ONCE)
                          for _ in range(11)]
@@ -187,16 +195,17 @@ async def kept(c):
     await says(c, lead, 11, "REQ", unused, 1, "INCR", "n", rule=ONCE)
 
 
-@test("The table is bounded: who wrote longest ago is forgotten", part="D",
+@test("A full session table evicts the session whose last write is "
+      "oldest", part="D",
       points=2, nodes=3, config=dict(BRISK, sessions_max=4),
       needs="sets_and_gets", rule=BOUND,
-      hint="Who has written nothing for the longest is forgotten, in the order "
-           "of the log. A snapshot holds that order.")
+      hint="Evict the session whose last write is the oldest in log order. "
+           "Include that order in the snapshot.")
 async def bounded(c):
-    """Four sessions fit. The oldest writes once more; all nodes take a snapshot
-    and lose their power; a fifth begins: the second is forgotten, on every
-    node. Two more begin, and the first of them has a turn still. Then a hundred
-    begin."""
+    """The table holds four sessions. The oldest writes again, and all nodes
+    take a snapshot and lose power. When a fifth session opens, every node must
+    evict the second. Two more sessions open, and the first of them must still
+    work. Then a hundred more open."""
     held, fifth = await five_sessions(c)
     lead = await lead_of(c)
     await c.kill(lead.node)
@@ -204,9 +213,9 @@ async def bounded(c):
     again = [await lead.cmd("REQ", session, 1 + (session == held[0]), "INCR",
                             "n") for session in held]
     gone = sum(isinstance(reply, RespError) for reply in again)
-    c.check(gone == 1, rule=BOUND, observed=f"{gone} of them are",
-            expected="one of four sessions is forgotten when a fifth begins: "
-                     "sessions_max is 4")
+    c.check(gone == 1, rule=BOUND, observed=f"{gone} sessions were evicted",
+            expected="one of four sessions is evicted when a fifth opens, "
+                     "because sessions_max is 4")
     await says(c, lead, "-NOSESSION", "REQ", held[1], 2, "INCR", "n",
                rule=BOUND)
     await says(c, lead, "-NOSESSION", "REQ", held[1], 1, "INCR", "n",
@@ -222,8 +231,10 @@ async def bounded(c):
     for _ in range(100):
         await number(c, lead, "SESSION", rule=BOUND)
     after = await state_bytes(c)
-    c.check(after <= before + 100, expected="a snapshot of two keys and four "
-            f"sessions, as before a hundred others began: {before} bytes",
+    c.check(after <= before + 100, expected="the snapshot still holds two "
+                                            "keys and four sessions after a "
+                                            "hundred more were opened: "
+                                            f"{before} bytes",
             observed=f"{after} bytes", rule=BOUND)
 
 
@@ -259,12 +270,13 @@ async def five_sessions(c):
             await lead.was_deposed(failure)
 
 
-@test("Every INCR counts once while leaders fall and links lose", part="D",
+@test("Every INCR executes once despite leader crashes and lossy "
+      "links", part="D",
       points=3, nodes=3, needs="sets_and_gets", seeds=3, rule=ONCE,
       config=dict(BRISK, snapshot_log_bytes=20_000, segment_bytes=8192))
 async def churn(c):
-    """Four clients raise one counter, each request sent again until it is
-    answered, while leaders are killed and messages are lost and repeated."""
+    """Four clients increment one counter, and repeat each request until they
+    get a reply. Leaders are killed, and messages are lost and duplicated."""
     await c.link("*", "*", loss=0.08, dup=0.1, jitter_ms=5)
     clients = [c.kv.client() for _ in range(4)]
     answers = []
@@ -290,9 +302,11 @@ async def churn(c):
     await c.heal()
     value = await kv.get("n")
     wrong = [one for one in answers if not isinstance(one, int)]
-    c.check(not wrong, expected="every INCR is answered by a number",
-            observed=f"{len(wrong)} of them by others, such as {wrong[:1]!r}")
+    c.check(not wrong, expected="every INCR returns a number",
+            observed=f"{len(wrong)} returned something else, such as "
+                     f"{wrong[:1]!r}")
     c.check(sorted(answers) == list(range(1, 49)) and value == b"48",
-            expected="48 requests are answered by 1 to 48, and n is 48",
-            observed=f"{len(set(answers))} different answers, n is {value!r}")
+            expected="48 requests return the numbers 1 to 48, and n is 48",
+            observed=f"{len(set(answers))} different replies, and n is "
+                     f"{value!r}")
     await equal_states(c)

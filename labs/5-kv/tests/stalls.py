@@ -24,20 +24,25 @@ from .words import ANSWERS, REFUSALS, SLOW, STATE, says, word_of
 STALLED = dict(SLOW, heartbeat_ms=500, rpc_timeout_ms=490, apply_ms=40,
                election_min_ms=1000, election_max_ms=1500)
 
-SILENT = "no follower answers"
-EXPIRED = "a key has expired, and no follower stores the time"
-NEW = "node 1 leads for the first time, and no follower stores its no-op"
-AGAIN = "node 1 leads again after others, and no follower stores its no-op"
-RESTARTED = "node 1 leads after a restart, and no follower stores its no-op"
-RESTORED = "node 1 leads from a snapshot, and no follower stores its no-op"
+SILENT = "no follower replies"
+EXPIRED = "a key has expired and no follower stores the new timestamp"
+NEW = ("node 1 is the leader for the first time and no follower stores its "
+       "no-op")
+AGAIN = ("node 1 is the leader again after other leaders and no follower "
+         "stores its no-op")
+RESTARTED = ("node 1 is the leader after a restart and no follower stores its "
+             "no-op")
+RESTORED = ("node 1 is the leader after restarting from a snapshot and no "
+            "follower stores its no-op")
 
 _LIMIT_S = 10
-_READ_HINT = ("Every read waits for an entry of the present term to be "
-              "committed, for a majority's answer, for the state, and for "
-              "the time. Nothing of that is left from an earlier term.")
-_WRITE_HINT = ("A leader's own state may be old. What a write is answered, "
-               "a refusal too, is decided when its entry is applied; so is "
-               "whether its session is there, and has done it already.")
+_READ_HINT = ("Every read must wait until an entry of the current term is "
+              "committed, a majority has replied, the read index is applied, "
+              "and any passed expiry is in the log. Do not reuse any of these "
+              "results from an earlier term.")
+_WRITE_HINT = ("The leader's state may be stale. Decide the reply to a write "
+               "only when its entry is applied. That includes refusals, "
+               "unknown sessions and repeated requests.")
 
 
 class Ask(NamedTuple):
@@ -112,7 +117,8 @@ class Stalls:
 
     async def release(self) -> None:
         """The stall is over."""
-        self.c.note("the followers answer, and store all that they are sent")
+        self.c.note("the followers reply, and store every entry that they are "
+                    "sent")
         for seat in self.seats:
             seat.most = None
             await seat.release()
@@ -150,7 +156,7 @@ class Stalls:
             if task.done():
                 self.c.check(
                     False, expected=f"{one.text()} waits while {stall}",
-                    observed="node 1 answered "
+                    observed="node 1 returned "
                     + describe_reply(task.result()), node=1, hint=one.hint())
 
     async def _reply_to(self, one: Ask) -> Any:
@@ -167,17 +173,18 @@ class Stalls:
             await asyncio.wait(self.tasks, timeout=_LIMIT_S)
         for one, task in zip(self.asks, self.tasks):
             self.c.check(
-                task.done(), expected=f"{one.text()} is answered {when}",
-                observed=f"it still waits after {_LIMIT_S} s", node=1,
+                task.done(), expected=f"{one.text()} gets a reply {when}",
+                observed=f"it was still waiting after {_LIMIT_S} s", node=1,
                 hint=hint)
         return [task.result() for task in self.tasks]
 
     async def check_answers(self) -> None:
         """All are answered, from a state that holds all earlier writes."""
         replies = await self._replies(
-            "once the followers store what they are sent",
-            "The leader's no-op is enough: no client's entry is needed. Or "
-            "does it wait for something that has ended with an earlier term?")
+            "once the followers store their entries",
+            "A read needs only the leader's no-op to commit, not a client's "
+            "entry. Also check that it is not waiting for something left over "
+            "from an earlier term.")
         for one, reply in zip(self.asks, replies):
             self._check_answer(one, reply)
 
@@ -185,14 +192,14 @@ class Stalls:
         error = str(reply) if isinstance(reply, RespError) else ""
         self.c.check(
             is_so(one.wanted, reply, error), node=1, hint=one.hint(),
-            expected=f"{one.text()} is answered by {in_words(one.wanted)}",
-            observed=f"node 1 answered {describe_reply(reply)}")
+            expected=f"{one.text()} returns {in_words(one.wanted)}",
+            observed=f"node 1 returned {describe_reply(reply)}")
 
     async def depose(self, may_answer: bool = False) -> None:
         """Node 1 hears of a later term, and all who wait are refused. It
         stores the no-ops of two other leaders, and learns of the first that it
         is committed. In every second turn that first one is what it hears."""
-        self.c.note("the followers are in a later term")
+        self.c.note("the followers move to a higher term")
         led, log = self.term, list(self.seats[0].log)
         leaders = list(self.seats[:2])
         if self.turn % 2 == 0:
@@ -202,7 +209,8 @@ class Stalls:
             await seat.release()
         replies = await self._replies(
             "once node 1 is deposed",
-            "After each await_: does this node still lead, in the same term?")
+            "After every await_, check that this node is still the leader in "
+            "the same term.")
         for one, reply in zip(self.asks, replies):
             if may_answer and word_of(reply) not in REFUSALS:
                 self._check_answer(one, reply)
@@ -221,20 +229,22 @@ class Stalls:
         log.append((self.term, b""))
 
     def _check_refusal(self, one: Ask, reply: Any, term: int) -> None:
-        words, why = REFUSALS, "node 1 is deposed"
+        words, why = REFUSALS, "node 1 was deposed"
         if one.is_read():
             words = ("MOVED", "CLUSTERDOWN")
-            why += ": others may have written, and a read is never LOST"
+            why += (", so other nodes may have newer values, and a read never "
+                    "returns LOST")
         elif one.key and any(
                 one.key.encode() in entry[1] and entry not in seat.log
                 for seat in self.seats for msg in seat.sent_since(0, term)
                 for entry in msg["entries"]):
             words = ("LOST",)
-            why += ", and who was sent the entry may commit it yet"
+            why += (", and a follower that was sent the entry may still "
+                    "commit it")
         self.c.check(
             word_of(reply) in words, node=1, rule=ANSWERS,
-            expected=f"{one.text()} is answered by {' or '.join(words)}: "
-            + why, observed=f"node 1 answered {describe_reply(reply)}")
+            expected=f"{one.text()} returns {' or '.join(words)}: "
+            + why, observed=f"node 1 returned {describe_reply(reply)}")
 
 
 async def stalled(c: Any, prepare: Prepare, first: Sequence[Ask] = ()

@@ -15,19 +15,20 @@ KIB = 1024
 PIECES = "handout/raft/machine.h, struct machine: snapshot"
 
 
-@test("What is set can be read", part="A", points=1, nodes=1, config=ALONE,
+@test("A key that was set can be read",
+      part="A", points=1, nodes=1, config=ALONE,
       rule=COMMANDS)
 async def sets_and_gets(c):
-    """The simplest case: one node, one key."""
+    """The simplest case: one node and one key."""
     one = await leader(c)
     await says(c, one, b"OK", "SET", "a", "1")
     await says(c, one, b"1", "GET", "a")
 
 
-@test("Keys are set, read and deleted", part="A", points=1, nodes=1,
+@test("Keys can be set, read and deleted", part="A", points=1, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=COMMANDS)
 async def keys(c):
-    """One node, one client: SET, GET, DEL, EXISTS, MGET, DBSIZE."""
+    """One client sends SET, GET, DEL, EXISTS, MGET and DBSIZE to one node."""
     one = await leader(c)
     await says(c, one, 1, "DBSIZE")
     await says(c, one, None, "GET", "a")
@@ -46,11 +47,12 @@ async def keys(c):
     await says(c, one, 1, "DBSIZE")
 
 
-@test("Counters count, and refuse what is no number", part="A", points=2,
+@test("Counters add correctly and refuse values that are not numbers",
+      part="A", points=2,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=COMMANDS,
-      hint="A refused command changes nothing, and makes no key.")
+      hint="A refused command must change nothing and create no key.")
 async def counters(c):
-    """INCR, INCRBY, up to where a number of 64 bits ends."""
+    """The test uses INCR and INCRBY, up to the limits of a 64-bit integer."""
     one = await leader(c)
     await says(c, one, 1, "INCR", "n")
     await says(c, one, -9, "INCRBY", "n", "-10")
@@ -69,10 +71,10 @@ async def counters(c):
     await says(c, one, None, "GET", "fresh")
 
 
-@test("APPEND appends, up to the longest value", part="A", points=1, nodes=1,
+@test("APPEND works up to the maximum value size", part="A", points=1, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=COMMANDS)
 async def appends(c):
-    """Also to a key that is not there, and past 512 KiB."""
+    """The test also appends to a missing key, and tries to exceed 512 KiB."""
     one = await leader(c)
     await says(c, one, 0, "APPEND", "nothing", "")
     await says(c, one, 1, "EXISTS", "nothing")
@@ -89,10 +91,10 @@ async def appends(c):
     await says(c, one, last + 1, "CAS", "after", 0, "x", rule=VERSIONS)
 
 
-@test("Keys and values hold any bytes", part="A", points=1, nodes=1,
+@test("Keys and values can contain any bytes", part="A", points=1, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=COMMANDS)
 async def any_bytes(c):
-    """All 256 of them, and what ends a line or a text in C."""
+    """The test uses all 256 byte values, including line endings and NUL."""
     one = await leader(c)
     every = bytes(range(256))
     for number_, key in enumerate((every, b"\0", b"\0\0", b"a\r\nb", b"")):
@@ -102,11 +104,12 @@ async def any_bytes(c):
     await says(c, one, 6, "DBSIZE")
 
 
-@test("Versions rise with every write", part="A", points=2, nodes=1,
+@test("Every write gets a higher version", part="A", points=2, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=VERSIONS)
 async def versions(c):
-    """SET, INCRBY, APPEND, CAS and EXPIRE each give a key a higher version than
-    any write before, to whatever key; reads and refused writes take none."""
+    """SET, INCRBY, APPEND, CAS and EXPIRE each give the key a higher version
+    than any earlier write to any key. Reads and refused writes use no
+    version."""
     one = await leader(c)
     seen = 0
     for words, value in ((("SET", "k", "1"), b"1"), (("SET", "k", "1"), b"1"),
@@ -114,7 +117,7 @@ async def versions(c):
                          (("SET", "other", "x"), None),
                          (("SET", "k", "text"), b"text")):
         reply = await c.cmd(one, *words)
-        c.note(f"{words} is answered by {reply!r}")
+        c.note(f"{words} returned {reply!r}")
         version = await version_of(c, one, "k" if value is not None else
                                    "other", value or b"x")
         c.check(version > seen, expected=f"a version above {seen} after "
@@ -125,37 +128,40 @@ async def versions(c):
     await says(c, one, b"text", "GET", "k")
     await says(c, one, "-VERSION", "CAS", "k", before + 1, "other")
     after = await version_of(c, one, "k", b"text")
-    c.check(after == before, expected=f"still version {before}: nothing was "
-            "written", observed=f"version {after}")
+    c.check(after == before, expected=f"the version is still {before}, "
+                                      "because nothing was written",
+            observed=f"version {after}")
     for wanted, words in enumerate((("EXPIRE", "k", 5000), ("PERSIST", "k")),
                                    before + 1):
         await says(c, one, 1, *words)
         after = await version_of(c, one, "k", b"text")
         c.check(after == wanted, observed=f"version {after}",
-                expected=f"version {wanted}: {words[0]} is the next write, "
-                "and what was refused takes no version")
+                expected=f"version {wanted}, because {words[0]} is the next "
+                         "write and refused commands use no version")
     await says(c, one, 2, "DEL", "k", "other")
     await says(c, one, None, "GETM", "k")
     await says(c, one, b"OK", "SET", "k", "back")
     again = await version_of(c, one, "k", b"back")
-    c.check(again > after + 2, expected=f"a version above {after + 2}: each "
-            "key that DEL removes takes one, though nothing shows it",
+    c.check(again > after + 2, expected=f"a version above {after + 2}, "
+                                        "because each key that DEL removes "
+                                        "uses a version",
             observed=f"version {again}")
 
 
 @test("CAS compares versions, not values", part="A", points=3, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=VERSIONS,
-      hint="A value that has gone and come back has another version.")
+      hint="A value that was changed and then changed back has a new version.")
 async def compare_and_set(c):
-    """A, B, A again: a CAS with the version of the first A must fail. Version
-    0 stands for a key that is not there. Of MSETNX all is done, or nothing,
-    however much it is. A SET whose time is over removes the key if it may be
-    set."""
+    """A value changes from A to B and back to A. A CAS with the version of the
+    first A must fail. Version 0 means that the key does not exist. MSETNX must
+    set all of its keys or none, however many there are. A conditional SET with
+    an expiry in the past removes the key if its condition holds."""
     one = await leader(c)
     fresh = await number(c, one, "CAS", "k", 0, "A", rule=VERSIONS)
     c.check(await version_of(c, one, "k", b"A") == fresh,
-            expected="CAS is answered by the new version",
-            observed=f"it answered {fresh}, and GETM says otherwise")
+            expected="CAS returns the new version",
+            observed=f"it returned {fresh}, but GETM reports a different "
+                     "version")
     await says(c, one, "-VERSION", "CAS", "k", 0, "B")
     await says(c, one, b"OK", "SET", "k", "B")
     await says(c, one, b"OK", "SET", "k", "A")
@@ -164,7 +170,7 @@ async def compare_and_set(c):
     latest = await version_of(c, one, "k", b"A")
     refusal = await says(c, one, "-VERSION", "CAS", "k", latest + 1, "C")
     c.check(str(refusal).endswith(f" {latest}"), observed=str(refusal),
-            expected=f"the refusal names the key's version, {latest}")
+            expected=f"the refusal reports the key's version, {latest}")
     written = await number(c, one, "CAS", "k", latest, "C", rule=VERSIONS)
     c.check(written > latest, expected=f"a version above {latest}",
             observed=f"{written}")
@@ -176,23 +182,26 @@ async def compare_and_set(c):
     await says(c, one, None, "GET", "k")
     refusal = await says(c, one, "-VERSION", "CAS", "k", written, "D")
     c.check(str(refusal).endswith(" 0"), observed=str(refusal),
-            expected="the refusal names version 0: there is no such key")
+            expected="the refusal reports version 0, because the key does not "
+                     "exist")
     for more in ((), ("EXAT", 1)):
         await says(c, one, None, "SET", "k", "D", "XX", *more)
     await says(c, one, None, "GET", "k")
     again = await number(c, one, "CAS", "k", 0, "A", rule=VERSIONS)
     c.check(again > written, expected=f"a version above {written}",
-            observed=f"{again}: a client that still holds {fresh} would take "
-                     "this key for that of before")
+            observed=f"version {again}; a client that still holds version "
+                     f"{fresh} would mistake the new key for the old one")
 
 
-@test("A snapshot holds all of the state", part="A", points=2, nodes=1,
+@test("A snapshot contains the whole state", part="A", points=2, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=STATE,
-      hint="Value, version, expiry, the last version given: what is missing?")
+      hint="Check that the snapshot includes each key's value, version and "
+           "expiry, and last_version.")
 async def snapshot(c):
-    """Keys are written, the first of them 70 kB long, some deleted, the newest
-    last; then a snapshot, a few more writes, and the power fails. All is there
-    again, versions and expiry as well."""
+    """Keys are written, the first with a 70 kB value, and some are deleted,
+    ending with the newest. The node takes a snapshot, executes a few more
+    writes, and loses power. It must recover everything, including versions and
+    expiries."""
     one = await leader(c)
     await says(c, one, b"OK", "MSET", "large", bytes(70_000), "", "x",
                b"\0", "x")
@@ -212,19 +221,23 @@ async def snapshot(c):
         await leader(c)
         c.check(any(act.kind == RESTORE for act in c.log.acts(one)),
                 expected="the node starts from its snapshot",
-                observed="it restored none")
+                observed="it restored no snapshot")
         after = [await c.cmd(one, "GETM", f"key {step}") for step in range(40)]
         wrong = [step for step in range(40) if before[step] != after[step]]
-        c.check(not wrong, expected="every key has its value and its version",
-                observed=f"of {len(wrong)} keys not; GETM key "
-                         f"{wrong[0] if wrong else 0} was {before[wrong[0]]!r}"
-                         f" and is {after[wrong[0]]!r}" if wrong else "")
+        c.check(not wrong, expected="every key has the same value and version "
+                                    "as before the restart",
+                observed=f"{len(wrong)} keys differ; GETM key "
+                         f"{wrong[0] if wrong else 0} returned "
+                         f"{before[wrong[0]]!r} before and returns "
+                         f"{after[wrong[0]]!r} now" if wrong else "")
         version = await version_of(c, one, "later", b"y")
-        c.check(version == newest, expected="what was written after the "
-                f"snapshot has version {newest}, as before",
+        c.check(version == newest, expected="the key written after the "
+                                            "snapshot still has version "
+                                            f"{newest}",
                 observed=f"version {version}", rule=VERSIONS)
         left = await number(c, one, "TTL", "mortal")
-        c.check(0 < left <= 5000, expected="mortal has an expiry still",
+        c.check(0 < left <= 5000, expected="the key 'mortal' still has an "
+                                           "expiry",
                 observed=f"TTL {left}", rule=STATE)
         await says(c, one, 40 - 14 + 6, "DBSIZE")
         if life == 0:
@@ -252,17 +265,18 @@ async def _persist(c, node):
     return await c.cmd(node, "PERSIST", "brief")
 
 
-@test("A snapshot shows one moment, though commands go on", part="A", points=1,
+@test("A snapshot shows a single moment while commands continue",
+      part="A", points=1,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE,
-      hint="Between two pieces of a snapshot entries are applied. The first "
-           "piece holds all that is not read as it was then (pairs_freeze), "
-           "and what changes a pair asks pair_change for it.")
+      hint="Entries are applied between the chunks of a snapshot. Put "
+           "everything that pairs_freeze does not preserve into the first "
+           "chunk, and call pair_change before you modify a pair.")
 async def snapshot_of_one_moment(c):
-    """A session counts up while a snapshot of 4 MB is taken, a transaction
-    hangs on keys that are changed behind it, and a key that would expire
-    meanwhile is made to stay; and the power fails. What the log holds behind
-    the snapshot is applied again: whatever the snapshot has of that already is
-    wrong."""
+    """While a 4 MB snapshot is taken, a session increments a counter, a
+    transaction watches keys that change after it, and a key that is about to
+    expire is made persistent. Then the power fails. The entries after the
+    snapshot are applied again, so the result is wrong if the snapshot already
+    includes any of them."""
     one = await leader(c)
     await c.disk.set(one, sync_us=0)    # entries commit while a piece is written
     for step in range(64):
@@ -285,7 +299,7 @@ async def snapshot_of_one_moment(c):
             changed = changed or asyncio.ensure_future(
                 _change(c, client, turn))
         await asyncio.gather(stays, changed)
-        c.check(await taken == b"OK", expected="SNAPSHOT is answered by OK",
+        c.check(await taken == b"OK", expected="SNAPSHOT returns OK",
                 observed=f"{taken.result()!r}")
         await c.disk.set(one, slow="0,0")
         for _ in range(2):      # the first may have to wait for the disk
@@ -298,21 +312,22 @@ async def snapshot_of_one_moment(c):
             await says(c, one, b"x", "GET", "brief", rule=STATE)
         left_ms = await number(c, one, "PTTL", "lock", rule=STATE)
         least_ms = int(ends_ms - c.now_ms()) - 20
-        c.check(left_ms >= least_ms, observed=f"PTTL lock is {left_ms}",
-                expected="a key lives as long as it was given, also over a "
-                f"snapshot: the lock has {least_ms} ms left at least")
+        c.check(left_ms >= least_ms, observed="'PTTL lock' returned "
+                f"{left_ms}",
+                expected=f"the lock has at least {least_ms} ms left, because "
+                         "a snapshot preserves each key's time to live")
     return f"{count} commands"
 
 
 # In the simulated world only: a machine's disk is not full on demand.
-@test("A snapshot that was given up leaves nothing to the next one", part="A",
+@test("An abandoned snapshot does not affect the next one", part="A",
       points=1, nodes=1, config=ALONE, needs="sets_and_gets", worlds=("sim",),
       rule=PIECES,
-      hint="The first piece begins anew, whatever was left of a former "
-           "snapshot.")
+      hint="The first chunk must start a new snapshot, and discard any state "
+           "left by the previous one.")
 async def snapshot_given_up(c):
-    """The disk has no room for all of a snapshot. When it has, keys are
-    deleted, another snapshot is taken, and the node starts from that."""
+    """The disk has no space for a whole snapshot. After space is freed, keys
+    are deleted, another snapshot is taken, and the node restarts from it."""
     one = await leader(c)
     keys_ = [f"large {step}" for step in range(16)]
     for key in keys_:

@@ -16,9 +16,9 @@ async def answers(c: Any, client: Any, wanted: str, line: str,
     """A request that is answered by one line: this one, or, if what is wanted
     ends with a blank, one that begins so. What follows that blank."""
     said = (await client.cmd(line, value)).decode(errors="replace")
-    c.note(f"'{line[:60]}' is answered by '{said[:80]}'")
+    c.note(f"'{line[:60]}' returned '{said[:80]}'")
     holds = said.startswith(wanted) if wanted.endswith(" ") else said == wanted
-    c.check(holds, expected=f"'{line[:60]}' is answered by {wanted}",
+    c.check(holds, expected=f"'{line[:60]}' returns {wanted}",
             observed=f"'{said[:80]}'", rule=TEXT)
     return said[len(wanted):].encode()
 
@@ -27,11 +27,11 @@ async def holds(c: Any, client: Any, line: str, value: Optional[bytes]
                 ) -> bytes:
     """A get or getm that finds a value; None: that finds no key."""
     said, found = await client.get(line)
-    c.note(f"'{line[:60]}' is answered by {said!r} and {str(found)[:40]}")
+    c.note(f"'{line[:60]}' returned {said!r} and {str(found)[:40]}")
     wanted = "ERR_NOT_FOUND" if value is None else \
         f"VALUE ... {len(value)} and {value[:40]!r}"
     c.check(said == b"ERR_NOT_FOUND" if value is None else found == value,
-            expected=f"'{line[:60]}' is answered by {wanted}",
+            expected=f"'{line[:60]}' returns {wanted}",
             observed=f"{said!r} and {str(found)[:60]}", rule=TEXT)
     return said
 
@@ -39,16 +39,17 @@ async def holds(c: Any, client: Any, line: str, value: Optional[bytes]
 async def version(c: Any, client: Any, line: str, value: bytes) -> int:
     """A set or cas that is done: the version written."""
     said = await answers(c, client, "OK ", line, value)
-    c.check(said.isdigit(), expected="OK and the version written",
+    c.check(said.isdigit(), expected="OK and the new version",
             observed=repr(said), rule=TEXT)
     return int(said)
 
 
-@test("set, get, getm, cas and delete say what they did", part="B", points=1,
+@test("The text commands set, get, getm, cas and delete work",
+      part="B", points=1,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=TEXT)
 async def text_words(c):
-    """One node, asked in plain text; then in Redis' words about the same
-    keys."""
+    """One node receives commands on the text port, and then Redis commands for
+    the same keys."""
     one = await leader(c)
     text = await c.text(one)
     await holds(c, text, "get k", None)
@@ -59,10 +60,12 @@ async def text_words(c):
     c.check(said == b"VALUE 2", expected="VALUE 2", observed=repr(said))
     said = await holds(c, text, "getm k", b"hi")
     c.check(said == b"VALUE %d 0 2" % first,
-            expected=f"VALUE {first} 0 2: the version, no expiry, the length",
+            expected=f"VALUE {first} 0 2 (the version, no expiry, and the "
+                     "length)",
             observed=repr(said))
     c.check(await version_of(c, one, "k", b"hi") == first,
-            expected="GETM shows the same version", observed="it does not")
+            expected="GETM shows the same version", observed="GETM shows a "
+            "different version")
     second = await version(c, text, f"cas k 0 {first} 3", b"two")
     c.check(second > first, expected=f"a version above {first}",
             observed=str(second))
@@ -85,18 +88,21 @@ async def _expiry(c, text):
     kept = await version(c, text, "set kept 1000 1", b"x")
     await version(c, text, f"cas kept 0 {kept} 1", b"y")
     said = (await holds(c, text, "getm kept", b"y")).split()
-    c.check(said[2] == b"0", expected="the key stays: 0 seconds",
+    c.check(said[2] == b"0", expected="0 seconds, which means that the key "
+                                      "has no expiry",
             observed=repr(said))
     await c.sleep(1300)
     await holds(c, text, "get mortal", None)
 
 
-@test("A value is as long as its line says; mistakes cost one request",
+@test("Text values can hold any bytes, and an invalid request affects no "
+      "other",
       part="B", points=1, nodes=1, config=ALONE, needs="sets_and_gets",
       rule=TEXT)
 async def text_bytes(c):
-    """Line ends, commands and all 256 bytes in values; bytes that come one by
-    one; noreply; requests that are wrong, and good ones behind them."""
+    """Values contain line endings, commands and all 256 byte values. The test
+    also sends one byte at a time, uses noreply, and sends valid requests after
+    invalid ones."""
     one = await leader(c)
     text = await c.text(one)
     every = bytes(range(256))
@@ -110,8 +116,9 @@ async def text_bytes(c):
     c.check(said.startswith(b"OK "), expected="OK", observed=repr(said))
     c.check(await slow.line() == b"VALUE 4", expected="VALUE 4",
             observed="not so")
-    c.check(await slow.value(4) == b"\r\nx\n", expected="the value as it was "
-            "sent, byte by byte", observed="another one")
+    c.check(await slow.value(4) == b"\r\nx\n", expected="exactly the value "
+            "that was sent",
+            observed="a different value")
     # Silent ones are done or refused, and either way nothing is said; but who
     # gets the line itself wrong is told.
     await text.send(b"set q 0 1 noreply\r\n1\r\ncas q 0 999999 1 noreply\r\n2"
@@ -131,7 +138,8 @@ async def text_bytes(c):
     c.check(said == b"ERR_CMD_ERR", expected="ERR_CMD_ERR for a line that ends "
             "without CR", observed=repr(said))
     c.check(await text.line() == b"VALUE 1" and await text.value(1) == b"1",
-            expected="the line behind it is answered", observed="it is not")
+            expected="the next line gets its reply", observed="it did not "
+            "get the expected reply")
     await holds(c, text, "get k", b"v" * (512 << 10))
     await _lost_count(c, one)
 
@@ -143,16 +151,18 @@ async def _lost_count(c, one):
         text = await c.text(one)
         await text.send(data)
         said = await text.line()
-        c.check(said == b"ERR_CMD_ERR", expected=f"{data[:20]!r} is answered "
-                "by ERR_CMD_ERR", observed=repr(said), rule=TEXT)
+        c.check(said == b"ERR_CMD_ERR", expected=f"{data[:20]!r} returns "
+                "ERR_CMD_ERR",
+                observed=repr(said), rule=TEXT)
         await text.closed()
 
 
-@test("Followers redirect those who speak plain text, too", part="B", points=1,
+@test("Followers also redirect clients on the text port", part="B", points=1,
       nodes=3, config=BRISK, needs="sets_and_gets", rule=TEXT)
 async def text_redirect(c):
-    """Followers are asked; a hundred requests are sent at once to the leader;
-    it is cut off, and asked; the others name the next one."""
+    """The client asks the followers, and then pipelines a hundred requests to
+    the leader. The leader is partitioned and asked again, and the other nodes
+    must redirect to the new leader."""
     await all_name_it(c)
 
     async def at_once(one, turn):
@@ -163,7 +173,8 @@ async def text_redirect(c):
             said = await text.line()
             found = await text.value(2) if said == b"VALUE 2" else None
             check_steady(c, found == b"%02d" % step, f"{said!r}, {found!r}",
-                         f"each get sees the set before it: {step:02d}")
+                         "each get returns the value of the set before it: "
+                         f"{step:02d}")
         return one, text
 
     old, text = await in_one_reign(c, at_once)
@@ -174,14 +185,15 @@ async def text_redirect(c):
     await c.heal()
     said = await stuck
     c.check(said.startswith((b"ERR_INTERNAL", b"ERR_REDIRECT")),
-            expected="a set that its leader lost: ERR_INTERNAL",
+            expected="ERR_INTERNAL for a set whose leader was deposed before "
+                     "it committed",
             observed=repr(said), node=old)
     await all_name_it(c)
 
     async def reads(one, turn):
         said, found = await (await c.text(one)).get("get k")
         check_steady(c, found == b"49", f"{said!r}, {found!r}",
-                     "get k is answered by VALUE 2 and 49")
+                     "'get k' returns VALUE 2 and 49")
 
     await in_one_reign(c, reads)
 
@@ -204,8 +216,8 @@ async def all_name_it(c):
         return all([await redirects(c, lead, node, texts[node])
                     for node in others(c, lead.node)])
 
-    await c.until(so, rule=TEXT, what="all who do not lead answer by the text "
-                  "port of who does")
+    await c.until(so, rule=TEXT, what="every follower redirects to the "
+                                      "leader's text port")
 
 
 async def redirects(c: Any, lead: Lead, node: int, text: Any) -> bool:
@@ -217,8 +229,8 @@ async def redirects(c: Any, lead: Lead, node: int, text: Any) -> bool:
         said = (await text.cmd(line, value)).decode(errors="replace")
         if not said.startswith(("ERR_REDIRECT ", "ERR_INTERNAL")):
             await lead.was_deposed(Failure(
-                f"node {node}, which does not lead, redirects who asks",
-                f"it answered '{line}' by '{said[:80]}'", rule=TEXT,
+                f"node {node}, which is not the leader, redirects the client",
+                f"'{line}' returned '{said[:80]}'", rule=TEXT,
                 node=node))
         told.append(said)
         await text.send(b"set other 0 1 noreply\r\nx\r\n")

@@ -22,10 +22,10 @@ SLOW = {"heartbeat_ms": 1000, "election_min_ms": 2000,
 SOON_S = 5.0     # for what an empty stage never does
 HOUR_MS = 3_600_000
 
-COMMANDS = "labs/5-kv/README.md, Part A: what each command does"
+COMMANDS = "labs/5-kv/README.md, Part A, Commands"
 VERSIONS = "labs/5-kv/README.md, Part A: versions"
-EXPIRY = "labs/5-kv/README.md, Part A: time is in the log"
-STATE = "labs/5-kv/kv.h: the same entries make the same state on every node"
+EXPIRY = "labs/5-kv/README.md, Part A, Time, and Task 5"
+STATE = "labs/5-kv/kv.h: the same entries produce the same state on every node"
 WRITES = "labs/5-kv/kv.h, await_kv: a write goes through the log"
 ANSWERS = "handout/node/boot.h, boot_answer_refusal"
 FRONT = "handout/apps/kv/kv_front.c"
@@ -49,9 +49,9 @@ async def leader(c: Any, limit_s: float = SOON_S, among: Any = None) -> int:
     kv = c.kv.client(among)
     with c.story.quiet():
         reply = await kv.run("SET", "who leads", "?", limit_s=limit_s)
-    c.check(reply == b"OK", expected="SET is answered by OK",
+    c.check(reply == b"OK", expected="SET returns OK",
             observed=repr(reply), rule=WRITES)
-    c.note(f"node {kv.found} executes a SET: it leads")
+    c.note(f"node {kv.found}, the leader, executes a SET")
     return kv.found
 
 
@@ -101,9 +101,10 @@ class Lead:
             if word_of(reply) not in REFUSALS:
                 return reply
             await self.was_deposed(Failure(
-                f"node {self.node}, which leads, executes "
-                f"{' '.join(str(one)[:40] for one in words)}",
-                f"it answered {reply!r}, and nobody has been elected since",
+                f"node {self.node}, the leader, executes "
+                f"{' '.join((str(one)[:40] for one in words))}",
+                f"it returned {reply!r}, and no other leader has been elected "
+                "since",
                 rule=ANSWERS, node=self.node))
 
     async def was_deposed(self, otherwise: Failure) -> None:
@@ -113,7 +114,8 @@ class Lead:
         await self.find()
         if max(self.c.leaders_by_term()) <= term:
             raise otherwise
-        self.c.note(f"node {old} was deposed, now node {self.node} leads")
+        self.c.note(f"node {old} was deposed; node {self.node} is now the "
+                    "leader")
 
 
 async def lead_of(c: Any) -> Lead:
@@ -151,8 +153,8 @@ async def says(c: Any, whom: Whom, wanted: Any, *words: Any,
         holds = not isinstance(reply, RespError) and reply == wanted
     shown = " ".join(str(one)[:40] for one in words)
     check_answer(c, holds, reply, rule=rule, node=node,
-                 expected=f"{shown} is answered by {str(wanted)[:60]}",
-                 observed=f"node {node} answered {str(repr(reply))[:80]}")
+                 expected=f"{shown} returns {str(wanted)[:60]}",
+                 observed=f"node {node} returned {str(repr(reply))[:80]}")
     return reply
 
 
@@ -168,9 +170,8 @@ async def number(c: Any, whom: Whom, *words: Any, rule: str = COMMANDS) -> int:
     """A command that a number answers."""
     reply, node = await _ask(c, whom, words)
     check_answer(c, isinstance(reply, int), reply, rule=rule, node=node,
-                 expected=f"{' '.join(map(str, words))} is answered by a "
-                          "number",
-                 observed=f"node {node} answered {reply!r}")
+                 expected=f"{' '.join(map(str, words))} returns a number",
+                 observed=f"node {node} returned {reply!r}")
     return reply
 
 
@@ -179,8 +180,8 @@ async def version_of(c: Any, node: int, key: str, value: bytes) -> int:
     reply = await c.cmd(node, "GETM", key)
     c.check(isinstance(reply, list) and len(reply) == 2 and reply[0] == value
             and isinstance(reply[1], int) and reply[1] > 0,
-            expected=f"GETM {key} is answered by {value!r} and a version",
-            observed=f"node {node} answered {reply!r}", rule=VERSIONS,
+            expected=f"GETM {key} returns {value!r} and a version",
+            observed=f"node {node} returned {reply!r}", rule=VERSIONS,
             node=node)
     return reply[1]
 
@@ -193,7 +194,8 @@ async def same_place(c: Any, nodes: Sequence[int] = ()) -> int:
         places = {c.log.reached(node) for node in chosen}
         return places.pop() if len(places) == 1 else 0
 
-    return await c.until(level, what="all nodes have applied equally much",
+    return await c.until(level, what="all nodes have applied up to the same "
+                                     "index",
                          rule=STATE)
 
 
@@ -214,7 +216,7 @@ async def equal_states(c: Any, among: Sequence[int] = ()) -> None:
         if len(set(taken.values())) == 1 and taken[nodes[0]] > 0:
             c.note(f"nodes {nodes} hold snapshots of entry {taken[nodes[0]]}")
             return
-    c.check(False, expected="all nodes take a snapshot after the same entry",
+    c.check(False, expected="all nodes take a snapshot at the same entry",
             observed=f"they hold snapshots of entries {taken}", rule=STATE)
 
 

@@ -15,11 +15,12 @@ from .words import (ANSWERS, BRISK, COMPACT, EXPIRY, REFUSALS, SLOW,
 SLOT_OF_X = 16287   # as Redis says: CLUSTER KEYSLOT x
 
 
-@test("Three nodes keep one store", part="B", points=2, nodes=3, config=BRISK,
+@test("Three nodes keep the same store through crashes",
+      part="B", points=2, nodes=3, config=BRISK,
       needs="sets_and_gets", rule=WRITES)
 async def store_agrees(c):
-    """One client writes; then whoever led is killed, twice, and the next has
-    all of it. Then all lose their power."""
+    """One client writes. The leader is killed twice, and each new leader must
+    have every write. Then all nodes lose power."""
     kv = c.kv.client()
     await leader(c)
     for step in range(12):
@@ -31,23 +32,26 @@ async def store_agrees(c):
         for step in range(7, 12):
             value = await kv.get(f"key {step % 5}")
             c.check(value == f"value {step}".encode(),
-                    expected=f"key {step % 5} holds value {step}, which was "
-                             "written there last", observed=repr(value))
+                    expected=f"key {step % 5} holds value {step}, the last "
+                             "value written to it",
+                    observed=repr(value))
         await c.start(one)
     await restart_all(c)
     value = await kv.get("lives")
-    c.check(value == b"1", expected="lives is 1, which was written last",
+    c.check(value == b"1", expected="the key 'lives' holds 1, the last value "
+                                    "written to it",
             observed=repr(value))
     await equal_states(c)
 
 
-@test("Followers name the leader, the new one too", part="B", points=2,
+@test("Followers redirect clients to the current leader", part="B", points=2,
       nodes=3, config=BRISK, needs="sets_and_gets", rule=ANSWERS,
-      hint="Who does not lead answers by what raft.leader says now.")
+      hint="A node that is not the leader must redirect to the current value "
+           "of raft.leader.")
 async def redirects(c):
-    """Reads and writes are asked of followers; then the leader is cut off, and
-    comes back. In the end all nodes name the new leader: who follows them
-    arrives."""
+    """The client sends reads and writes to followers. Then the leader is
+    partitioned and rejoins. At the end, every node must redirect to the new
+    leader."""
     old = await all_name_it(c, ("GET", "x"), ("SET", "x", "1"),
                             ("MGET", "x", "y"))
     await c.isolate(old)
@@ -67,18 +71,21 @@ async def all_name_it(c, *commands):
         for node in others(c, lead.node):
             for words in commands:
                 reply = await c.cmd(node, *words)
-                last = f"node {node} answered {' '.join(words)} by {reply!r}"
+                last = (f"node {node} replied to {' '.join(words)} with "
+                        f"{reply!r}")
                 if not isinstance(reply, RespError):
                     await lead.was_deposed(Failure(
-                        f"node {node}, which does not lead, refuses", last,
+                        f"node {node}, which is not the leader, refuses the "
+                        "command", last,
                         rule=ANSWERS, node=node))
                 if str(reply) != f"MOVED {SLOT_OF_X} {c.address(lead.node)}":
                     return False
         return True
 
     try:
-        await c.until(so, what="all who do not lead answer by MOVED, the key's slot and the "
-                      "address of who does", rule=ANSWERS)
+        await c.until(so, what="every follower returns MOVED with the key's "
+                               "slot and the leader's address",
+                      rule=ANSWERS)
     except Failure as failure:
         if last not in failure.observed:
             failure.observed += "; " + last
@@ -86,11 +93,13 @@ async def all_name_it(c, *commands):
     return lead.node
 
 
-@test("A minority executes nothing, the majority goes on", part="B", points=2,
+@test("A minority executes nothing, while the majority continues",
+      part="B", points=2,
       nodes=5, config=BRISK, needs="sets_and_gets", rule=WRITES)
 async def minority(c):
-    """The leader and one more are cut off; clients are on both sides. What the
-    minority was asked is never answered as done."""
+    """The leader and one follower are partitioned from the other nodes, with
+    clients on both sides. No request to the minority may be reported as
+    executed."""
     old = await leader(c)
     near = [old, others(c, old)[0]]
     far = others(c, *near)
@@ -103,25 +112,27 @@ async def minority(c):
         await kv.set("x", f"far {step}")
     early = [task.result() for task in stuck if task.done()]
     c.check(all(word_of(one) in REFUSALS for one in early),
-            expected="the side of two of five nodes writes nothing",
-            observed=f"it answered {early!r}")
+            expected="the side with two of five nodes executes no write",
+            observed=f"it returned {early!r}")
     await c.heal()
     for node, reply in zip(near, await asyncio.gather(*stuck)):
         c.check(word_of(reply) in REFUSALS,
-                expected="in the end it says MOVED, CLUSTERDOWN or LOST",
-                observed=f"node {node} answered {reply!r}", node=node)
+                expected="it eventually returns MOVED, CLUSTERDOWN or LOST",
+                observed=f"node {node} returned {reply!r}", node=node)
     value = await kv.get("x")
     c.check(value == b"far 9", expected="x is 'far 9'", observed=repr(value))
     await equal_states(c)
 
 
-@test("A write whose leader is deposed is answered, and not as done",
+@test("A write whose leader is deposed gets an error reply",
       part="B", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=ANSWERS,
-      hint="await_propose says PROPOSED_LOST; so does its caller.")
+      hint="If await_propose returns PROPOSED_LOST, return that to your "
+           "caller.")
 async def lost_answered(c):
-    """A leader that is cut off is asked for twenty writes at once. When it
-    returns, others have overwritten them: each is answered with LOST."""
+    """A partitioned leader receives twenty writes at once. When it rejoins, a
+    new leader has overwritten their entries, so each write must return
+    LOST."""
     kv = c.kv.client()
     old = await leader(c)
     await c.isolate(old)
@@ -133,12 +144,13 @@ async def lost_answered(c):
     await c.heal()
     for reply in await asyncio.gather(*asked):
         c.check(word_of(reply) in REFUSALS, expected="LOST, or MOVED",
-                observed=f"node {old} answered {reply!r}", node=old)
-    c.note(f"now node {new} leads")
+                observed=f"node {old} returned {reply!r}", node=old)
+    c.note(f"node {new} is now the leader")
     for step in range(20):
         value = await kv.get(f"lost {step}")
-        c.check(value is None, expected="what never left the old leader is "
-                "not there", observed=f"'lost {step}' is {value!r}")
+        c.check(value is None, expected="a write that the old leader never "
+                                        "replicated has no effect",
+                observed=f"'lost {step}' is {value!r}")
 
 
 async def any_writes(c: Any, turn: int) -> List[Ask]:
@@ -161,17 +173,19 @@ async def any_writes(c: Any, turn: int) -> List[Ask]:
     return asks
 
 
-@test("A write that may yet take effect is called LOST", part="B", points=1,
+@test("A write that may still take effect returns LOST", part="B", points=1,
       nodes=5, peers=[2, 3, 4, 5], config=STALLED, needs="sets_and_gets",
       worlds=("sim",), rule=WRITES,
-      hint="MOVED says that nothing was done: who reads it asks the next node, "
-           "and the write is done twice.")
+      hint="MOVED means that the write was not executed. A client that "
+           "receives it retries at another node, and the write is then "
+           "executed twice.")
 async def lost_is_open(c):
-    """The followers are sent writes; before the leader hears that they are
-    stored, it is deposed; the second time they are replaced in its log, too.
-    When it leads again, the writes come again. Others come before it has
-    applied its log, and others alone. In the simulated world, where followers
-    may keep quiet without being given up."""
+    """The followers receive writes, and the leader is deposed before it learns
+    that they are stored. The second time, the entries are also replaced in its
+    log. When it is the leader again, the writes are repeated. Other writes
+    arrive before it has applied its log, and others one at a time. This test
+    runs only in the simulator, where followers can stay silent without timing
+    out."""
     stalls = await stalled(c, any_writes)
     for _ in range(2):
         await stalls.run(SILENT, is_deposed=True)
@@ -179,11 +193,13 @@ async def lost_is_open(c):
     await stalls.one_by_one()
 
 
-@test("Without a majority clients are told so", part="B", points=2, nodes=3,
+@test("Without a majority, clients get CLUSTERDOWN",
+      part="B", points=2, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=ANSWERS)
 async def cluster_down(c):
-    """The leader and one more of three nodes are killed: the last one comes to
-    answer CLUSTERDOWN, reads and writes alike. One returns, and all is well."""
+    """The leader and one follower of three nodes are killed. The remaining
+    node must eventually return CLUSTERDOWN for both reads and writes. Then one
+    node restarts, and the store must work again."""
     kv = c.kv.client()
     await kv.set("x", "1")
     one, other = others(c, kv.found)
@@ -200,22 +216,24 @@ async def cluster_down(c):
         return any(all(task.done() and word_of(task.result()) == "CLUSTERDOWN"
                        for task in pair) for pair in asked)
 
-    await c.until(down, what="the last node of three answers CLUSTERDOWN",
+    await c.until(down, what="the only remaining node of three returns "
+                             "CLUSTERDOWN",
                   rule=ANSWERS)
     await c.start(rest[0])
-    c.check(await kv.get("x") == b"1", expected="x is as it was",
-            observed="it is not")
+    c.check(await kv.get("x") == b"1", expected="x is unchanged",
+            observed="it did not get the expected reply")
 
 
-@test("What is queued is bounded, and what was refused is not done", part="B",
+@test("The proposal queue is bounded, and refused writes are not "
+      "executed", part="B",
       points=2, peers=[2, 3], config=dict(SLOW, proposals_max=8),
       needs="sets_and_gets", worlds=("sim",), rule=ANSWERS)
 async def busy(c):
-    """Thirty writes come while the followers store nothing: eight entries wait
-    at most, and who finds no place in them is refused. A key expires
-    meanwhile: it is not seen, though there is no place for the time either. In
-    the simulated world, where followers may store nothing without being given
-    up."""
+    """Thirty writes arrive while the followers store nothing. At most eight
+    entries may wait, and writes that do not fit must be refused. A key expires
+    during this time and must not be returned, even though there is no space
+    for a KV_TICK either. This test runs only in the simulator, where followers
+    can stall without timing out."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -228,37 +246,40 @@ async def busy(c):
     await c.sleep(200)
     early = [task.result() for task in asked if task.done()]
     c.check(all(word_of(one) == "BUSY" for one in early),
-            expected="with proposals_max (8) under way, more are refused with "
-                     "BUSY", observed=f"{len(early)} of 30 are answered: "
-                     f"{early[:2]!r}")
+            expected="with proposals_max (8) entries waiting, further writes "
+                     "return BUSY",
+            observed=f"{len(early)} of 30 writes got a reply: {early[:2]!r}")
     read = asyncio.ensure_future(c.cmd(1, "GET", "mortal"))
     await c.sleep(1500)
     two.most = three.most = None
-    c.check(await read != b"x", expected="GET mortal is answered by BUSY or "
-            "nil, for its time is over", observed="by its value", node=1,
+    c.check(await read != b"x", expected="'GET mortal' returns BUSY or nil, "
+                                         "because the key has expired",
+            observed="it returned the key's "
+            "value", node=1,
             rule=EXPIRY)
     replies = await asyncio.gather(*asked)
     done = sum(one == b"OK" for one in replies)
     c.check(done >= 1 and done + len(early) == 30,
-            expected="all others are done",
+            expected="all other writes are executed",
             observed=f"{done} of {30 - len(early)}")
     log = max(two.log, three.log, key=len)
     count = sum(b"key " in data for _, data in log[count:])
-    c.check(count <= 8, expected="8 entries at most waited (proposals_max)",
-            observed=f"{count} did")
+    c.check(count <= 8, expected="at most 8 entries waited (proposals_max)",
+            observed=f"{count} entries waited")
     await says(c, 1, done + 1, "DBSIZE", rule=ANSWERS)
 
 
-@test("Replicas hold the same state, also one that was sent a snapshot",
+@test("Replicas have the same state, including one that received a snapshot",
       part="B", points=3, nodes=3, needs="sets_and_gets", rule=STATE,
       config=dict(BRISK, snapshot_log_bytes=40_000, segment_bytes=16384,
                   sessions_max=3),
       about="snapshot-equal")
 async def replicas_equal(c):
-    """A follower is cut off while keys are written, changed and deleted, and
-    sessions come and go, all that it has seen among them, until the log was
-    compacted; it is sent a snapshot. Then all take one after the same entry: byte
-    for byte the same. Then it misses that all keys are deleted."""
+    """A follower is partitioned while keys are written, changed and deleted,
+    and every session that it knows is evicted. The log is compacted, so the
+    follower receives a snapshot. Then all nodes take a snapshot at the same
+    entry, and the snapshots must be identical. Finally the follower misses the
+    deletion of all keys."""
     kv = c.kv.client()
     late = others(c, await leader(c))[0]
     for _ in range(2):      # the first of them will be forgotten
@@ -281,8 +302,9 @@ async def replicas_equal(c):
     await c.heal()
     await same_place(c)
     c.check(any(act.kind == RESTORE for act in c.log.acts(late)),
-            expected=f"node {late} is sent a snapshot, since the log behind it "
-                     "is gone", observed="it was sent entries only",
+            expected=f"node {late} receives a snapshot, because the entries "
+                     "that it needs were compacted",
+            observed="it received only entries",
             rule=COMPACT)
     await equal_states(c)
     await c.isolate(late)
@@ -301,8 +323,8 @@ async def replicas_equal(c):
       nodes=3, needs="sets_and_gets", worlds=("sim",), rule=COMPACT,
       config=dict(BRISK, snapshot_log_bytes=100_000, segment_bytes=32768))
 async def log_is_bounded(c):
-    """700 kB are written to ten keys. In the simulated world, where a disk
-    is as fast as the rest."""
+    """700 kB are written to ten keys. This test runs only in the simulator,
+    where the disk keeps up with the writes."""
     kv = c.kv.client()
     await leader(c)
     for step in range(175):
@@ -310,7 +332,8 @@ async def log_is_bounded(c):
         if step % 25 == 24:
             sizes = {node: await c.disk.size_bytes(node) for node in c.nodes}
             c.check(max(sizes.values()) < 600_000,
-                    expected="at most twice snapshot_log_bytes of log, and two "
-                             "snapshots of 40 kB: far below 600 kB",
+                    expected="well below 600 kB on disk: at most twice "
+                             "snapshot_log_bytes of log, and two snapshots of "
+                             "40 kB",
                     observed=f"bytes on disk: {sizes}")
     await equal_states(c)

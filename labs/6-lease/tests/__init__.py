@@ -13,9 +13,9 @@ from . import voter, leader, cluster
 
 LAB = Lab(
     title="Elective: Leases", hours="6-9",
-    parts={"A": "voters keep a promise to the leader that they hear",
-           "B": "a leader counts on it, for a little less long",
-           "C": "clusters: reads without a round, and still linearizable"},
+    parts={"A": "voters keep a promise to the current leader",
+           "B": "the leader's lease ends before the promises do",
+           "C": "clusters: linearizable reads without messages"},
     elective=True,
     replaces=("confirmed",))  # a lease needs no round
 

@@ -9,9 +9,10 @@ process stands still, its clock does not.
 from __future__ import annotations
 
 import asyncio
+from contextlib import nullcontext
 from functools import partial
 
-from conclave import Method, RespError, exploration, test
+from conclave import Method, RespError, exploration, own_stages, test
 
 from conclave_lab_5_kv.words import (BRISK, lead_of, leader, others,
                                      overtaken_asleep, says, word_of)
@@ -20,12 +21,13 @@ from .words import (LEASE, NO_ROUND, PROGRESS, PROMISE, appends,
                     overtaken)
 
 
-@test("A hundred reads cost a cluster no message", part="C", points=2, nodes=3,
+@test("A hundred reads cause no messages", part="C", points=2, nodes=3,
       config=BRISK, worlds=("sim",), rule=NO_ROUND,
-      hint="Does lab 5 ask lease_holds, and lab 3 call await_call?")
+      hint="Check that lab 5 calls lease_holds, and that lab 3 sends "
+           "AppendEntries with await_call (task 1).")
 async def no_messages(c):
-    """Nothing is broken. Beside the heartbeats, nothing is sent. (In the
-    simulated world, where heartbeats come when they are due.)"""
+    """There are no faults, and only heartbeats may be sent. This test runs
+    only in the simulator, where heartbeats are punctual."""
     one = await leader(c)
     kv = c.kv.client([one])
     await kv.set("x", "1")
@@ -34,33 +36,38 @@ async def no_messages(c):
     for _ in range(100):
         await kv.get("x")
     beats = 2 + (c.now_ms() - began_ms) / c.config["heartbeat_ms"]
-    for node in others(c, one):
-        sent = [frame for frame in appends(c, since) if frame.to == node]
-        c.check(len(sent) <= beats, expected="a hundred reads cost no "
-                f"AppendEntries beside {beats:.0f} heartbeats or fewer",
-                observed=f"{len(sent)} went to node {node}", node=one)
+    # Task 1 changes labs 3 and 5, so their own code is checked here.
+    with own_stages() if c.kit_at_least("1.3") else nullcontext():
+        for node in others(c, one):
+            sent = [frame for frame in appends(c, since) if frame.to == node]
+            c.check(len(sent) <= beats, node=one,
+                    expected="a hundred reads cause no AppendEntries other "
+                             f"than at most {beats:.0f} heartbeats",
+                    observed=f"{len(sent)} were sent to node {node}")
 
 
-@test("A leader that is cut off answers nothing old", part="C", points=2,
+@test("A partitioned leader returns no stale value", part="C", points=2,
       nodes=3, config=BRISK, needs="no_messages", rule=LEASE,
-      hint="Its lease must be over before its voters may follow another.")
+      hint="The leader's lease must expire before its voters can elect "
+           "another leader.")
 async def cut_off(c):
-    """Three times the leader is cut off, with clients on its side that read all
-    the time, and the others write as soon as they can."""
+    """The leader is partitioned three times, together with clients that keep
+    reading. The other nodes write as soon as they can."""
     kv = c.kv.client()
     for turn in range(3):
         await kv.set("x", f"before {turn}")
         await overtaken(c, kv.found, f"after {turn}")
 
 
-@test("A leader that was stopped answers nothing old when it goes on", part="C",
+@test("A leader that resumes after a pause returns no stale value", part="C",
       points=3, nodes=3, config=BRISK, needs="no_messages", rule=LEASE,
-      hint="The clock that tells whether a lease holds is read when it is "
-           "asked, not before; and it is not the wall clock.")
+      hint="Read the clock inside lease_holds, not earlier, and do not use "
+           "the wall clock.")
 async def stopped(c):
-    """The leader serves reads under its lease, is stopped (SIGSTOP) while the
-    others write, and goes on with reads that wait at its door, before it hears
-    from anybody. Its wall clock has jumped back, as if no time had passed."""
+    """The leader serves reads under its lease, and is paused (SIGSTOP) while
+    the other nodes write. It resumes with reads already queued, before it
+    hears from any other node. Its wall clock has jumped back, as if no time
+    had passed."""
     kv = c.kv.client()
     await kv.set("x", "old")
     for _ in range(5):
@@ -72,15 +79,17 @@ async def stopped(c):
                      for one in waiting]):
         c.check(word_of(reply) in ("MOVED", "CLUSTERDOWN") or reply == b"new",
                 expected="MOVED, CLUSTERDOWN, or the new value",
-                observed=f"node {old} answered {reply!r}", node=old)
+                observed=f"node {old} returned {reply!r}", node=old)
 
 
-@test("A node that hears nobody deposes nobody", part="C", points=2, nodes=3,
+@test("A node that receives no messages cannot depose the leader",
+      part="C", points=2, nodes=3,
       config=BRISK, worlds=("sim",), needs="no_messages", rule=PROMISE)
 async def deaf(c):
-    """A follower hears nobody, and campaigns for five seconds; all others hear
-    it. They keep their leader, in its term. Healed, it comes along. (In the
-    simulated world, where no heartbeat is late.)"""
+    """A follower receives no messages and starts elections for five seconds,
+    while the other nodes can hear it. They must keep their leader and their
+    term. After the link is repaired, the follower rejoins. This test runs only
+    in the simulator, where heartbeats are punctual."""
     one = await leader(c)
     two = others(c, one)[0]
     led, term = await c.wait_for_leader()
@@ -93,21 +102,24 @@ async def deaf(c):
     calls = {frame.msg["term"] for frame in c.frames if frame.frm == two
              and frame.type == "REQUEST" and frame.msg
              and frame.method == Method.REQUEST_VOTE}
-    c.check(len(calls) > 5, expected=f"node {two}, which hears nobody, "
-            "campaigns", observed=f"in the terms {sorted(calls)} only")
+    c.check(len(calls) > 5, expected=f"node {two}, which receives no "
+                                     "messages, keeps starting elections",
+            observed=f"it started elections only in terms {sorted(calls)}")
     last = max(frame.msg["term"] for frame in appends(c))
-    c.check(last == term, expected=f"node {led} leads in term {term} all along",
-            observed=f"somebody leads in term {last}", rule=PROMISE)
+    c.check(last == term, expected=f"node {led} remains the leader in term "
+                                   f"{term}",
+            observed=f"there was a leader in term {last}", rule=PROMISE)
     await c.heal()
     await c.kv.client().set("x", "all hear all")
 
 
-@test("A leader that is gone is replaced", part="C", points=3, nodes=3,
+@test("A crashed leader is replaced", part="C", points=3, nodes=3,
       config=BRISK, needs="no_messages", rule=PROGRESS,
-      hint="Promises end. Do refusals go on for longer than election_min_ms?")
+      hint="Check that voters stop refusing after election_min_ms.")
 async def replaced(c):
-    """Twice the leader is killed; then all others are, and the leader is asked; then
-    it is killed as well, and all start at once."""
+    """The leader is killed twice. Then all followers are killed, and the
+    leader receives a read. Finally the leader is killed too, and all nodes
+    restart at once."""
     kv = c.kv.client()
     for turn in range(2):
         await kv.set("x", turn)
@@ -122,17 +134,21 @@ async def replaced(c):
     read = asyncio.ensure_future(c.kv.client().ask(one, "GET", "x", timeout_s=100))
     await c.sleep(200)
     c.check(not read.done() or isinstance(read.result(), RespError),
-            expected=f"node {one}, whose peers died a second ago, answers no read: "
-                     "nobody promises it anything",
-            observed="it answers from its state", node=one, rule=LEASE,
-            hint="A majority is one of all nodes, not of those that can be reached.")
+            expected=f"node {one} answers no read, because its peers crashed "
+                     "a second ago and their promises have expired",
+            observed="it answered the read from its state",
+            node=one, rule=LEASE,
+            hint="A majority is counted among all nodes, not among the "
+                 "reachable ones.")
     await c.kill(one)
     await read
     await c.start()
     await says(c, await lead_of(c), b"without it", "GET", "x")
 
 
-@exploration("Whatever breaks, all clients see one store", part="C", points=3,
+@exploration("Histories stay linearizable with leases under random faults",
+             part="C", points=3,
              seeds=80, plan="store", needs="no_messages", rule=LEASE)
 def swarm():
-    """Lab 5's storm, with leases: clocks drift as far apart as they may."""
+    """This is lab 5's swarm test with leases. Clocks drift by as much as the
+    configuration allows."""

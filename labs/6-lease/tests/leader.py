@@ -21,14 +21,15 @@ from .words import (LEASE, LEASE_MS, LED, LONG_MS, NEAR_MS, NO_ROUND,
 
 HOUR_MS = 3_600_000
 NO_METHOD, REFUSED, FAILED = -4, -5, -6    # handout/runtime/outcome.h
-MAJORITY = "majority(n) is n/2 + 1, this node included."
+MAJORITY = "A majority of n nodes is n/2 + 1, including this node."
 LEAST_MS = 0.8 * LEASE_MS   # who is more careful than it must be is right, too
 
 
-@test("Reads under a lease cost no round", part="B", points=2, peers=[2, 3],
+@test("Reads under a lease need no round of messages",
+      part="B", points=2, peers=[2, 3],
       config=LED, worlds=("sim",), rule=NO_ROUND)
 async def no_round(c):
-    """Both voters answer. A read is no reason to send anything."""
+    """Both voters reply to heartbeats. A read must not cause any message."""
     seats = await led(c, 2, 3)
     await check_no_round(c, seats, "the lease holds")
     await c.sleep(LONG_MS)
@@ -47,18 +48,19 @@ async def answers_in_vain(c: Any, two: Follower, three: Follower) -> Any:
         await two.asked_on.send("REPLY", frame.method, frame.call_id, bytes(5))
         await c.sleep(NEAR_MS)
         read = await check_over(
-            c, f"the heartbeats since were sent in vain: an error ({outcome}) "
-            "tells no term, nor do bytes that do not decode")
+            c,
+            "the later heartbeats do not count, because neither an error "
+            f"({outcome}) nor an undecodable reply carries a term")
     return read
 
 
 @test("A lease ends before the promises do", part="B", points=3, peers=[2, 3],
       config=LED, worlds=("sim",), needs="no_round", rule=LEASE)
 async def lease_ends(c):
-    """The voters fall silent. The lease goes on for 1636 ms at most from when
-    the latest AppendEntries was sent that one of them has answered, and for
-    most of that time, though later calls fail; the wall clock, meanwhile, jumps
-    ahead and back."""
+    """The voters stop replying. The lease may last at most 1636 ms from the
+    sending of the last AppendEntries that got a reply. It must last for most
+    of that time, even though later calls fail. Meanwhile, the wall clock jumps
+    forward and backward."""
     two, three = await led(c, 2, 3)
     began_ms = silence(c, two, three)
     await c.jump_wall(1, HOUR_MS)
@@ -67,51 +69,57 @@ async def lease_ends(c):
         while seat.held:
             await seat.fail(seat.held.pop())
     await until_ms(c, began_ms + LEAST_MS)
-    await check_held(c, "a voter has answered what was sent "
-                        f"{LEAST_MS:.0f} ms ago, whatever has failed since")
+    await check_held(c,
+                     f"a voter replied to a request sent {LEAST_MS:.0f} ms "
+                     "ago, and later failures do not change that")
     await c.jump_wall(1, -3 * HOUR_MS)
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
     first = await check_over(
-        c, f"of what was sent in the last {LEASE_MS} ms, nobody has answered "
-        f"anything; a voter's {PROMISE_MS} ms may be over by now, if its clock "
-        "is fast and this one slow",
-        hint="election_min_ms, less what a slow clock and a fast one can make of it "
-             "(clock_drift_percent in config.h). If lease_us is right: is the clock "
-             "read when somebody asks, and not before?")
-    second = await check_over(c, "a read that waits changes nothing")
+        c,
+        f"no request sent in the last {LEASE_MS} ms got a reply, and a "
+        f"voter's promise of {PROMISE_MS} ms may have expired if its clock is "
+        "fast and the leader's is slow",
+        hint="The lease is election_min_ms, shortened to allow for a slow "
+             "leader clock and a fast voter clock (clock_drift_percent in "
+             "config.h). If lease_us is correct, check that you read the "
+             "clock inside lease_holds.")
+    second = await check_over(c, "a waiting read does not renew it")
     await c.sleep(LONG_MS)
     third = await answers_in_vain(c, two, three)
     await two.release()
     for one in (first, second, third):
         reply = await one.reply()
-        c.check(reply == b"1", expected="x is '1', confirmed by a round",
+        c.check(reply == b"1", expected="x is '1', after a majority has "
+                                        "confirmed the leader",
                 observed=repr(reply), rule=READS)
     three.holding = False
-    await check_no_round(c, (two, three), "the voters answer again")
+    await check_no_round(c, (two, three), "the voters are replying again")
 
 
 async def ends_after(c: Any, seat: Follower, sent_ms: float) -> Any:
     """The lease ends that began then, and the seat answers again. The task of
     the read that had to wait."""
     await until_ms(c, sent_ms + LEASE_MS + NEAR_MS)
-    read = await check_over(c, "the latest request that was answered was sent "
-                               f"{LEASE_MS + NEAR_MS} ms ago")
+    read = await check_over(c,
+                            "the last request that got a reply was sent "
+                            f"{LEASE_MS + NEAR_MS} ms ago")
     await seat.release()
     await c.sleep(LONG_MS)
     return read.task
 
 
-@test("A lease counts from the sending of what was answered", part="B",
+@test("A lease is measured from the time its request was sent", part="B",
       points=3, peers=[2, 3], config=LED, worlds=("sim",), needs="no_round",
       rule=LEASE,
-      hint="The voter's promise began when the message arrived, which may be "
-           "just after it was sent: read the clock before the call. Several are "
-           "under way to a peer at once: which of them was answered?")
+      hint="The voter's promise starts when the request arrives, which can be "
+           "just after you sent it, so read the clock before the call. "
+           "Several requests to one peer can be in flight; credit each reply "
+           "to its own request.")
 async def from_sending(c):
-    """The voter answers the first request of the term late. Then two writes,
-    600 ms apart. It answers the first when the second is on its way already,
-    and that one never. Then it answers the second before the first. At last it
-    has missed the first, and says late that the second does not fit."""
+    """The voter replies late to the first request of the term. Then there are
+    two writes, 600 ms apart. The voter replies to the first while the second
+    is in flight, and never to the second. Next it replies to the second before
+    the first. Finally it misses the first, and rejects the second late."""
     two, three = await follow(c, 2, 3)
     two.holding = three.holding = True
     await leads(c, two, three, limit_s=20)
@@ -126,8 +134,9 @@ async def from_sending(c):
         for key in "ab":
             count = len(two.appends)
             tasks.append(asyncio.ensure_future(c.cmd(1, "SET", key, "1")))
-            await c.until(lambda: len(two.appends) > count, what="a write is sent to "
-                          "node 2, the one before being under way (append_window)",
+            await c.until(lambda: len(two.appends) > count, what="a write is "
+                          "sent to node 2 while the previous one is still in "
+                          "flight (append_window)",
                           limit_s=10, rule=LEASE)
             sent.append((two.appends[count], c.now_ms()))
             await c.sleep(600 if key == "a" else NEAR_MS)
@@ -143,41 +152,46 @@ async def from_sending(c):
         latest_ms = max(sent[one][1] for one in order)
         if fits:   # a leader may count on successes alone
             await until_ms(c, latest_ms + LEAST_MS)
-            await check_held(c, f"what was sent {LEAST_MS:.0f} ms ago was "
-                                "answered, whatever was answered since")
+            await check_held(c,
+                             f"a request sent {LEAST_MS:.0f} ms ago got a "
+                             "reply, and later replies to older requests do "
+                             "not change that")
         tasks.append(await ends_after(c, two, latest_ms))
     for one in tasks:
         one.cancel()
 
 
-@test("Two nodes, whose clocks may be off by half", part="B", points=3,
+@test("A two-node lease allows for a clock drift of 50%", part="B", points=3,
       nodes=2, peers=[2], worlds=("sim",), needs="no_round", rule=LEASE,
       config=dict(LED, heartbeat_ms=200, rpc_timeout_ms=190,
                   clock_drift_percent=50))
 async def of_two(c):
-    """Two nodes: with the other one's answers there is a lease, without them
-    there is none; and it ends after a third of election_min_ms already, whether or
-    not a timer rings then."""
+    """In a cluster of two, the leader has a lease only while the other node
+    replies. With 50% drift, the lease ends after a third of election_min_ms,
+    even if no timer fires at that moment."""
     two, = await led(c, 2)
-    await check_no_round(c, (two,), "both nodes are a majority of two")
+    await check_no_round(c, (two,), "both nodes together are a majority")
     silence(c, two)
     await c.sleep(LONG_MS)
-    waiting = await check_over(c, "node 2 has been silent for longer than any promise "
-                               "lasts, and one of two nodes is no majority",
+    waiting = await check_over(c,
+                               "node 2 has been silent for longer than any "
+                               "promise lasts, and one of two nodes is not a "
+                               "majority",
                                hint=MAJORITY)
     await two.release()
     await waiting.reply()
     began_ms = silence(c, two)
     c.node(1).late_alarms(HOUR_MS)
     await until_ms(c, began_ms + 0.8 * lease_ms(c))
-    await check_held(c, "the other node has answered")
+    await check_held(c, "the other node has replied")
     await until_ms(c, began_ms + lease_ms(c) + NEAR_MS)
     waiting = await check_over(
-        c, "one clock may run at half the speed of true time, the other one at "
-        f"one and a half: {lease_ms(c):.0f} ms are all that is certain",
-        hint="How far clocks may be off is what the configuration says: "
-             "clock_drift_percent. And no timer ends a lease, since one may ring "
-             "late: the clock is read in the call.")
+        c,
+        "one clock may run at half speed and the other at one and a half "
+        f"times, so only {lease_ms(c):.0f} ms are safe",
+        hint="Take the drift from clock_drift_percent in the configuration. "
+             "Do not end the lease with a timer, which can fire late; read "
+             "the clock inside lease_holds.")
     waiting.drop()
 
 
@@ -186,43 +200,50 @@ async def with_and_without(c, *voters: int) -> None:
     The others never do."""
     size, needed = len(voters) + 1, (len(voters) + 1) // 2
     seats = await led(c, *voters, silent=size - 1 - needed)
-    await check_no_round(c, seats, f"the voters {voters[:needed]} answer, and "
-                                   f"with the leader they are a majority of {size}")
+    await check_no_round(c, seats,
+                         f"voters {voters[:needed]} reply, and with the "
+                         f"leader they are a majority of {size} nodes")
     for seat in seats[:needed]:
         seat.holding = True
         await c.sleep(LONG_MS)
         waiting = await check_over(
-            c, f"{needed - 1} voters answer; with the leader they are {needed} of "
-            f"{size}, and no majority", hint=MAJORITY)
+            c,
+            f"{needed - 1} voters reply, and with the leader they are only "
+            f"{needed} of {size} nodes",
+            hint=MAJORITY)
         await seat.release()
         await waiting.reply()
 
 
-@test("Half of four nodes is no majority", part="B", points=1, ids=[0, 1, 7, 15],
+@test("Two of four nodes are not a majority",
+      part="B", points=1, ids=[0, 1, 7, 15],
       peers=[0, 7, 15], config=LED, worlds=("sim",), needs="no_round",
       rule=LEASE)
 async def of_four(c):
-    """Two voters answer, then one. Their ids are the lowest and the highest that
-    nodes may have."""
+    """Two voters reply, and then only one. Their IDs are the lowest and the
+    highest allowed."""
     await with_and_without(c, 0, 15, 7)
 
 
-@test("Three of five nodes are a majority, two are not", part="B", points=1,
+@test("Three of five nodes are a majority, but two are not",
+      part="B", points=1,
       nodes=5, peers=[2, 3, 4, 5], config=LED, worlds=("sim",),
       needs="no_round", rule=LEASE)
 async def of_five(c):
-    """Two voters answer, then one."""
+    """Two voters reply, and then only one."""
     await with_and_without(c, 2, 3, 4, 5)
 
 
-@test("A leader gives way when its lease is over, and not before", part="B",
+@test("A leader votes for a candidate only after its lease has "
+      "ended", part="B",
       points=1, nodes=5, peers=[2, 3, 4, 5], config=LED, worlds=("sim",),
       needs="no_round", rule=PROMISE,
-      hint="A leader hears no leader. What it has promised itself is the "
-           "lease.")
+      hint="A leader never hears from a leader, so use its lease as its "
+           "promise.")
 async def gives_way(c):
-    """A candidate asks the leader for its vote, in a higher term: while the
-    lease holds, and after all voters but one have been silent for long."""
+    """A candidate with a higher term asks the leader for its vote, first while
+    the lease holds, and then after all voters but one have been silent for a
+    long time."""
     two, three, *more = await led(c, 2, 3, 4, 5)
     term = max(one.msg["term"] for one in two.appends)
     end = len(three.log)
@@ -230,51 +251,62 @@ async def gives_way(c):
             (2, 0, 0):
         msg = await three.ask_vote(term + above, *log)
         c.check(not msg["granted"] and msg["term"] == term, node=1,
-                expected=f"the leader of term {term} refuses and stays in it, "
-                "whatever the candidate's log is: a majority follows it",
-                observed=f"it {'grants' if msg['granted'] else 'refuses'}, in "
-                f"term {msg['term']}")
-    await check_no_round(c, (two, three), "node 1 still leads")
+                expected=f"the leader of term {term} refuses and keeps its "
+                         "term, whatever the candidate's log, because it "
+                         "holds a lease",
+                observed="the reply "
+                         f"({'granted' if msg['granted'] else 'refused'}) has "
+                         f"term {msg['term']}")
+    await check_no_round(c, (two, three), "node 1 is still the leader")
     began_ms = silence(c, three, *more)
     await until_ms(c, began_ms + PROMISE_MS + NEAR_MS)
     msg = await three.ask_vote(term + 6, len(three.log) + 9, term)
     c.check(msg["granted"] and msg["term"] == term + 6,
-            expected="the vote is granted: for longer than a promise lasts, one of "
-                     "four voters has answered this leader, and that is no majority",
-            observed=f"it {'grants' if msg['granted'] else 'refuses'}, in term "
+            expected="the vote is granted, because only one of four voters "
+                     "has replied for longer than a promise lasts",
+            observed="the reply "
+                     f"({'granted' if msg['granted'] else 'refused'}) has term "
                      f"{msg['term']}", node=1)
     reply = await c.cmd(1, "GET", "x")
     c.check(word_of(reply) in ("MOVED", "CLUSTERDOWN"),
-            expected="MOVED or CLUSTERDOWN: node 1 leads no more",
+            expected="MOVED or CLUSTERDOWN, because node 1 is no longer the "
+                     "leader",
             observed=repr(reply), rule=READS, node=1)
 
 
-@test("A new leader's lease rests on answers to itself", part="B", points=3,
+@test("A new leader's lease depends only on replies in its own term",
+      part="B", points=3,
       peers=[2, 3], config=LED, worlds=("sim",), needs="no_round", rule=LEASE)
 async def new_lease(c):
-    """The leader is deposed by an answer of a higher term, votes for another at
-    once, and is elected again. Its voters grant it their votes and store its entry;
-    then they are silent, and its lease ends as if it had never led before."""
+    """The leader is deposed by a reply with a higher term, votes for another
+    node, and is later elected again. Its voters grant their votes and store
+    its entry, and then stop replying. Its lease must end as if it had never
+    been the leader before."""
     two, three = await led(c, 2, 3)
     term = max(one.msg["term"] for one in two.appends)
     two.term = three.term = term + 3
     count = len(two.appends)
     await c.until(lambda: len(two.appends) > count, rule=READS,
-                  what="node 1 hears of a later term: a heartbeat is answered")
+                  what="node 1 sends a heartbeat, whose reply carries a "
+                       "higher term")
     await c.sleep(NEAR_MS)
     msg = await three.ask_vote(term + 4, len(three.log) + 9, term)
-    c.check(msg["granted"], expected="the vote is granted: node 1 leads no more, so it "
-            "has no lease, whatever its voters have promised",
-            observed=f"it refuses, in term {msg['term']}", node=1, rule=PROMISE)
+    # Older assignments did not say that the lease ends with the leadership.
+    is_stated = c.kit_at_least("1.2")
+    c.check(msg["granted"] or not is_stated, expected="the vote is granted, "
+            "because a deposed leader has no lease",
+            observed=f"it refused, in term {msg['term']}",
+            node=1, rule=PROMISE)
     await c.until(lambda: any(one.msg["term"] > term + 3
                               for one in two.appends), limit_s=60,
-                  what="node 1 leads again, in a later term", rule=READS)
+                  what="node 1 becomes the leader again, in a later term",
+                  rule=READS)
     await says(c, 1, b"OK", "SET", "x", "2", rule=READS)
     began_ms = silence(c, two, three)
     c.node(1).late_alarms(15_000)   # and no later: the round below may need that timer
-    await check_held(c, "both have stored what was just written", b"2")
+    await check_held(c, "both voters have just stored a write", b"2")
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
-    waiting = await check_over(c, "nobody has answered anything since")
+    waiting = await check_over(c, "no voter has replied since then")
     c.node(1).late_alarms(0)
     await two.release()
     reply = await waiting.reply()

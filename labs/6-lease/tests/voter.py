@@ -14,55 +14,65 @@ from .words import (CALM, ENDS, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
 HOUR_MS = 3_600_000
 
 
-@test("A voter that hears a leader refuses", part="A", points=1, peers=[2, 3],
+@test("A voter that hears from a leader refuses candidates",
+      part="A", points=1, peers=[2, 3],
       config=CALM, rule=PROMISE,
-      hint="An interceptor answers RequestVote by itself while the promise "
-           "stands: the handler behind it never sees the request.")
+      hint="While the promise lasts, your interceptor must reply to "
+           "RequestVote itself, without passing the request to the handler.")
 async def refuses(c):
-    """Node 2 leads; node 3 asks for votes in ever higher terms. The promise
-    lasts for a minute here, longer than any machine keeps a test waiting."""
+    """Node 2 is the leader, and node 3 requests votes with higher and higher
+    terms. The promise lasts for a minute here, which is longer than any delay
+    on a slow machine."""
     two, three = await sit(c, 2, 3)
     await two.give(3, 0, 0, [(3, b"")])
     for term in (4, 9, 1000):
-        await refused(c, three, term, "node 2 was heard a moment ago")
-    await refused(c, two, 8, "whoever asks")
+        await refused(c, three, term,
+                      "node 1 has just heard from the leader, node 2")
+    await refused(c, two, 8, "the promise applies to every candidate")
 
 
-@test("A voter that refuses stays in its term", part="A", points=1,
+@test("A voter that refuses a candidate keeps its term", part="A", points=1,
       peers=[2, 3], config=CALM, needs="refuses", rule=PROMISE)
 async def stays_in_its_term(c):
-    """The same. The refusals tell the leader's term, and it still leads. Then node 3 does,
-    without this vote."""
+    """Node 2 is the leader, and node 3 requests votes. The refusals must carry
+    the leader's term, and node 2 must remain the leader. Then node 3 becomes
+    the leader without node 1's vote."""
     two, three = await sit(c, 2, 3)
     await two.give(3, 0, 0, [(3, b"")])
     for term in (4, 9, 1000):
-        told = await refused(c, three, term, "node 2 was heard a moment ago")
+        told = await refused(c, three, term,
+                             "node 1 has just heard from the leader, node 2")
         msg = await two.append(3, 1, 3)
         c.check(msg["success"] and msg["term"] == 3,
-                expected="node 1 stays in term 3, and follows the leader of it",
-                observed=f"it has refused a candidate of term {term}, and answers "
-                         f"its leader in term {msg['term']}", node=1,
-                hint="A candidate's term must not be adopted while a leader is "
-                     "heard: the leader would be deposed by it.")
-        c.check(told == 3, expected="node 1, which is in term 3, says so as it refuses",
+                expected="node 1 stays in term 3 and accepts that term's "
+                         "leader",
+                observed=f"after refusing a candidate of term {term}, it "
+                         "replied to its leader with term "
+                         f"{msg['term']}", node=1,
+                hint="Do not adopt a candidate's term while the promise "
+                     "lasts, because that deposes the leader.")
+        c.check(told == 3, expected="node 1's refusal carries its own term, 3",
                 observed=f"its refusal carries term {told}", node=1)
     msg = await three.outcome_of(await three.send_append(1001, 1, 3))
-    c.check(msg["outcome"] == 0 and msg["success"], node=1, observed="it refuses it",
-            expected="node 1 takes a heartbeat of node 3, which leads term 1001: others "
-                     "have elected it", rule="Raft paper, Figure 2, AppendEntries",
-            hint="It has promised to vote for nobody else. Who leads all the same is "
-                 "followed.")
+    c.check(msg["outcome"] == 0 and msg["success"], node=1, observed="it "
+            "rejected the heartbeat",
+            expected="node 1 accepts a heartbeat from node 3, which other "
+                     "nodes elected in term 1001",
+            rule="Raft paper, Figure 2, AppendEntries",
+            hint="The promise is only about voting. A node must still follow "
+                 "a leader that was elected without its vote.")
 
 
 # The rest is about when promises begin and end: in the simulated world, where
 # the test's clock is the nodes' (words.py).
 
-@test("A promise ends when the leader has been silent for long enough",
+@test("A promise ends when the leader has been silent for election_min_ms",
       part="A", points=2, peers=[2, 3], config=WATCH, worlds=("sim",),
       needs="refuses", rule=ENDS)
 async def ends(c):
-    """The leader is heard twice, then no more. The second time counts, whatever becomes
-    of a request in another's name that comes with it."""
+    """The leader sends two heartbeats and then stops. The promise counts from
+    the second, whatever happens to a request with the wrong sender that
+    arrives with it."""
     two, three = await sit(c, 2, 3)
     await two.append(3)
     await c.sleep(1500)
@@ -73,27 +83,31 @@ async def ends(c):
         entries=[], leader_commit=0))
     for after_ms in (0, 1000, PROMISE_MS - NEAR_MS):
         await until_ms(c, heard_ms + after_ms)
-        await refused(c, three, 9, f"the leader was heard {after_ms} ms ago",
+        await refused(c, three, 9,
+                      f"node 1 heard from the leader {after_ms} ms ago",
                       ENDS)
     await until_ms(c, heard_ms + PROMISE_MS + NEAR_MS)
     await granted(c, three, 9, "the leader has been silent for longer than "
                                "election_min_ms",
-                  hint="Nobody else can be elected as long as voters refuse: "
-                       "a dead leader must be replaced.")
-    await granted(c, two, 10, "a candidate that has a vote is no leader yet")
+                  hint="No leader can be elected while voters refuse, so the "
+                       "promise must expire after the leader crashes.")
+    await granted(c, two, 10, "granting a vote does not start a promise")
     await three.append(10)
-    await refused(c, two, 11, "node 3 has won the term in which node 2 had this vote")
+    await refused(c, two, 11,
+                  "node 3 has become the leader of the term in which node 1 "
+                  "voted for node 2")
 
 
-@test("A node that starts keeps whatever it may have promised", part="A",
+@test("A restarted node keeps any promise that it may have made", part="A",
       points=3, peers=[2, 3], config=WATCH, worlds=("sim",), needs="refuses",
       rule=PROMISE,
-      hint="What was promised is not on disk, and the clock has begun anew. "
-           "How long can it last at most?")
+      hint="Promises are not on disk, and the clock restarts with the node. "
+           "After a start, refuse candidates for as long as a promise can "
+           "last.")
 async def starts_promised(c):
-    """The voter is killed just after it has heard the leader, and started
-    again; then after a leader for which it has voted; and once more, and then
-    nobody asks it anything for long."""
+    """The voter is killed just after it hears from the leader, and restarted.
+    This is repeated with a leader that it voted for, and once more with no
+    requests for a long time after the restart."""
     two, three = await sit(c, 2, 3)
     for term in (3, 4, 5):
         await (two if term == 3 else three).append(term)
@@ -103,25 +117,28 @@ async def starts_promised(c):
         two, three = await sit(c, 2, 3)
         for after_ms in (0, PROMISE_MS - NEAR_MS) if term < 5 else ():
             await until_ms(c, began_ms + after_ms)
-            await refused_in(c, three, term, 1, "the node has run for less "
-                             "than election_min_ms")
+            await refused_in(c, three, term, 1,
+                             "the node has been running for less than "
+                             "election_min_ms")
         await c.sleep(LONG_MS)
-        await granted(c, three, term + 1, "the node started long ago, and has "
-                      "heard nobody since")
+        await granted(c, three, term + 1,
+                      "the node started long ago and has not heard from a "
+                      "leader since")
 
 
 async def refused_in(c: Any, seat: Any, term: int, above: int, why: str
                      ) -> None:
     """A candidate so many terms above the node's is refused, and told so."""
     told = await refused(c, seat, term + above, why)
-    c.check(told == term, expected=f"a refusal in term {term}, the leader's",
-            observed=f"in term {told}", node=1)
+    c.check(told == term, expected=f"a refusal with the leader's term, {term}",
+            observed=f"the refusal has term {told}", node=1)
 
 
-SNAPSHOT = "a part of a snapshot"
-LAST = "the last part of a snapshot"
-KNOWN = "a part of a snapshot of what it has committed"
-APPENDS = ("a heartbeat", "an entry", "what does not fit its log")
+SNAPSHOT = "a snapshot chunk"
+LAST = "the last chunk of a snapshot"
+KNOWN = "a chunk of a snapshot that node 1 does not need"
+APPENDS = ("a heartbeat", "an entry",
+           "an AppendEntries that does not match node 1's log")
 # From one voice to the next: the promise is over, or stands. No longer: the
 # voter might campaign.
 GAPS_MS = (PROMISE_MS + NEAR_MS, 3 * NEAR_MS)
@@ -152,19 +169,24 @@ async def hears(c, two, three, what, term, ahead=0):
         call = await speaks(two, what, term, 9 * ahead)
         await c.sleep(5)
         await refused(
-            c, three, term + 8, f"{what} has come, answered or not",
-            hint="The leader is heard when its request comes, whatever that "
-            "says, and before its handler waits for the disk."
-            + " One of a new term is from that term's leader." * ahead)
+            c, three, term + 8,
+            f"{what} has arrived, even if node 1 has not replied yet",
+            hint="Start the promise as soon as the leader's request arrives, "
+                 "whatever it contains, and before its handler waits for the "
+                 "disk."
+            + " A request with a higher term comes from that term's leader, "
+              "so it counts too." * ahead)
         await two.outcome_of(call)
         answered_ms = c.now_ms()
         for above, after_ms in (0, 0), (1, 0), (5, PROMISE_MS - NEAR_MS):
             await until_ms(c, sent_ms + after_ms)
-            await refused_in(c, three, term, above, f"the leader of term "
-                             f"{term} has sent {what}, {after_ms} ms ago")
+            await refused_in(c, three, term, above,
+                             f"the leader of term {term} sent {what} "
+                             f"{after_ms} ms ago")
         await until_ms(c, answered_ms + PROMISE_MS + NEAR_MS)
-        await granted(c, three, term + 8, "no leader was heard for longer "
-                      "than election_min_ms")
+        await granted(c, three, term + 8,
+                      "node 1 has not heard from a leader for longer than "
+                      "election_min_ms")
 
 
 async def one_of_two_fails(c, two, three, term):
@@ -182,28 +204,30 @@ async def one_of_two_fails(c, two, three, term):
         await two.ask_on.send("CANCEL", call_id=first)
         await two.answer_to(second)
         await until_ms(c, sent_ms + PROMISE_MS - NEAR_MS)
-        await refused(c, three, term + 8, "the leader has been answered, "
-                      "whatever became of its request before")
+        await refused(c, three, term + 8,
+                      "node 1 replied to the leader's latest request, even "
+                      "though the previous one was cancelled")
 
 
-@test("A new leader's first words count", part="A", points=2, peers=[2, 3],
+@test("Every AppendEntries from a current or new leader starts a promise",
+      part="A", points=2, peers=[2, 3],
       config=WATCH, worlds=("sim",), needs="refuses", rule=PROMISE)
 async def first_words(c):
-    """Whatever an AppendEntries brings, in the voter's term or in one that it has not
-    heard of yet: each is a leader's voice."""
+    """The leader sends each kind of AppendEntries, in the voter's term and in
+    a higher term. Each must start a promise."""
     seats = await sit(c, 2, 3)
     for number, what in enumerate(2 * APPENDS, 1):
         await hears(c, *seats, what, 20 * number, ahead=number % 2)
     await one_of_two_fails(c, *seats, 200)
 
 
-@test("A snapshot's chunk is the leader's voice, too", part="A", points=1,
+@test("A snapshot chunk also starts a promise", part="A", points=1,
       peers=[2, 3], config=WATCH, worlds=("sim",), needs="refuses",
       rule=PROMISE)
 async def snapshot_counts(c):
-    """The leader sends the first part of a snapshot, and is silent; then a new leader
-    sends another part, and the last. At last the voter has all that the
-    snapshot covers."""
+    """The leader sends the first chunk of a snapshot and stops. A new leader
+    sends another chunk, and then the last one. Finally the voter receives a
+    chunk of a snapshot that it does not need."""
     seats = await sit(c, 2, 3)
     for ahead in (0, 1):
         await hears(c, *seats, SNAPSHOT, 20 * ahead + 7, ahead=ahead)
@@ -212,14 +236,16 @@ async def snapshot_counts(c):
     await hears(c, *seats, KNOWN, 67)
 
 
-@test("Candidates and leaders hear who leads after them", part="A", points=3,
+@test("Candidates and leaders also make a promise to a new leader",
+      part="A", points=3,
       peers=[2, 3], config=LED, worlds=("sim",), needs="refuses", rule=PROMISE,
-      hint="A promise is to the one who was heard, whatever this node was when that "
-           "spoke, and whatever terms have begun since.")
+      hint="Hearing from a leader starts a promise whatever this node's role "
+           "was, and the promise lasts even if the node's term changes.")
 async def in_any_role(c):
-    """Another has won the term in which node 1 stands for election; and then, node 1
-    having won one, the next. Node 3 answers the old candidate late, in a later term,
-    and asks for a vote in the one after that. Then both again, and node 1 restarts."""
+    """Another node wins the term in which node 1 is a candidate. Later node 1
+    wins a term, and another node wins the next. Each time, node 3 replies late
+    to node 1's RequestVote with a higher term, and then requests a vote. Both
+    cases are repeated with a restart of node 1."""
     two, three = await sit(c, 2, 3)
     term = 0
     for restarts, wins in itertools.product((False, True), repeat=2):
@@ -231,7 +257,8 @@ async def in_any_role(c):
             term += 1
         what = APPENDS[0] if restarts == wins else SNAPSHOT
         await two.answer_to(await speaks(two, what, term))
-        await refused(c, three, term + 1, f"the leader of term {term} has spoken")
+        await refused(c, three, term + 1,
+                      f"node 1 has just heard from the leader of term {term}")
         if restarts:
             await c.restart(1)
             two, three = await sit(c, 2, 3)
@@ -239,7 +266,7 @@ async def in_any_role(c):
             await three.asked_on.reply(asked[1], term=term + 3, granted=False)
         await c.sleep(NEAR_MS)
         term += 4
-        await refused(c, three, term, "the leader was heard a moment ago")
+        await refused(c, three, term, "node 1 has just heard from the leader")
 
 
 async def _stands(seat, above):
@@ -250,13 +277,15 @@ async def _stands(seat, above):
             return asked
 
 
-@test("Whoever led once does not count", part="A", points=1, peers=[2, 3],
+@test("A deposed leader cannot extend a voter's promise",
+      part="A", points=1, peers=[2, 3],
       config=WATCH, worlds=("sim",), needs="refuses", rule=ENDS,
-      hint="A deposed leader that cannot hear may go on sending for ever; and "
-           "then nobody could be elected.")
+      hint="Ignore requests from an old term. A deposed leader that receives "
+           "no replies can keep sending forever, and would then block every "
+           "election.")
 async def old_leader(c):
-    """The leader of an old term, who has not heard of the new one, sends all that a
-    leader may send: it begins no promise, and makes none longer or shorter."""
+    """The leader of an old term, which does not know the new term, sends each
+    kind of request. These must not start, extend or shorten a promise."""
     two, three = await sit(c, 2, 3)
     cases = itertools.product((*APPENDS, SNAPSHOT), GAPS_MS)
     for term, (what, gap_ms) in zip(itertools.count(20, 20), cases):
@@ -267,11 +296,14 @@ async def old_leader(c):
         await three.answer_to(await speaks(three, what, term - 1))
         if gap_ms < PROMISE_MS:
             await until_ms(c, sent_ms + PROMISE_MS - NEAR_MS)
-            await refused(c, three, term + 9, f"the leader of term {term} was "
-                          "heard, whatever an earlier one has sent since")
+            await refused(c, three, term + 9,
+                          "node 1 recently heard from the leader of term "
+                          f"{term}, and a later request from an old leader "
+                          "does not change that")
         await until_ms(c, heard_ms + PROMISE_MS + NEAR_MS)
-        await granted(c, three, term + 9, "no leader was heard for longer "
-                      f"than election_min_ms, but {what} of term {term - 1}")
+        await granted(c, three, term + 9,
+                      "for longer than election_min_ms, node 1 has received "
+                      f"only {what} from the old term {term - 1}")
 
 
 async def _later_terms(c, seat):
@@ -281,14 +313,15 @@ async def _later_terms(c, seat):
         await seat.send_append(term)
 
 
-@test("A refusal tells no term that could be forgotten", part="A", points=2,
+@test("A refusal carries only a term that is on disk", part="A", points=2,
       peers=[2, 3], config={**WATCH, "segment_bytes": 4096, "min_room_mb": 1},
       worlds=("sim",), needs="refuses", rule=TOLD, about="term-kept")
 async def durable_term(c):
-    """A leader brings a new term, and while that is being written, which takes
-    300 ms, two candidates are refused. Three times a later term comes while the one
-    before is being written. The power fails as soon as the second candidate has its
-    answer. Then a term comes with more than the disk has room for."""
+    """A leader brings a new term, which takes 300 ms to sync, and two
+    candidates are refused during that time. Three times, a higher term arrives
+    while the previous one is being synced. The power fails as soon as the
+    second candidate has its reply. Finally a new term arrives with an entry
+    that does not fit on the disk."""
     two, three = await sit(c, 2, 3)
     await c.sleep(LONG_MS)
     await c.disk.set(1, sync_us=300_000)
@@ -300,8 +333,10 @@ async def durable_term(c):
     later = asyncio.ensure_future(_later_terms(c, three))
     told = await three.answer_to(asked)
     later.cancel()
-    c.check(not told["granted"], expected="the vote is refused: the leader of "
-            "term 9 has just been heard", observed="it is granted", node=1,
+    c.check(not told["granted"], expected="the vote is refused, because node "
+                                          "1 has just heard from the leader "
+                                          "of term 9",
+            observed="it was granted", node=1,
             rule=PROMISE)
     await c.power_cut(1)
     await c.disk.set(1, sync_us=0)
@@ -309,10 +344,12 @@ async def durable_term(c):
     two, three = await sit(c, 2, 3)
     msg = await three.append(1)
     c.check(msg["term"] >= told["term"] >= 9,
-            expected=f"node 1 told term {told['term']}, and remembers it",
-            observed=f"after a power cut it is in term {msg['term']}", node=1,
-            hint="A term is on disk before any answer carries it: await_store_sync. "
-                 "And what if it has changed by the time that is over?")
+            expected=f"node 1 remembers term {told['term']}, which it sent in "
+                     "a refusal",
+            observed="after a power failure, it is in term "
+                     f"{msg['term']}", node=1,
+            hint="Call await_store_sync before a reply carries a term. If the "
+                 "term changes during the sync, sync again.")
     await c.disk.set(1, room=0)
     c.may_give_up(1)
     await two.send_append(20, 0, 0, [(20, bytes(9000))])
@@ -325,24 +362,26 @@ async def durable_term(c):
     await c.start(1)
 
 
-@test("Promises are kept by a clock that only runs", part="A", points=2,
+@test("Promises are timed with the monotonic clock", part="A", points=2,
       peers=[2, 3], config=WATCH, clocks={1: 0.9}, worlds=("sim",),
       needs="refuses", rule=ENDS,
-      hint="node_now_us only runs; the wall clock may jump, either way.")
+      hint="Use node_now_us, which never jumps. The wall clock can jump "
+           "forward and backward.")
 async def own_clock(c):
-    """The voter's clock is 10 % slow, so that its 2000 ms are 2222; and its
-    wall clock jumps by hours, to and fro."""
+    """The voter's clock is 10% slow, so its 2000 ms take 2222 ms. Its wall
+    clock jumps forward and backward by hours."""
     two, three = await sit(c, 2, 3)
     await c.sleep(LONG_MS)
     heard_ms = c.now_ms()
     await two.append(3)
     await c.jump_wall(1, HOUR_MS)
-    await refused(c, three, 4, "the leader has just been heard, whatever "
-                                  "the wall clock says")
+    await refused(c, three, 4,
+                  "node 1 has just heard from the leader, whatever the wall "
+                  "clock shows")
     await until_ms(c, heard_ms + PROMISE_MS / 0.9 - NEAR_MS)
-    await refused(c, three, 4, "by the node's own, slow clock the promise "
-                                  "stands")
+    await refused(c, three, 4,
+                  "by the node's slow clock, the promise has not expired")
     await c.jump_wall(1, -3 * HOUR_MS)
     await until_ms(c, heard_ms + PROMISE_MS / 0.9 + NEAR_MS)
-    await granted(c, three, 4, "the promise is over, whatever the wall clock "
-                               "says")
+    await granted(c, three, 4,
+                  "the promise has expired, whatever the wall clock shows")

@@ -35,18 +35,18 @@ LEASE_MS = 1636     # of LED
 NEAR_MS = 60        # see above
 LONG_MS = 2500      # after this, no promise and no lease of before is left
 
-PROMISE = ("a voter that hears a leader helps no other into office (Ongaro's "
-           "thesis, sections 4.2.3 and 6.4.1)")
+PROMISE = ("a voter that hears from a leader does not help to elect another "
+           "node (Ongaro's thesis, sections 4.2.3 and 6.4.1)")
 ENDS = ("labs/6-lease/README.md, Part A: a promise lasts for election_min_ms "
-        "of the voter's clock")
+        "by the voter's clock")
 TOLD = ("Raft paper, Figure 2, State: persistent state is updated on stable "
         "storage before responding to RPCs")
 LEASE = ("labs/6-lease/README.md, Part B: a lease ends before the promises "
-         "that it rests on")
-NO_ROUND = ("labs/6-lease/lease.h, lease_holds: while it holds, a read needs "
-            "no round")
+         "that it depends on")
+NO_ROUND = ("labs/6-lease/lease.h, lease_holds: while the lease holds, a read "
+            "needs no round of messages")
 READS = "Raft paper, section 8 (reads without an entry), and lease.h"
-PROGRESS = "a leader that is gone is replaced (Raft paper, section 5.2)"
+PROGRESS = "a crashed leader is replaced (Raft paper, section 5.2)"
 
 
 # ---- The voter -------------------------------------------------------------
@@ -56,7 +56,7 @@ async def refused(c: Any, seat: Any, term: int, why: str, rule: str = PROMISE,
     """The node does not vote: the term that it says it is in."""
     msg = await seat.ask_vote(term, 99, term - 1)
     c.check(not msg["granted"], expected="the vote is refused: " + why,
-            observed=f"node {seat.node} grants it, in term {msg['term']}",
+            observed=f"node {seat.node} granted it, in term {msg['term']}",
             rule=rule, node=seat.node, hint=hint)
     return int(msg["term"])
 
@@ -66,7 +66,7 @@ async def granted(c: Any, seat: Any, term: int, why: str,
     """The node votes."""
     msg = await seat.ask_vote(term, 99, term - 1)
     c.check(msg["granted"] and msg["term"] == term,
-            expected=f"the vote is granted, in term {term}: {why}",
+            expected=f"the vote is granted in term {term}: {why}",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
                      f"{msg['term']}", rule=ENDS, node=seat.node, hint=hint)
 
@@ -116,9 +116,9 @@ def silence(c: Any, *seats: Follower) -> float:
     for seat in seats:
         seat.holding = True
     began_ms = max(answered_ms(c, one) for one in seats)
-    c.note(f"the voters fall silent; the latest AppendEntries that one of them "
-           f"has answered was sent at {began_ms:.0f} ms, so that the lease is "
-           f"over at {began_ms + lease_ms(c):.0f} ms")
+    c.note("the voters stop replying; the last AppendEntries that got a reply "
+           f"was sent at {began_ms:.0f} ms, so the lease ends at "
+           f"{began_ms + lease_ms(c):.0f} ms")
     return began_ms
 
 
@@ -142,7 +142,7 @@ class Read:
     async def reply(self) -> Any:
         with self.c.story.quiet():
             await self.c.until(lambda: self.task.done(), rule=READS,
-                               what="the read is answered in the end")
+                               what="the read eventually gets a reply")
         return self.task.result()
 
     def drop(self) -> None:
@@ -155,9 +155,10 @@ async def check_held(c: Any, why: str, value: bytes = b"1") -> None:
     one = Read(c)
     await one.within(NEAR_MS)
     c.check(one.done, expected=f"the lease holds: {why}",
-            observed="a read waits for a round", rule=NO_ROUND, node=1,
-            hint="lease_holds counts this node and each peer whose answer is "
-                 "to an AppendEntries of this term that was sent recently.")
+            observed="a read waited for a round of messages",
+            rule=NO_ROUND, node=1,
+            hint="lease_holds must count this node, and each peer that "
+                 "replied to a recently sent AppendEntries of this term.")
     reply = await one.reply()
     c.check(reply == value, expected=f"x is {value!r}", observed=repr(reply),
             rule=READS, node=1)
@@ -168,9 +169,10 @@ async def check_over(c: Any, why: str, hint: Optional[str] = None) -> Read:
     read."""
     one = Read(c)
     await one.within(NEAR_MS)
-    c.check(not one.done, expected=f"the lease is over: {why}",
-            observed="a read was answered, and no majority has said since "
-                     "that node 1 leads", rule=LEASE, node=1, hint=hint)
+    c.check(not one.done, expected=f"the lease has ended: {why}",
+            observed="node 1 answered a read without a new confirmation from "
+                     "a majority",
+            rule=LEASE, node=1, hint=hint)
     return one
 
 
@@ -184,14 +186,15 @@ async def check_no_round(c: Any, seats: Sequence[Follower], why: str) -> None:
     for seat in seats:
         sent = [one for one in appends(c, since) if one.to == seat.id]
         c.check(len(sent) <= beats,
-                expected="twenty reads cost no AppendEntries but the "
-                         f"heartbeats, {beats:.0f} at most: {why}",
-                observed=f"{len(sent)} went to node {seat.id}",
+                expected="twenty reads cause no AppendEntries other than at "
+                         f"most {beats:.0f} heartbeats: {why}",
+                observed=f"{len(sent)} were sent to node {seat.id}",
                 rule=NO_ROUND, node=1,
-                hint="Who is counted: this node, and each other, whatever its id? "
-                     "If there is never a lease: await_kv asks lease_holds "
-                     "before await_leadership, and lab 3 calls await_call, so "
-                     "that interceptors see it.")
+                hint="Check that lease_holds counts this node and every peer, "
+                     "whatever its ID. If there is never a lease, check task "
+                     "1: await_kv must call lease_holds before "
+                     "await_leadership, and lab 3 must use await_call so that "
+                     "interceptors see its requests.")
 
 
 # ---- Clusters --------------------------------------------------------------
@@ -236,11 +239,11 @@ async def overtaken(c: Any, old: int, mark: str, *beside: int) -> None:
     asked = asyncio.ensure_future(late.ask(old, "GET", "x", timeout_s=100))
     await c.sleep(100)
     under = sum(isinstance(one, bytes) for one in readers.answers)
-    c.note(f"node {old}, alone, has answered {under} reads")
+    c.note(f"node {old}, which is partitioned, has answered {under} reads")
     await c.heal()
     await readers.stop()
     reply = await asked
     c.check(isinstance(reply, RespError) or reply == mark.encode(),
-            expected=f"after '{mark}' was written, node {old} answers MOVED, "
-                     f"CLUSTERDOWN, or '{mark}'",
-            observed=f"it answered {reply!r}", node=old, rule=LEASE)
+            expected=f"after '{mark}' was written, node {old} returns MOVED, "
+                     f"CLUSTERDOWN or '{mark}'",
+            observed=f"it returned {reply!r}", node=old, rule=LEASE)

@@ -11,13 +11,13 @@ from conclave_lab_4_persistence.words import (BRISK, INSTALL, KEPT,
                                               take_snapshot)
 
 
-@test("Power that goes out where it is drawn takes nothing committed",
+@test("Random power failures lose no committed entry",
       points=4, nodes=3, seeds=6, needs=("all_restart", "one_restarts"),
       config=dict(BRISK, snapshot_log_bytes=2048, segment_bytes=4096),
       rule=KEPT)
 async def drawn_outages(c):
-    """Some nodes lose their power, one, two or all at the same moment, between
-    commands of drawn sizes; small logs make snapshots frequent."""
+    """One, two or all nodes lose power at the same moment, between commands of
+    random sizes. Small logs make snapshots frequent."""
     for turn in range(5):
         size = c.rng.choice([0, 40, 700])
         await commit_all(c, commands(f"turn {turn} ", c.rng.randint(1, 8),
@@ -27,18 +27,20 @@ async def drawn_outages(c):
         await everyone_back(c, f"after outage {turn}")
 
 
-@exploration("Seeds that nobody has tried: disks lose nothing committed",
+@exploration("Committed entries survive disk faults with secret seeds",
              points=4, seeds=120, plan="disk", needs="restart_from_snapshot",
              rule=KEPT)
 def untried_disks():
-    """As swarm, with the seeds of this test."""
+    """The same as swarm, with different seeds."""
 
 
-@test("Nodes of two authors send each other snapshots", points=1, nodes=3,
+@test("Your nodes exchange snapshots with the reference solution's nodes",
+      points=1, nodes=3,
       guests=[2], needs="restart_from_snapshot", config=BRISK, rule=INSTALL)
 async def two_authors_install(c):
-    """Node 1 lags behind, then node 2. The third is killed when the others have
-    taken a snapshot: so the one that does not lag leads, and sends its own."""
+    """Node 1 falls behind, and later node 2. Each time, the third node is
+    killed after the up-to-date nodes have taken a snapshot, so the remaining
+    up-to-date node becomes the leader and sends its snapshot."""
     for late, sender in (1, 2), (2, 1):
         await c.isolate(late)
         await commit_past_tail(c, f"without {late}: ", [sender, 3])
@@ -48,13 +50,14 @@ async def two_authors_install(c):
         await c.heal()
         await c.until(
             lambda: any(act.kind == RESTORE for act in c.log.acts(late)),
-            what=f"node {late} takes over the snapshot of node {sender}",
+            what=f"node {late} installs the snapshot of node {sender}",
             rule=INSTALL)
         await everyone_back(c, f"after node {late}")
 
 
-@exploration("Nodes of two authors lose nothing committed, whatever breaks",
+@exploration("A cluster mixed with the reference solution loses no committed "
+             "entry",
              points=1, seeds=60, plan="disk", needs="restart_from_snapshot",
              guests=True, rule=KEPT)
 def two_authors_keep_disks():
-    """As swarm; some nodes are the reference's."""
+    """The same as swarm, but some nodes run the reference solution."""

@@ -11,12 +11,12 @@ from conclave_lab_5_kv.words import (ALONE, BRISK, COMMANDS, ONCE,
 LETTERS = "abc"
 
 
-@test("Commands that are drawn do to the store what they do to a dictionary",
+@test("Random commands affect the store as they affect a dictionary",
       points=5, nodes=1, config=ALONE, seeds=8, needs=("counters", "appends"),
       rule=COMMANDS)
 async def drawn_commands(c):
-    """A hundred commands on three keys; the node is killed and started in
-    between."""
+    """The client sends a hundred commands on three keys, and the node is
+    killed and restarted in between."""
     one, model = await leader(c), {}
     for step in range(100):
         if step == 50:
@@ -47,11 +47,11 @@ async def drawn_commands(c):
             await says(c, one, int(model[key]), "INCRBY", key, str(-step))
 
 
-@test("Requests sent again after drawn crashes are done once", points=3,
+@test("Requests that are repeated after random crashes execute once", points=3,
       nodes=3, config=BRISK, seeds=3, needs="failover", rule=ONCE)
 async def drawn_repeats(c):
-    """A session counts to eight. Before some of its requests are sent again,
-    the leader is killed, or all nodes are."""
+    """A session counts to eight. Before some of its requests are repeated, the
+    leader or all nodes are killed."""
     lead = await lead_of(c)
     session = await number(c, lead, "SESSION", rule=ONCE)
     for turn in range(1, 9):
@@ -69,12 +69,12 @@ async def drawn_repeats(c):
     await says(c, lead, b"8", "GET", "n", rule=ONCE)
 
 
-@test("A session goes on when another author's node leads", points=1, nodes=3,
+@test("A session continues when a reference solution node becomes the leader",
+      points=1, nodes=3,
       guests=[2], config=BRISK, needs="failover", rule=ONCE)
 async def two_authors_remember(c):
-    """What nodes 1 and 2 hold, and node 3 does not, makes the one of them the
-    leader that node 3 can hear. Each request is sent to both, one after the
-    other."""
+    """Nodes 1 and 2 have entries that node 3 lacks, so whichever of them node
+    3 can reach becomes the leader. Each request is sent to both in turn."""
     session = await number(c, await lead_of(c), "SESSION", rule=ONCE)
     for turn in range(1, 4):
         for one, other in (1, 2), (2, 1):
@@ -84,15 +84,16 @@ async def two_authors_remember(c):
             await c.partition([one, 3], [other])
             reply = await c.kv.client([one, 3]).run("REQ", session, turn,
                                                     "INCR", "n")
-            c.check(reply == turn, expected=f"request {turn} of the session is "
-                    f"answered by {turn}, again and again",
-                    observed=f"node {one} answered {reply!r}", rule=ONCE)
+            c.check(reply == turn, expected=f"request {turn} of the session "
+                                            f"returns {turn} every time",
+                    observed=f"node {one} returned {reply!r}", rule=ONCE)
             await c.heal()
     await same_place(c)
     await says(c, await lead_of(c), b"3", "GET", "n", rule=ONCE)
 
 
-@exploration("Nodes of two authors are one store, whatever breaks", points=1,
+@exploration("A cluster mixed with the reference solution stays "
+             "linearizable", points=1,
              seeds=60, plan="store", needs="failover", guests=True, rule=ONCE)
 def two_authors_are_one_store():
-    """As swarm; some nodes are the reference's."""
+    """The same as swarm, but some nodes run the reference solution."""

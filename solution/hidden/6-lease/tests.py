@@ -8,12 +8,13 @@ from conclave_lab_6_lease.words import (NEAR_MS, PROMISE, PROMISE_MS,
                                         WATCH, granted, refused)
 
 
-@test("A voter whose life is drawn keeps each promise and no more", points=5,
+@test("A voter keeps each promise, and no longer, in a random "
+      "scenario", points=5,
       peers=[2, 3], config=WATCH, worlds=("sim",), seeds=6, needs="ends",
       rule=PROMISE)
 async def drawn_promises(c):
-    """Leaders that are heard, and one that is deposed; pauses, restarts, and
-    candidates in between."""
+    """The voter hears from current leaders and from a deposed one, with
+    pauses, restarts and candidates in between."""
     leader, other = await sit(c, 2, 3)
     own, led = 0, False
     heard_ms, asked = c.now_ms(), 0
@@ -39,9 +40,10 @@ async def drawn_promises(c):
                 await c.sleep(2 * NEAR_MS)
             term = own + c.rng.randint(1, 3)
             if c.now_ms() - heard_ms < PROMISE_MS:
-                told = await refused(c, other, term, "the promise stands")
+                told = await refused(c, other, term,
+                                     "the promise has not expired")
                 c.check(told == own, expected=f"refused in term {own}",
-                        observed=f"in term {told}")
+                        observed=f"the refusal has term {told}")
             else:
-                await granted(c, other, term, "the promise is over")
+                await granted(c, other, term, "the promise has expired")
                 own, led = term, False
