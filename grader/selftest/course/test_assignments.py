@@ -7,7 +7,7 @@ import unittest
 from conclave.course import discover
 from paths import ROOT
 
-SECTIONS = ("The idea", "Read", "Where others fell", "How it is graded",
+SECTIONS = ("Background", "Reading", "Common mistakes", "Grading",
             "Questions")
 ROW = re.compile(r"^\| *([\w-]+) *\| *(\d+) *\|", re.MULTILINE)
 
@@ -43,7 +43,7 @@ class Assignments(unittest.TestCase):
 
     def test_points_of_parts_are_those_of_the_tests(self):
         for course in self.courses:
-            text = section(text_of(course), "How it is graded")
+            text = section(text_of(course), "Grading")
             told = {part(name): int(points)
                     for name, points in ROW.findall(text)}
             self.assertEqual(told, course.points(), course.lab.name)
