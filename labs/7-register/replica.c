@@ -23,7 +23,7 @@ static int await_local_read(void *arg, const struct rpc_request *request,
     struct bytes key;
 
     if (get_local_read(request->body, &key) != OK) {
-        put_bytes(reply, bytes_text("LocalRead: the body is not right"));
+        put_bytes(reply, bytes_text("LocalRead: malformed request"));
         return RPC_FAILED;
     }
     /* Your code here. */
@@ -37,7 +37,7 @@ static int await_local_write(void *arg, const struct rpc_request *request,
     struct cell cell;
 
     if (get_local_write(request->body, &key, &cell) != OK) {
-        put_bytes(reply, bytes_text("LocalWrite: the body is not right"));
+        put_bytes(reply, bytes_text("LocalWrite: malformed request"));
         return RPC_FAILED;
     }
     /* Your code here. */

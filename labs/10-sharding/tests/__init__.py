@@ -16,10 +16,10 @@ from .messages import MESSAGES
 
 LAB = Lab(
     title="Elective: Shards", hours="10-13",
-    parts={"A": "a group and its shards: whose is this key?",
-           "B": "a shard leaves, and arrives: three steps, three comparisons",
-           "C": "controllers: any node, several at once, and each may die",
-           "D": "three groups, while everything happens"},
+    parts={"A": "key ownership: a group serves only its own shards",
+           "B": "moving a shard: Freeze, Install and Delete",
+           "C": "controllers: concurrent moves and crashes",
+           "D": "three groups of three nodes under faults"},
     elective=True, messages=MESSAGES, rules=(rules.one_plan,))
 
 # In the order of the parts.

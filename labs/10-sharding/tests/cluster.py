@@ -37,13 +37,13 @@ class Load:
         """All is well by now: they get on, and end. Replicas are equal then."""
         least = self.done + 20
         await self.c.until(lambda: self.done >= least, rule=MOVES,
-                           what="twenty more operations are answered")
+                           what="twenty more operations complete")
         for one in self.all:
             await one.stop()
         for nodes in THREE.values():
             await equal_states(self.c, nodes)
         all_have_left(self.c)
-        self.c.note(f"{self.done} operations in all")
+        self.c.note(f"{self.done} operations completed in total")
 
 
 def drawn(c: Any) -> List[int]:
@@ -55,8 +55,9 @@ def drawn(c: Any) -> List[int]:
 @test("Shards move while their clients read and write", part="D", points=3,
       groups=THREE, config=CALM, rule=MOVES, about="snapshot-equal")
 async def many_clients(c):
-    """Five clients, eight moves, and messages that take some time. In each shard a
-    key has an hour to live, by the state's time: it has one end on all nodes."""
+    """Five clients run during eight moves, on links with delays. One key in each
+    shard has a TTL of one hour, and its expiry time must be the same on all nodes
+    of a group."""
     await c.link("*", "*", jitter_ms=8)
     load = Load(c)
     for key in _KEYS:
@@ -66,11 +67,12 @@ async def many_clients(c):
     await load.stop()
 
 
-@test("Leaders of groups die during moves", part="D", points=3, groups=THREE,
+@test("Moves complete although group leaders crash", part="D", points=3, groups=THREE,
       config=CALM, needs="many_clients", rule=MOVES)
 async def leaders_fall(c):
-    """Four times a leader dies just after a move has begun, and comes back. Then a
-    follower is away while shards come and go, and is sent a snapshot."""
+    """Four times, a leader is killed just after a move starts, and is then
+    restarted. Next, a follower is partitioned while shards arrive and leave, and
+    catches up from a snapshot."""
     load = Load(c)
     for _ in range(4):
         group = c.rng.choice((1, 2, 3))
@@ -95,20 +97,22 @@ async def leaders_fall(c):
     await load.stop()
 
 
-@exploration("Whatever breaks, no shard is lost, and none is served twice",
+@exploration("No shard is lost or served twice under random faults",
              part="D", points=3, nodes=9, seeds=52, plan="shards",
              needs="many_clients", rule=MOVES)
 def swarm():
-    """Three groups of three nodes. Clients read and write, any node is told to move
-    some shards, and crashes, pauses, partitions, bad links and bad disks strike.
-    Once all is well, clients are served, and what they saw is judged."""
+    """Clients read and write in three groups of three nodes, and random nodes are
+    asked to move shards. The test injects crashes, pauses, partitions, and link and
+    disk faults. After the faults stop, clients must be served, and their history is
+    checked."""
 
 
-@test("Libraries that know clusters find every key", part="D", points=1,
+@test("Redis Cluster clients can find every key", part="D", points=1,
       groups=ONES, config={**ALONE, "finish_ms": 50}, rule=SERVED)
 async def libraries(c):
-    """A client as they are: it reads CLUSTER SLOTS once, goes where that says, and
-    follows MOVED. Then shards move, and it does not ask again."""
+    """The test acts like a cluster client library: it reads CLUSTER SLOTS once,
+    sends each command to the listed node, and follows MOVED. Then shards move, and
+    the client does not reload the table."""
     await move(c, 1, 2, 3, 4, 5)
     node_at = {c.address(node): node for node in c.ids}
     found: Dict[int, int] = {}
@@ -120,9 +124,9 @@ async def libraries(c):
                 found[slot] = node_at[f"{host.decode()}:{port}"]
         return set(found.values()) == {1, 2}
 
-    await c.until(learn, what="CLUSTER SLOTS names groups 1 and 2", rule=SERVED)
-    c.check(len(found) == 16384, expected="16384 slots have an owner",
-            observed=f"{len(found)} have", rule=SERVED)
+    await c.until(learn, what="CLUSTER SLOTS lists groups 1 and 2", rule=SERVED)
+    c.check(len(found) == 16384, expected="all 16384 slots have an owner",
+            observed=f"{len(found)} slots have one", rule=SERVED)
     moved = 0
     for turn in range(2):
         for shard in range(SHARDS):
@@ -136,8 +140,9 @@ async def libraries(c):
                 elif word_of(reply) != "TRYAGAIN":
                     break
                 await c.sleep(20)
-            c.check(reply == b"OK", expected=f"SET of a key of shard {shard} gets "
-                    "to its group", observed=repr(reply), rule=SERVED)
+            c.check(reply == b"OK", expected=f"a SET in shard {shard} succeeds after "
+                    "following redirects", observed=repr(reply), rule=SERVED)
         await move(c, 2, 3, 4, 5, 6)
-    c.check(moved >= 3, expected="MOVED for the shards that have moved",
-            observed=f"{moved} of them", rule=SERVED)
+    c.check(moved >= 3,
+            expected="the client gets MOVED for each of the three shards that moved",
+            observed=f"it got MOVED {moved} times", rule=SERVED)

@@ -24,7 +24,7 @@ async def until_served(c: Any, clients: Clients) -> None:
     """The clients get on."""
     least = clients.done + 10
     await c.until(lambda: clients.done >= least, rule=MOVES,
-                  what="ten more operations are answered")
+                  what="ten more operations complete")
 
 
 async def leads_nowhere(c: Any, node: int, group: int, *shards: int
@@ -42,7 +42,7 @@ async def is_on_its_way(c: Any, shard: int) -> None:
         told = await map_of(c, 5)
         return told[1 + 2 * shard] != told[2 + 2 * shard]
 
-    await c.until(is_so, what=f"the map says that shard {shard} is on its way",
+    await c.until(is_so, what=f"the map shows that shard {shard} is moving",
                   rule=MOVES)
 
 
@@ -50,22 +50,22 @@ async def all_is_done(c: Any) -> None:
     """What the map says when a controller has been answered."""
     told = await map_of(c, 5)
     c.check(told[1::2] == told[2::2], rule=MOVES,
-            expected="a map in which nothing is on its way", observed=repr(told))
+            expected="the map shows no unfinished move", observed=repr(told))
     groups = dict(enumerate(told[2::2]))
     for shard in never_came(c, groups, told[0]):
         c.check(False, rule=MOVES,
-                expected=f"shard {shard} has come to group {groups[shard]}, since map "
-                         f"{told[0]} says so, and that nothing is on its way",
-                observed="no Install has brought it there",
-                hint="Who sets `from` to what `to` says has carried out all of the "
-                     "map, whoever wrote it.")
+                expected=f"shard {shard} is installed in group {groups[shard]}, "
+                f"because map {told[0]} lists it there and is marked as finished",
+                observed="no Install put the shard in that group",
+                hint="Set `from` equal to `to` only after you have carried out every "
+                "move in the map, even if another controller wrote it.")
 
 
-@test("A controller brings shards to a group, from any node", part="C", points=2,
+@test("A controller on any node moves shards to a group", part="C", points=2,
       groups=FIVE, config=ALONE, rule=MOVES)
 async def one_controller(c):
-    """Nobody dies, and nothing is lost. Shards go to two groups, the first and the
-    last among them, and one comes back."""
+    """There are no faults. Shards move to two groups, including the first and the
+    last shard, and one shard moves back."""
     keys = {shard: key_in(shard) for shard in (0, 4, 15)}
     for key in keys.values():
         await says(c, 1, b"OK", "SET", key, key)
@@ -79,15 +79,15 @@ async def one_controller(c):
     await all_is_done(c)
 
 
-@test("Whatever a controller was doing when it died, another one finishes it",
+@test("Another controller finishes a move after a crash at any step",
       part="C", points=3, groups=FIVE, config=ALONE, worlds=("sim",),
       needs="one_controller", rule=MOVES,
-      hint="What does the next one find after each line of yours? See the table in "
-           "the assignment.")
+      hint="For each line of your controller, check what the next controller finds if "
+      "this one dies there. See the table in Task 9.")
 async def dies_anywhere(c):
-    """One controller dies at its first, second, third, ... message, until it gets
-    through. Each time another one finishes, or wants the same, while clients read and
-    write."""
+    """A controller is killed at its first message, then at its second, and so on
+    until it completes. Each time, another controller finishes the move or requests
+    the same one, while clients read and write."""
     shards = (3, 4, 9)
     clients = Clients(c, 3, keys=[key_in(one) for one in shards], does=_DOES,
                       among=[1, 2, 3], pace_ms=5)
@@ -96,7 +96,7 @@ async def dies_anywhere(c):
         await c.crash_at(4, "send", count)
         asked = await leads_nowhere(c, 4, 2 + count % 2, *shards)
         await c.until(lambda: asked.done() or not c.alive(4),
-                      what="the controller dies, or gets through", rule=MOVES)
+                      what="the controller is killed or completes", rule=MOVES)
         got_through = c.alive(4)
         await c.restart(4)
         if got_through:
@@ -105,8 +105,8 @@ async def dies_anywhere(c):
             number = (await map_of(c, 5))[0]
             await says(c, 5, b"OK", "SHARD", "FINISH", rule=MOVES)
             c.check((await map_of(c, 5))[0] == number, rule=MOVES,
-                    expected=f"the map keeps its number, {number}, when `from` is set "
-                             "to what `to` says", observed="it has another")
+                    expected=f"the map keeps the number {number} when `from` is set "
+                    "equal to `to`", observed="the number changed")
         else:
             await move(c, 5, 2 + count % 2, *shards)
         await all_is_done(c)
@@ -114,19 +114,20 @@ async def dies_anywhere(c):
         all_have_left(c)
     await clients.stop()
     await all_is_done(c)
-    return f"{count - 1} deaths"
+    return f"{count - 1} crashes"
 
 
-@test("Controllers who want different things are all served", part="C", points=3,
+@test("Concurrent controllers with different moves all succeed", part="C", points=3,
       groups=FIVE, config=ALONE, worlds=("sim",), seeds=17, needs="one_controller",
       rule=MOVES, about="one_plan",
-      hint="Whatever became of your comparison, look at the map again: it may have "
-           "been you. And what do two controllers at one node share?")
+      hint="Read the map again after every compare-and-set, because even one that "
+      "reports failure may have succeeded. Also check that two controllers on one node "
+      "share no variables.")
 async def two_plans(c):
-    """Five want shard 9, and each has one of its own, three times in a row. They run at
-    two nodes, and messages overtake each other. Then one has set its map, and
-    hears of that late: the other has carried it out by then, and moved the shard
-    back."""
+    """Five controllers on two nodes each move shard 9 and one other shard, three
+    times in a row, while links reorder messages. Then one controller writes its map
+    and gets the reply late. By that time, another controller has finished the move
+    and moved the shard back."""
     async def wants(own: int) -> int:
         await c.sleep(c.rng.randint(0, 400))
         node = c.rng.choice((4, 4, 5))
@@ -154,24 +155,26 @@ async def two_plans(c):
     await is_on_its_way(c, 10)
     await move(c, 5, 1, 10)
     c.check((1, 2, 10) in {(group, *step[:2]) for group, _, step in steps(c)},
-            expected="shard 10 is installed in group 1 again before SHARD MOVE "
-            "1 10 is answered: the map had it leave for group 2", rule=MOVES,
-            observed="it has not come back", hint="A map that is not carried "
-            "out comes first. `from` is who had the shard, not who keeps it.")
-    await c.until(asked.done, what="both are answered", rule=MOVES)
-    await says(c, 1, 0, "EXISTS", key_in(10), rule=MOVES, hint="What you wanted has been "
-               "carried out, and then somebody else has wanted something.")
+            expected="shard 10 is reinstalled in group 1 before SHARD MOVE 1 10 "
+            "returns, because the map was moving it to group 2", rule=MOVES,
+            observed="the shard was not reinstalled",
+            hint="Finish an unfinished map first. Until then, `from` names the "
+            "previous owner, which is about to lose the shard.")
+    await c.until(asked.done, what="both controllers return", rule=MOVES)
+    await says(c, 1, 0, "EXISTS", key_in(10), rule=MOVES,
+               hint="Return once your move has been carried out, even if another "
+               "controller has moved the shard again since.")
 
 
-@test("Who finds an unfinished change finishes it before its own", part="C",
+@test("A controller finishes an unfinished move before it starts its own", part="C",
       points=2, groups=FIVE, config=ALONE, needs="one_controller", rule=MOVES,
-      hint="In the next map, `from` is who has the shard. Has that group got it "
-           "yet?")
+      hint="In the next map, `from` must name the shard's owner. Check that this group "
+      "has actually received the shard.")
 async def last_before_next(c):
-    """A controller wants shard 3 in group 2, which is down. It has frozen the shard,
-    or waits for the group before it does; then it dies. Group 2 comes back, and
-    another controller wants the shard in group 3: by way of group 2. At last
-    group 1 gives all away, and gets one."""
+    """A controller moves shard 3 to group 2, which is down. It is killed while it
+    waits, before or after the Freeze. Group 2 restarts, and another controller
+    moves the shard to group 3, which must happen by way of group 2. Finally, group
+    1 gives away all shards and gets one back."""
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "value")
     await c.kill(2)
@@ -183,27 +186,28 @@ async def last_before_next(c):
     await c.start(2)
     await move(c, 5, 3, 3)
     c.check(not never_came(c, {3: 2}, since=1), rule=MOVES,
-            expected="shard 3 comes to group 2 first, as the first map says",
-            observed="no Install has brought it there",
-            hint="What is to be by the map of a number never changes, or two "
-            "controllers bring a shard to two groups.")
+            expected="shard 3 is first installed in group 2, as the first map says",
+            observed="no Install put the shard in that group",
+            hint="Never change `to` without changing the map's number. Otherwise two "
+            "controllers can move a shard to two groups.")
     await says(c, 3, b"value", "GET", key, rule=MOVES)
     asked = await leads_nowhere(c, 5, 2, *range(SHARDS))
-    await c.until(asked.done, what="all shards are at group 2", rule=MOVES,
-                  hint="Group 1 keeps the map, whatever shards it has: the "
-                       "map's key belongs to none.")
+    await c.until(asked.done, what="all shards move to group 2", rule=MOVES,
+                  hint="Group 1 keeps the map even if it has no shards, because the "
+                  "map's key belongs to no shard.")
     await move(c, 5, 1, 3)
     await says(c, 1, b"value", "GET", key, rule=MOVES)
     await all_is_done(c)
 
 
-@test("Whose map is an old one reads it again", part="C", points=1, groups=FIVE,
+@test("A controller with a stale map reads it again", part="C", points=1, groups=FIVE,
       config=ALONE, worlds=("sim",), needs="one_controller", rule=MOVES,
-      hint="SHARD_OLD: others are further than this map. Are they with what you want?")
+      hint="SHARD_OLD means that there is a later map. Read it, and check whether your "
+      "move still has to be done.")
 async def old_map(c):
-    """A controller finds shard 3 on its way from group 3 to group 2. Its Freeze takes
-    half a second; by then another one has brought the shard there, and back.
-    Then twelve controllers read one map at the same moment."""
+    """A controller finds shard 3 moving from group 3 to group 2. Its Freeze takes
+    half a second, during which another controller finishes the move and moves the
+    shard back. Then twelve controllers read the same map at once."""
     key = key_in(4)
     await says(c, 1, b"OK", "SET", key, "value")
     await move(c, 5, 3, 3)
@@ -212,22 +216,22 @@ async def old_map(c):
     first = await leads_nowhere(c, 5, 2, 3)
     await is_on_its_way(c, 3)
     asked = await leads_nowhere(c, 4, 2, 4)
-    await c.until(first.done, what="shard 3 is at group 2", rule=MOVES)
+    await c.until(first.done, what="shard 3 arrives at group 2", rule=MOVES)
     await c.link(5, 2, delay_ms=0)
     await move(c, 5, 3, 3)
-    await c.until(asked.done, what="both are answered", rule=MOVES)
+    await c.until(asked.done, what="both controllers return", rule=MOVES)
     await says(c, 2, b"value", "GET", key, rule=MOVES)
     await c.link("*", "*", delay_ms=1)
     await asyncio.gather(*(move(c, 4 + shard % 2, 3, shard) for shard in range(4, SHARDS)))
 
 
-@test("A group without a majority holds up its own shards alone", part="C",
+@test("A group without a majority blocks only its own shards", part="C",
       points=1, groups=FIVE, config=ALONE, worlds=("sim",), needs="one_controller",
       rule=MOVES)
 async def others_served(c):
-    """Group 2 is down while a shard is to come to it. All others are read and
-    written. When it is back, the shard arrives, and the group that had it is down; that
-    comes back, too."""
+    """Group 2 is down while a shard is moving to it, and clients use all other
+    shards. Then group 2 restarts and receives the shard while the old owner is
+    down. Finally, the old owner restarts too."""
     keys = [key_in(shard) for shard in range(SHARDS)]
     await move(c, 4, 3, 5, 6)
     for shard, key in enumerate(keys):
@@ -241,8 +245,8 @@ async def others_served(c):
             await says(c, node, b"old", "GET", key, rule=MOVES)
             await says(c, node, b"OK", "SET", key, "new", rule=MOVES)
     c.check(not asked.done(), rule=MOVES,
-            expected="no answer before shard 3 is at group 2",
-            observed="SHARD MOVE has been answered")
+            expected="SHARD MOVE does not return before shard 3 is in group 2",
+            observed="SHARD MOVE has already returned")
     await c.kill(1)
     await c.start(2)
     await c.sleep(5_000)

@@ -25,8 +25,9 @@ async def did_nothing(c, shard):
              ("x" * 100_000, "APPEND", "x" * 430_000)]
     told, sessions = {}, [await ask(c, 1, "SESSION", key_in(shard)) for _ in cases]
     c.check(len(set(sessions)) == len(cases), node=1, observed=str(sessions),
-            expected="each session of a shard has a number of its own",
-            hint="It is a version: nothing has had it, nothing gets it again.")
+            expected="each session of a shard has a different number",
+            hint="Use a new version as the session's number, so that it is never "
+            "reused.")
     for session, (before, word, *rest) in zip(sessions, cases):
         key = key_in(shard, f"{session}-")
         if before:
@@ -34,24 +35,26 @@ async def did_nothing(c, shard):
         request = ("REQ", session, 1, word, key, *rest)
         told[request] = await ask(c, 1, *request)
         await ask(c, 1, *(("DEL", key) if before else ("SET", key, "after")))
-    await carry(c, shard, 1, 3, 2)
+    await carry(c, shard, 1, 3, 6)      # later than every map so far
     for request, first in told.items():
         again = await ask(c, 3, *request)
         c.check(str(again) == str(first), node=3, observed=repr(again),
-                expected=f"{describe(request)} has its first answer: {first!r}",
-                hint="A write that was refused, or found nothing to do, is remembered like "
-                     "any other.")
+                expected=f"the retry of {describe(request)} gets the original reply, "
+                f"{first!r}",
+                hint="A session must also remember a write that was rejected or "
+                "changed nothing.")
 
 
-@test("Values, versions and sessions arrive with their shard", part="B", points=3,
+@test("Values, versions and sessions move with their shard", part="B", points=3,
       groups=ONES, config=ALONE, rule=CONTENTS)
 async def moves(c):
-    """Shard 0 goes from group to group and back, twice in a row. Its client repeats
-    its last INCRBY everywhere; a client of shard 4 does so with a session of the
-    same number. Another key of shard 0 is long, and so is its value, and one is
-    empty. At last writes that did nothing come again where they would do something."""
-    once = "Sessions of two groups may have equal numbers: a session is its " \
-        "shard's, and in its contents."
+    """Shard 0 moves through all groups and then on to group 2 again. Its client
+    retries its last INCRBY at every group, and so does a client of shard 4, whose
+    session may have the same number. Shard 0 also has a long key with a long value,
+    and an empty key. Finally, writes that changed nothing are retried when they
+    would change something."""
+    once = ("Sessions in different groups can have the same number. Keep them per "
+            "shard, and include them in the shard's contents.")
     key, other, long = key_in(0), key_in(4), key_in(0, "long" * 64)
     await says(c, 1, b"OK", "SET", other, "0")
     await carry(c, 4, 1, 2, 2)
@@ -65,18 +68,19 @@ async def moves(c):
         await carry(c, 0, frm, to, number)
         await refuses(c, frm, "GET", key)
         await refuses(c, frm, "REQ", sessions[0], 1, "INCRBY", key, 5,
-                      hint="Whose the key is comes first. Whoever has left has taken "
-                           "the sessions along.")
+                      hint="Check ownership before you look up the session. A shard "
+                      "takes its sessions along when it leaves.")
         await says(c, frm, int(frm == 2), "DBSIZE", rule=STEPS,
-                   hint="What is left at the old group goes with the Delete.")
+                   hint="Delete must remove the shard's keys from the old group.")
         await says(c, to, seen, "GETM", key, rule=CONTENTS)
         await says(c, to, 5, "REQ", sessions[0], 1, "INCRBY", key, 5,
                    rule=CONTENTS, hint=once)
         await says(c, to, seen, "GETM", key, rule=CONTENTS)
-        await says(c, to, 70_000, "APPEND", long, "", rule=CONTENTS, hint="How long "
-                   "may a key be, and a value (kv.h)? All of them travel.")
+        await says(c, to, 70_000, "APPEND", long, "", rule=CONTENTS,
+                   hint="Your encoding must handle the longest keys and values that "
+                   "kv.h allows.")
         await says(c, to, b"", "GET", "", rule=CONTENTS,
-                   hint="A key may be empty, as its value may.")
+                   hint="Both a key and its value can be empty.")
         await says(c, 2, 7, "REQ", sessions[1], 1, "INCRBY", other, 7,
                    rule=CONTENTS, hint=once)
     await says(c, 2, 6, "REQ", sessions[0], 2, "INCRBY", key, 1, rule=CONTENTS)
@@ -99,8 +103,10 @@ async def side_by_side(c, shards):
     for shard in [*shards, *c.rng.sample(3 * others, 3 * len(others)), *[late] * 3]:
         step = steps[shard].pop(0)
         if step is freeze:
-            contents[shard] = await freeze(c, 1, shard, 2, hint="A step is about one "
-                                           "shard, though others have the same number.")
+            contents[shard] = await freeze(c, 1, shard, 2,
+                                           hint="A step affects only its own shard, "
+                                           "even if other shards have the same map "
+                                           "number.")
         else:
             await (install(c, 2, shard, 2, contents[shard]) if step is install
                    else delete(c, 1, shard, 2))
@@ -110,16 +116,19 @@ async def side_by_side(c, shards):
         for (word, key), before, now in zip(reads[shard], had[shard], has):
             is_near = word == "PTTL" and before > 0 and abs(now - before) < HOUR_MS / 2
             c.check(now == before or is_near, node=2, rule=CONTENTS, observed=repr(now),
-                    expected=f"{word} {key} is answered as it was at group 1: {before!r}",
-                    hint="Each key has its own value, version and time to live.")
+                    expected=f"{word} {key} returns the same as it did in group 1: "
+                    f"{before!r}",
+                    hint="Encode the value, version and TTL of each key separately.")
 
 
-@test("A Delete removes what was frozen for its own move", part="B", points=3,
+@test("A Delete removes only the data that was frozen for its own move",
+      part="B", points=3,
       groups=ONES, config=ALONE, rule=STEPS)
 async def not_frozen_not_deleted(c):
-    """One comes without a Freeze, and one with another number than the Freeze's.
-    The right one has not come yet when the shard is brought back, without a key
-    that was deleted elsewhere. One map moves five shards, each at its own pace."""
+    """One map moves five shards, whose steps are interleaved. Then a Delete arrives
+    without a Freeze, and another has a different number than the Freeze. Before the
+    matching Delete arrives, the shard moves back, without a key that was deleted in
+    the other group."""
     await side_by_side(c, (7, 8, 9, 10, 11))
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "value")
@@ -134,17 +143,17 @@ async def not_frozen_not_deleted(c):
     await says(c, 2, b"value", "GET", key, rule=STEPS)
     await says(c, 2, 1, "DEL", key)
     await install(c, 1, 3, 6, await freeze(c, 2, 3, 6))
-    await says(c, 1, None, "GET", key, rule=STEPS, hint="After an Install the group "
-               "holds what came, and nothing that was left there.")
+    await says(c, 1, None, "GET", key, rule=STEPS, hint="Install must discard any data "
+               "of the shard that is left in this group.")
 
 
-@test("Versions go on rising where a shard arrives", part="B", points=3,
+@test("Versions keep increasing after a shard moves", part="B", points=3,
       groups=ONES, config=ALONE, rule=CONTENTS)
 async def versions_rise(c):
-    """Group 2 has never written. A shard without keys comes, and its session. The key
-    that was deleted is made anew there; who knows its first version must not
-    overwrite it. Nor do versions fall when a
-    shard comes from a group that has written less."""
+    """A shard with a session but no keys moves to group 2, which has never written.
+    A key that was deleted earlier is created again there, and a CAS with its old
+    version must fail. Versions must also not decrease when a shard arrives from a
+    group that has written less."""
     key = key_in(3)
     session = await ask(c, 1, "SESSION", key)
     await says(c, 1, b"OK", "SET", key, "first")
@@ -152,31 +161,34 @@ async def versions_rise(c):
     await says(c, 1, 1, "REQ", session, 1, "DEL", key)
     await carry(c, 3, 1, 2, 2)
     await says(c, 2, 1, "REQ", session, 1, "DEL", key, rule=CONTENTS,
-               hint="A shard without keys has sessions all the same.")
+               hint="A shard without keys can still have sessions.")
     for turn in range(version + 1):
         await says(c, 2, b"OK", "SET", key, f"later {turn}")
         reply = await ask(c, 2, "CAS", key, version, "wrong")
         c.check(word_of(reply) == "VERSION", node=2,
-                expected=f"no value of the key has version {version} again",
-                observed=f"CAS with that version was answered {reply!r}",
-                hint="The newest key may have been deleted: not only the pairs' "
-                     "versions travel.")
+                expected=f"the key never has version {version} again",
+                observed=f"CAS with that version returned {reply!r}",
+                hint="Include last_version in the contents. The key with the highest "
+                "version may have been deleted.")
     version = (await ask(c, 2, "GETM", key))[1]
     await carry(c, 4, 1, 2, 2)
     await says(c, 2, b"OK", "SET", key, "last")
     last = (await ask(c, 2, "GETM", key))[1]
     c.check(last > version, expected=f"a version above {version}", node=2,
-            observed=f"version {last}", hint="What came may be older than what this "
-            "group has given: the last version never falls.")
+            observed=f"version {last}", hint="Install must not lower last_version. The "
+            "arriving shard's last version can be lower than this group's.")
 
 
-@test("A key has as long to live where its shard arrives", part="B", points=2,
+@test("Moving a shard preserves each key's TTL", part="B", points=2,
       groups=ONES, config=ALONE, worlds=("sim",), start=False,
       rule=CONTENTS,
-      hint="A moment on one group's clock says nothing on another's. What does?")
+      hint="The groups' clocks differ. Encode the remaining time and not the expiry "
+      "time.")
 async def time_left(c):
-    """The clocks of the groups are an hour apart. A key with ten seconds goes
-    ahead, then back; then one goes that has less than half a second, and is there."""
+    """The clocks of the groups are an hour apart. A key with a TTL of ten seconds
+    moves to a group whose clock is ahead, and then to one whose clock is behind.
+    Then a key with less than half a second left moves, and must still exist on
+    arrival."""
     for node, offset in ((1, 0), (2, HOUR_MS), (3, -HOUR_MS)):
         await c.start(node, wall_offset_ms=offset)
     key = key_in(3)
@@ -186,8 +198,9 @@ async def time_left(c):
         await c.sleep(2_000)
         await says(c, to, b"x", "GET", key, rule=CONTENTS)
         left_ms = await ask(c, to, "PTTL", key)
-        c.check(0 < left_ms <= 10_000, expected="at most ten seconds are left",
-                observed=f"node {to} says {left_ms} ms", node=to)
+        c.check(0 < left_ms <= 10_000,
+                expected="the TTL is positive and at most ten seconds",
+                observed=f"node {to} reports {left_ms} ms", node=to)
     await carry(c, 3, 1, 3, 5)
     await c.sleep(5_000)
     await says(c, 3, None, "GET", key, rule=CONTENTS)
@@ -199,12 +212,13 @@ async def time_left(c):
     await says(c, 1, None, "GET", key, rule=CONTENTS)
 
 
-@test("Nothing of a shard stays behind where it has left", part="B", points=1,
+@test("A group keeps no data of a shard that has left", part="B", points=1,
       groups=ONES, config=ALONE, rule=CONTENTS,
-      hint="A shard is more than its keys: what else is in your snapshots?")
+      hint="Delete must also drop the shard's sessions. Check what else your snapshots "
+      "contain.")
 async def nothing_stays(c):
-    """Snapshots of two groups are as long, but for a few bytes, before a shard with
-    fifty sessions came, and after it has left."""
+    """A shard with fifty sessions passes through two groups. Afterwards, their
+    snapshots must be about as large as before."""
     key = key_in(3)
     await carry(c, 5, 1, 2, 2)
     others = {1: key_in(4), 2: key_in(5)}
@@ -218,15 +232,16 @@ async def nothing_stays(c):
     for node, had in before.items():
         has = await state_bytes(c, node, others[node])
         c.check(has < had + 500, node=node,
-                expected=f"a snapshot of about {had} bytes, as before the shard was "
-                         "there", observed=f"it has {has}")
+                expected=f"the snapshot has about {had} bytes, as it did before the "
+                "shard had data", observed=f"it has {has} bytes")
 
 
-@test("A full shard refuses what has no room, and moves", part="B", points=1,
+@test("A full shard rejects writes and can still move", part="B", points=1,
       groups=ONES, config=ALONE, worlds=("sim",), needs="moves", rule=CONTENTS)
 async def full(c):
-    """Small keys fill a shard. A session's write is refused, and still is when
-    it comes again, though there is room by then. Then the shard moves."""
+    """Small keys fill a shard. A write in a session is rejected, and its retry must
+    get the same reply although there is free space by then. Then the shard
+    moves."""
     key = key_in(3, "")
     many = [f"{{{key}}}{number}" for number in range(10_000, 100_000)]
     del many[(MAX_BYTES - 5_000) // (_HEAD_BYTES + len(many[0])):]
@@ -236,23 +251,22 @@ async def full(c):
             ("MSET", *(word for one in many[at:at + 500] for word in (one, "")))
             for at in range(0, len(many), 500)])
     c.check(set(replies) == {b"OK"}, observed=repr(replies[-1]),
-            expected=f"a shard has room for {len(many)} small keys")
+            expected=f"a shard can hold {len(many)} small keys")
     for has_room in (False, True):
         reply = await ask(c, 1, "REQ", session, 1, "SET", key, "x" * 9_000)
         c.check(word_of(reply) == "OOM", observed=repr(reply),
-                expected="OOM: the shard is full" + (
-                    ", and that is what the session was told before"
+                expected="SET returns OOM, because the shard is full" + (
+                    " or was full when the session first sent this request"
                     if has_room else ""),
-                hint="A refusal is an answer, and is remembered like any "
-                "other. \"Not here\" alone is none.")
+                hint="A session must remember every rejection except KV_ELSEWHERE.")
         await says(c, 1, 0 if has_room else 500, "DEL", *many[:500])
     await says(c, 1, b"OK", "REQ", session, 2, "SET", key, "x" * 9_000)
     frozen = asyncio.ensure_future(
         c.cmd(1, "SHARD", "FREEZE", 3, 2, timeout_s=600))
-    await c.until(frozen.done, what="a Freeze of the full shard is answered",
+    await c.until(frozen.done, what="the Freeze of a full shard returns",
                   rule=CONTENTS, limit_s=1,
-                  hint="How much do your contents hold of each key, beside its "
-                  "own bytes and its value's? All of it has to fit into one "
-                  "frame (shard_entry.h).")
+                  hint="The contents of a full shard must fit in one frame "
+                  "(shard_entry.h). Check how many bytes your encoding adds to each "
+                  "key and value.")
     await carry(c, 3, 1, 2, 2)
     await says(c, 2, len(many) - 499, "DBSIZE", rule=CONTENTS)

@@ -10,8 +10,8 @@ from .words import ALONE, ONES, SERVED, STEPS, ask, \
     ask_together, refuses, word_of
 
 FREEZE, INSTALL, DELETE, DONE = range(4)
-_COMPARE = "Compare the step's number with the shard's: what becomes of an " \
-    "older, an equal and a newer one? And what may a Delete remove?"
+_COMPARE = ("Compare the step's number with the shard's number, and check the older, "
+            "equal and newer cases. Also check what a Delete may remove.")
 
 
 class Controller:
@@ -39,9 +39,9 @@ class Shard(Sessions):
 
     def hint_at(self, node):
         """See Keys. What a node forgets, it shows when it has begun anew."""
-        return ("The node has begun anew since it was asked last. Are phases, "
-                "numbers and sessions in its snapshot, those of absent shards "
-                "too?") if node in self.anew else _COMPARE
+        return ("The node has just restarted. Check that its snapshot contains the "
+                "phase, number and sessions of every shard, including absent ones."
+                ) if node in self.anew else _COMPARE
 
     def wants_map(self, latest):
         """The next map, for two controllers, if the last is carried out. It
@@ -86,11 +86,11 @@ class Shard(Sessions):
                           *([one.contents] if act == INSTALL else []))
         if wanted == "contents" and isinstance(reply, bytes):
             one.contents = wanted = reply
-        check_same(self.c, STEPS, f"{words[0]} by map {one.number}", wanted,
+        check_same(self.c, STEPS, f"{words[0]} for map {one.number}", wanted,
                    reply, why, self.hint_at(group))
         if self.phases[group] == "frozen":
             await refuses(self.c, group, "GET", self.names[0], rule=STEPS,
-                          hint="A frozen shard serves nobody, nor readers.")
+                          hint="A frozen shard must serve neither writes nor reads.")
         if act == one.next:
             one.next = DONE if wanted in ("OLD", "GONE") else act + 1
 
@@ -102,13 +102,13 @@ class Shard(Sessions):
         if act == DELETE and (number, "frozen") == (known, phase):
             self.phases[group] = "absent"
         if act != FREEZE:
-            return b"OK", "it is done, now or before"
+            return b"OK", "this step succeeds, even if it is repeated or late"
         if number < known:
-            return "OLD", f"the group has heard of map {known}"
+            return "OLD", f"the group has seen map {known}"
         if phase == "absent":
-            return "GONE", "this very move has deleted it"
+            return "GONE", "this same move has already deleted the shard"
         self.numbers[group], self.phases[group] = number, "frozen"
-        return "contents", "whoever had them may be dead"
+        return "contents", "the controller that received the contents may have died"
 
 
 async def asked(c, node, shards):
@@ -123,10 +123,10 @@ async def asked(c, node, shards):
         away = [one for one in named if one.phases[node] != "served"]
         for one in away[:1]:
             c.check(word_of(reply) in ("MOVED", "TRYAGAIN"), node=node,
-                    expected=f"shard {one.shard} is {one.phases[node]} at "
-                    f"node {node}: MOVED, or TRYAGAIN", rule=STEPS,
-                    observed=f"{' '.join(map(str, words))} is answered "
-                    f"{reply!r}", hint=one.hint_at(node))
+                    expected=f"shard {one.shard} is {one.phases[node]} at node {node}, "
+                    "so the reply is MOVED or TRYAGAIN", rule=STEPS,
+                    observed=f"{' '.join(map(str, words))} returned {reply!r}",
+                    hint=one.hint_at(node))
         if len(named) == 1 and not away:
             named[0].judge(words, reply)
         elif not away:
@@ -163,7 +163,7 @@ async def starts_anew(c, node, shards):
         wanted = sum(len(one.store.keys) for one in shards
                      if one.phases[node] == "served")
         check_same(c, STEPS, "DBSIZE", wanted, await ask(c, node, "DBSIZE"),
-                   "a Delete removes what has left")
+                   "Delete removes the keys of a shard that has left")
     if c.rng.random() < 0.8:
         await ask(c, node, "SNAPSHOT")
     await c.restart(node)
@@ -180,14 +180,16 @@ def latest(shards):
                        for one in shard.controllers)])
 
 
-@test("Steps of moves, in any order, leave one group that serves", part="B",
+@test("At most one group serves a shard, in any order of steps", part="B",
       points=5, groups=ONES, config={**ALONE, "sessions_max": SESSIONS_MAX},
       worlds=("sim",), seeds=5, needs="moves", rule=STEPS)
 async def any_order(c):
-    """Two shards go round. Each map has two controllers, which take their
-    steps, and take them again when others have long gone on. Clients ask all
-    groups; these take snapshots, and start anew."""
-    shards = [Shard(c, number) for number in (3, 4)]
+    """Two shards move between groups. Two controllers carry out each map, and
+    repeat their steps long after later moves. Clients send commands to all groups,
+    which take snapshots and restart."""
+    # Kit 1.1 allowed SHARD_OLD after any later map, even one for another shard.
+    numbers = (3, 4) if c.kit_at_least("1.2") else (3,)
+    shards = [Shard(c, number) for number in numbers]
     for one in 3 * shards:      # so that there are steps that can come late
         await one.write(one.at)
         one.wants_map(latest(shards))

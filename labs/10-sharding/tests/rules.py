@@ -56,11 +56,11 @@ def left_behind(c: Any) -> List[Tuple[int, Step]]:
                   if step.act == 1 and (group, step._replace(act=3)) not in done)
 
 
-@rule(source="labs/10-sharding/controller.h: the map is compared and set",
-      hint="Two controllers have read one map. Whose change becomes the next, and "
-           "how does the other one learn that it was not its own?")
+@rule(source="labs/10-sharding/controller.h: the map is updated by compare-and-set",
+      hint="Two controllers read the same map, but only one can write the next. Check "
+      "that the other one reads the map again and does not carry out its own version.")
 def one_plan(c: Any) -> Optional[Breach]:
-    """By the map of one number a shard leaves one group, and comes to one."""
+    """Under one map number, a shard leaves one group and arrives at one group."""
     known: Dict[Step, int] = {}
     for group, node, step in steps(c):
         if step.act not in _ACTS:
@@ -68,8 +68,8 @@ def one_plan(c: Any) -> Optional[Breach]:
         other = known.setdefault(step, group)
         if other != group:
             return Breach(
-                f"the map of number {step.number} has shard {step.shard} leave "
-                "one group and come to one",
-                f"{_ACTS[step.act]} stands in the logs of groups {other} and "
-                f"{group}", node=node)
+                f"map {step.number} moves shard {step.shard} from one group to one "
+                "group",
+                f"{_ACTS[step.act]} appears in the logs of both group {other} and "
+                f"group {group}", node=node)
     return None

@@ -9,12 +9,13 @@ from .words import (ALONE, ONES, SERVED, ask, carry, freeze, install,
                     key_in, refuses, says, shard_of, slot_of, word_of)
 
 
-@test("A key of another group's shard is refused, and nothing is done", part="A",
+@test("A group rejects commands for another group's shard", part="A",
       points=2, groups=ONES, config=ALONE, rule=SERVED,
-      hint="By the state at this entry: shards[shard].phase.")
+      hint="Check shards[shard].phase when the entry is applied. Reads have no entry, "
+      "so also check it in await_shard_kv.")
 async def only_here(c):
-    """Group 1 has all shards. Group 2 is asked to read and to write, and says with
-    the key's slot where its clients should go."""
+    """Group 1 has all shards. Group 2 receives reads and writes, and must redirect
+    each one with the key's slot and the owner's address."""
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "there")
     for words in (["GET", key], ["SET", key, "x"], ["APPEND", key, "x"],
@@ -33,14 +34,14 @@ async def only_here(c):
     await says(c, 2, 0, "DBSIZE")
 
 
-@test("Of one entry the commands are done whose shards are here", part="A",
+@test("An entry's commands execute only if the group serves their shards", part="A",
       points=2, groups=ONES, config=ALONE, needs="only_here", rule=SERVED,
-      hint="Each command is looked at for itself: what stands beside a refused "
-           "one is done.")
+      hint="Check each command separately. Rejecting one must not affect the others in "
+      "the entry.")
 async def each_for_itself(c):
-    """A client sends five commands at once; the second and the fourth are for a
-    shard that has been frozen. Then the other one is frozen by the entry behind a
-    write, while the disk is slow: both take effect before anybody is answered."""
+    """A client pipelines five commands, of which the second and fourth are for a
+    frozen shard. Then, on a slow disk, a write is followed by the Freeze of its
+    shard, and both are applied before either gets a reply."""
     here, gone = key_in(3), key_in(4)
     await says(c, 1, b"OK", "SET", gone, "frozen")
     await freeze(c, 1, 4, 2)
@@ -64,18 +65,18 @@ async def each_for_itself(c):
     _, reply, contents = [await one.reply() for one in clients]
     await c.disk.set(1, sync_us=0)
     await install(c, 2, 3, 2, contents)
-    await says(c, 2, b"1357" if reply == 4 else b"135", "GET", here, hint="APPEND was "
-               f"answered by {reply!r}. Whose the key is says the state at its entry, "
-               "not the one that is there when the answer is made.")
+    await says(c, 2, b"1357" if reply == 4 else b"135", "GET", here,
+               hint=f"APPEND returned {reply!r}. Decide ownership from the state when "
+               "the entry is applied, and not when the reply is sent.")
 
 
-@test("A request that was sent away is done when it comes back", part="A",
+@test("A redirected request executes when it is retried at the new group", part="A",
       points=2, groups=ONES, config=ALONE, needs="each_for_itself", rule=SERVED,
       behind="moves")
 async def sent_away_is_no_answer(c):
-    """A session's second INCRBY comes while its shard is frozen. The node starts
-    from a snapshot, and a controller takes the contents once more; the request comes
-    again at the next group."""
+    """A session's second INCRBY arrives while its shard is frozen. The node
+    restarts from a snapshot, and a controller fetches the contents again. The
+    request is then retried at the new group."""
     key = key_in(3)
     session = await ask(c, 1, "SESSION", key)
     await says(c, 1, 1, "REQ", session, 1, "INCRBY", key, 1)
@@ -84,21 +85,22 @@ async def sent_away_is_no_answer(c):
     await ask(c, 1, "SNAPSHOT")
     await c.restart(1)
     await install(c, 2, 3, 2, await freeze(c, 1, 3, 2))
-    await says(c, 2, 1, "REQ", session, 1, "INCRBY", key, 1, hint="A second Freeze "
-               "gives all that the first one gave, sessions among it. Does the "
-               "snapshot of a frozen shard hold them?")
+    await says(c, 2, 1, "REQ", session, 1, "INCRBY", key, 1,
+               hint="A repeated Freeze must return the same contents, including the "
+               "sessions. Check that a snapshot contains the sessions of a frozen "
+               "shard.")
     await says(c, 2, 2, "REQ", session, 2, "INCRBY", key, 1,
-               hint="\"Not here\" is no answer that a session remembers.")
+               hint="A session must not remember KV_ELSEWHERE as a reply.")
     await says(c, 2, b"2", "GET", key)
 
 
-@test("Several keys are read together where all of them are served", part="A",
+@test("A multi-key command runs only if the group serves all of its keys", part="A",
       points=1, groups=ONES, config=ALONE, needs="only_here", behind="moves",
-      rule=SERVED, hint="What is refused is not done: all shards of a command's keys "
-                        "are here, or none of its keys is touched.")
+      rule=SERVED, hint="Check the shards of all keys. If any of them is not served "
+      "here, reject the command and change nothing.")
 async def many_keys(c):
-    """MGET over two shards: both here, then one of them gone. Nor are they deleted
-    then."""
+    """MGET reads keys in two shards, first when one group has both, and then after
+    one shard has left. EXISTS and DEL of both keys must then be rejected too."""
     one, other = key_in(3), key_in(4)
     await says(c, 1, b"OK", "SET", one, "1")
     await says(c, 1, b"OK", "SET", other, "2")
@@ -115,17 +117,17 @@ _SLOW = {"heartbeat_ms": 1000, "election_min_ms": 2000, "election_max_ms": 4000,
          "rpc_timeout_ms": 990, "snapshot_log_bytes": 0, "finish_ms": 0}
 
 
-@test("A read whose shard leaves meanwhile is not answered from what is left",
+@test("A read is not served from a shard that leaves while the read waits",
       part="A", points=3, groups={1: [1, 2, 3], 2: [4]}, config=_SLOW,
       worlds=("sim",), needs=("only_here", "each_for_itself"), rule=SERVED,
-      hint="The state is read after the last wait. That is when to look whose the "
-           "key is: before the wait it may have been yours.")
+      hint="Check ownership after await_kv returns, because the state is read after "
+      "its last wait. The shard can leave during that wait.")
 async def read_on_its_way(c):
-    """Answers of the leader's followers take 200 ms. Reads come, alone and
-    together. They need a round of answers, and another one, since a key's time
-    has come meanwhile. In these 400 ms the read key's shard moves to group 2.
-    A read may be sent away, or get the value; but the key was never absent.
-    Then a read waits at a new leader, whose state is old."""
+    """The followers' replies take 200 ms. Single and pipelined reads arrive, and
+    need two rounds of replies because another key expires meanwhile. During those
+    400 ms, their shard moves to group 2. Each read may be redirected or return the
+    value, but must not report the key as missing. Then a read arrives at a new
+    leader whose state is stale."""
     key, mortal = key_in(3), key_in(4)
     await ask(c, 4, "DBSIZE")   # it leads: the Install will not have to wait
     leader, _ = await c.wait_for_leader(group=1)
@@ -149,7 +151,7 @@ async def read_on_its_way(c):
     for reader, packet in zip(readers, packets):
         await reader.send(b"".join(encode_command(*one) for one, _ in packet))
     contents = await client.reply()
-    c.check(isinstance(contents, bytes), expected="the shard's contents",
+    c.check(isinstance(contents, bytes), expected="Freeze returns the shard's contents",
             observed=repr(contents))
     await install(c, 4, 3, 2, contents)
     await client.send(b"SHARD DELETE 3 2\r\n")
@@ -157,8 +159,8 @@ async def read_on_its_way(c):
         for words, wanted in packet:
             reply = await reader.reply()
             c.check(reply == wanted or word_of(reply) in ("TRYAGAIN", "MOVED"),
-                    expected=f"{' '.join(words)}, of {len(packet)} in its "
-                    f"packet, is answered by {wanted!r}, or is sent elsewhere",
+                    expected=f"{' '.join(words)}, in a pipeline of {len(packet)} "
+                    f"commands, returns {wanted!r} or a redirect",
                     observed=repr(reply), node=leader)
     await client.reply()
     await says(c, 4, b"value", "GET", key)

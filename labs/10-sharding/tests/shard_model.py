@@ -14,9 +14,9 @@ Command = Tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
 _LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
 _LEEWAY_MS = 500                       # a command takes less
-BESIDE = "its keys are served here, whatever stands beside it"
-EACH = ("Each command is looked at for itself, with all of its keys, and has "
-        "an answer of its own.")
+BESIDE = "this group serves its keys, regardless of the other commands sent with it"
+EACH = ("Check each command separately, including all of its keys, and give each one "
+        "its own reply.")
 
 
 def keys_of(command: Command) -> Tuple[Any, ...]:
@@ -24,14 +24,19 @@ def keys_of(command: Command) -> Tuple[Any, ...]:
     return command[1:] if command[0] in _OF_MANY else command[1:2]
 
 
+def is_same(wanted: Any, reply: Any) -> bool:
+    """Whether a reply matches. A string matches the start of an error."""
+    if isinstance(wanted, str):
+        return f"{reply} ".startswith(f"{wanted} ")
+    return reply == wanted and not isinstance(reply, RespError)
+
+
 def check_same(c: Any, rule: str, what: str, wanted: Any, reply: Any,
                why: str, hint: Optional[str] = None) -> None:
     """A reply; or, where a word is wanted, how an error begins."""
-    is_same = f"{reply} ".startswith(f"{wanted} ") \
-        if isinstance(wanted, str) \
-        else reply == wanted and not isinstance(reply, RespError)
-    c.check(is_same, expected=f"{what} is answered by {wanted!r}: {why}",
-            observed=f"the answer is {reply!r}", rule=rule, hint=hint)
+    c.check(is_same(wanted, reply),
+            expected=f"{what} returns {wanted!r}: {why}",
+            observed=f"it returned {reply!r}", rule=rule, hint=hint)
 
 
 class Keys:
@@ -77,7 +82,7 @@ class Keys:
             check_same(self.c, self.rule, describe(words),
                        self.store.answer(words),
                        await ask(self.c, node, *words),
-                       "the key is served here")
+                       "this group serves the key")
 
     async def look(self, node: int, without: Iterable[str] = ()) -> None:
         """Values, versions and times to live, of all but some keys: read at
@@ -96,8 +101,8 @@ class Keys:
             why, hint = self.why(key)
             check_same(self.c, self.rule, f"GETM {key}",
                        pair and [pair.value, version],
-                       reply, why or "a value keeps its version, and a new "
-                       "one has a higher", hint or self.hint_at(node))
+                       reply, why or "an unchanged value keeps its version, and a new "
+                       "value gets a higher one", hint or self.hint_at(node))
             self.check_life(key, left_ms, why, hint)
 
     def check_life(self, key: str, left_ms: Any, why: str,
@@ -105,18 +110,18 @@ class Keys:
         """PTTL was answered so. While a shard moves, or its node is down, its
         keys may grow no older: that is stood_ms."""
         pair = self.store.keys.get(key)
-        wanted, is_so = "less than 0", isinstance(left_ms, int) and left_ms < 0
+        wanted, is_so = "a negative number", isinstance(left_ms, int) and left_ms < 0
         if pair and pair.goes_ms is not None:
             least_ms = pair.goes_ms - self.c.now_ms()
             wanted = f"about {least_ms:.0f}"
             is_so = isinstance(left_ms, int) and -_LEEWAY_MS \
                 < left_ms - least_ms < self.store.stood_ms + _LEEWAY_MS
         self.c.check(
-            is_so, rule=self.rule, observed=f"the answer is {left_ms}",
-            expected=f"PTTL {key} is answered by {wanted}: "
+            is_so, rule=self.rule, observed=f"it returned {left_ms}",
+            expected=f"PTTL {key} returns {wanted}: "
             f"{why or 'a key keeps its time to live'}", hint=hint or
-            "Each key has its own, or none. What is left of it in "
-            "milliseconds may need 64 bits.")
+            "Each key has its own TTL, or none. The remaining time in milliseconds can "
+            "need 64 bits.")
 
     def why(self, key: str) -> Tuple[str, Optional[str]]:
         """Why a key is what it is; and a hint, if any."""
@@ -138,9 +143,14 @@ class Sessions(Keys):
             session = self.rng.choice(self.given[-SESSIONS_MAX - 1:])
             number = max(1, self.store.sessions.get(session, (0,))[0] + (
                 self.rng.choice((-1, 0, 0, 1, 1, 2)) if is_served else 1))
-            if words[0] not in READS:  # else it is read, whatever the number
-                words = self.asked.setdefault((session, number), words)
-            return ("REQ", session, number, *words)
+            if words[0] not in READS:
+                return ("REQ", session, number,
+                        *self.asked.setdefault((session, number), words))
+            # A read may or may not use up a new number, so it gets an old one.
+            done = self.store.sessions.get(session, (number,))[0]
+            if done and is_served:
+                return ("REQ", session, min(number, done), *words)
+            return words
         one, other = self.rng.sample(self.names, 2)
         return self.rng.choice((
             words, words, ("SESSION", one), ("SESSION", one),
@@ -155,11 +165,17 @@ class Sessions(Keys):
         if words[0] != "REQ":
             check_same(self.c, SERVED, told, wanted, reply, BESIDE, EACH)
             return
+        if words[3] in READS:
+            # A group may also treat the read like a write. Its number is not
+            # new, so that changes nothing in the session.
+            as_write = self.store.answer((*words[:3], "DEL", *words[4:]))
+            if is_same(as_write, reply):
+                return
         check_same(
             self.c, SERVED, told, wanted, reply,
-            "a session's write is done once", "A session is its shard's. What "
-            "does the table remember, refusals among it, and is that in each "
-            "snapshot, and in what a Freeze gives?")
+            "a write in a session executes once", "A session belongs to its shard. "
+            "Check that the table also remembers rejections, and that it is in every "
+            "snapshot and in the contents that Freeze returns.")
 
     async def look(self, node: int, without: Iterable[str] = ()) -> None:
         """The keys; and each session's last request once more, and a read with
@@ -178,9 +194,10 @@ class Sessions(Keys):
         """SESSION was answered so."""
         self.c.check(
             isinstance(session, int) and session not in self.given,
-            expected="SESSION gives a number that no session of this shard "
-            f"has had: {self.given}", observed=f"it gives {session!r}",
+            expected="SESSION returns a number that this shard has not used yet (used: "
+            f"{self.given})", observed=f"it returned {session!r}",
             rule=SERVED,
-            hint="It is a version: nothing has had it, nothing gets it again.")
+            hint="Use a new version as the session's number, so that it is never "
+            "reused.")
         self.given.append(session)
         self.store.begin(session)

@@ -24,8 +24,8 @@ ALONE = {"heartbeat_ms": 20, "election_min_ms": 40, "election_max_ms": 80,
          "rpc_timeout_ms": 15, "snapshot_log_bytes": 0, "finish_ms": 0}
 
 SERVED = "labs/10-sharding/shard.h, await_shard_kv"
-STEPS = "labs/10-sharding/README.md, Part B: three steps, three comparisons"
-CONTENTS = "labs/10-sharding/README.md, Part B: what a shard consists of"
+STEPS = "labs/10-sharding/README.md, Part B: Freeze, Install and Delete"
+CONTENTS = "labs/10-sharding/README.md, Task 5: the contents of a shard"
 MOVES = "labs/10-sharding/controller.h, await_shards_move"
 
 
@@ -60,7 +60,7 @@ async def ask(c: Any, node: int, *words: Any) -> Any:
 
     with c.story.quiet():
         await c.until(is_answered,
-                      what=f"node {node} is answered {describe(words)}")
+                      what=f"node {node} replies to {describe(words)}")
     c.note(f"node {node}: {describe(words)} -> {describe_reply(reply)}")
     return reply
 
@@ -76,8 +76,7 @@ async def ask_together(c: Any, node: int, commands: Sequence[Any]) -> List[Any]:
     replies = [await client.reply() for _ in commands]
     client.close()
     for one, reply in zip(commands, replies):
-        c.note(f"node {node}, of one packet: {describe(one)} -> "
-               f"{describe_reply(reply)}")
+        c.note(f"node {node}, pipelined: {describe(one)} -> {describe_reply(reply)}")
     return replies
 
 
@@ -86,8 +85,8 @@ async def says(c: Any, node: int, wanted: Any, *words: Any, rule: str = SERVED,
     """A command, which must be answered so."""
     reply = await ask(c, node, *words)
     c.check(not isinstance(reply, RespError) and reply == wanted, node=node,
-            expected=f"{describe(words)} is answered by {wanted!r}",
-            observed=f"node {node} answered {reply!r}", rule=rule, hint=hint)
+            expected=f"{describe(words)} returns {wanted!r}",
+            observed=f"node {node} returned {reply!r}", rule=rule, hint=hint)
 
 
 async def refuses(c: Any, node: int, *words: Any, rule: str = SERVED,
@@ -95,9 +94,9 @@ async def refuses(c: Any, node: int, *words: Any, rule: str = SERVED,
     """A command that must be sent elsewhere: the refusal."""
     reply = await ask(c, node, *words)
     c.check(word_of(reply) in ("MOVED", "TRYAGAIN"), node=node,
-            expected=f"node {node} does not serve the key of "
-                     f"{describe(words)}: MOVED, or TRYAGAIN",
-            observed=f"it answered {reply!r}", rule=rule, hint=hint)
+            expected=f"node {node} does not serve the key of {describe(words)}, so it "
+            "returns MOVED or TRYAGAIN",
+            observed=f"it returned {reply!r}", rule=rule, hint=hint)
     return str(reply)
 
 
@@ -116,8 +115,8 @@ async def freeze(c: Any, node: int, shard: int, number: int,
     """The contents, which there must be."""
     reply = await ask(c, node, "SHARD", "FREEZE", shard, number)
     c.check(isinstance(reply, bytes), node=node, rule=STEPS, hint=hint,
-            expected=f"Freeze of shard {shard} with number {number} gives its "
-                     "contents", observed=f"node {node} answered {reply!r}")
+            expected=f"Freeze of shard {shard} for map {number} returns the shard's "
+            "contents", observed=f"node {node} returned {reply!r}")
     return reply
 
 
@@ -148,22 +147,25 @@ async def move(c: Any, node: int, group: int, *shards: int) -> None:
     await says(c, node, b"OK", "SHARD", "MOVE", group, *shards, rule=MOVES)
     for shard in never_came(c, dict.fromkeys(shards, group), since):
         c.check(False, node=node, rule=MOVES,
-                expected="SHARD MOVE says OK once a map has been carried out that "
-                         f"has shard {shard} in group {group}",
-                observed="it says OK, and no Install of that shard has taken effect "
-                         "there",
-                hint="Is it carried out? Are all shards there that are wanted? And was "
-                     "it yours, or another one's of that number?")
+                expected="SHARD MOVE returns OK only after a map that puts shard "
+                f"{shard} in group {group} has been carried out",
+                observed="it returned OK, but the shard was never installed in that "
+                "group",
+                hint="Before you return, check that the map is finished and has all "
+                "requested shards in the group. Another controller may have written "
+                "the map with that number.")
 
 
 def all_have_left(c: Any) -> None:
     """All that controllers have frozen, they have deleted."""
     for group, step in left_behind(c):
         c.check(False, rule=MOVES,
-                expected=f"shard {step.shard} is deleted in group {group}, which it "
-                         f"has left by map {step.number}",
-                observed="it is frozen there still, and the map says that all is done",
-                hint="Nobody sends a Delete any more when the map says so.")
+                expected=f"shard {step.shard} is deleted from group {group}, which it "
+                f"left under map {step.number}",
+                observed="the shard is still frozen there, but the map is marked as "
+                "finished",
+                hint="Send every Delete before you mark the map as finished. No "
+                "controller sends one afterwards.")
 
 
 async def map_of(c: Any, node: int) -> List[Any]:

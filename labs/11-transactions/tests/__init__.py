@@ -17,10 +17,10 @@ from .messages import MESSAGES
 
 LAB = Lab(
     title="Elective: Transactions", hours="10-14",
-    parts={"A": "a shard: locks, a promise, and the first End counts",
-           "B": "a coordinator: all or nothing, whichever groups it takes",
-           "C": "a coordinator dies, and others end what it began",
-           "D": "three groups, while everything happens"},
+    parts={"A": "the participant: locks, votes and outcomes",
+           "B": "the coordinator: atomic commit across groups",
+           "C": "recovery from coordinator failures",
+           "D": "three groups of three nodes under faults"},
     elective=True, messages=MESSAGES,
     rules=(rules.one_stamp, rules.one_by_one))
 

@@ -59,8 +59,9 @@ async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
         await c.sleep(pause_ms)
     for key, wanted, task in reads:
         await gets(c, task, f"a read of {key}", wanted, ENDS, hint=(
-            "Its shard is told what its home has answered of that very stamp. "
-            "One node resolves several locks: what do the callers share?"))
+            "Send the lock's shard the home shard's decision for exactly that "
+            "transaction ID. A node can resolve several locks concurrently, so check "
+            "that the calls share no variables."))
 
 
 async def one_home_is_lost(c: Any, first: int) -> None:
@@ -82,8 +83,8 @@ async def one_home_is_lost(c: Any, first: int) -> None:
     await c.heal()
     for wanted, task in waits:
         await gets(c, task, f"a read of {keys[0]}", wanted, ENDS, hint=(
-            "Its home has committed, and could not be reached for a while. No "
-            "answer is not the answer \"aborted\"."))
+            "The home shard committed the transaction and was then unreachable for a "
+            "while. Do not treat a missing reply as an abort."))
 
 
 async def commits_just_before(c: Any, counter: int) -> None:
@@ -99,8 +100,8 @@ async def commits_just_before(c: Any, counter: int) -> None:
     await commit(c, SPREAD[0], counter)
     await gets(c, read, f"a read of {keys[0]}", [b"new"], ENDS)
     await gets(c, asked(c, 2, "GET", keys[1]), f"a read of {keys[1]}", b"new",
-               ENDS, hint="Only the coordinator sends Forget: it alone knows "
-               "that all other shards have been told.")
+               ENDS, hint="Only the coordinator may send Forget, because only it knows "
+               "that all other shards have applied their End.")
 
 
 async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
@@ -113,17 +114,17 @@ async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
     reply = await transact(c, 4, *commands)
     wanted = None if refuses else [1] * len(keys)
     c.check(reply == wanted, rule=WHOLE,
-            expected=f"EXEC is answered by {wanted}", observed=repr(reply))
+            expected=f"EXEC returns {wanted}", observed=repr(reply))
     home, name = keys[0][0], keys[0][1].encode()
     attempts = [told for _, step, told in sent(c) if name in step.rest
                 and (step.act, step.shard) == (PREPARE, home)]
     c.check(not attempts or attempts[-1].get((END, home), UNTOLD) != UNTOLD
             or refuses and len(keys) == 1, rule=TASK_7,
-            expected="the client is answered when home has decided",
-            observed=f"EXEC is answered by {reply!r}, and shard {home} has "
-                     "answered no End",
-            hint="That holds for a transaction that is refused, too, unless "
-                 "home itself has refused it.")
+            expected="the client gets its reply only after the home shard has decided",
+            observed=f"EXEC returned {reply!r}, but shard {home} has not replied to an "
+            "End",
+            hint="This also applies to a refused transaction, unless the home shard "
+            "itself refused it.")
 
 
 async def outlast_a_cut(c: Any, node: int) -> None:
@@ -137,24 +138,24 @@ async def outlast_a_cut(c: Any, node: int) -> None:
     await c.cut_one_way(*c.rng.choice(((4, node), (4, node), (node, 4))))
     await c.sleep(CUT_MS)
     await c.heal()
-    await c.until(tasks.done, what="all transactions are answered", rule=WHOLE)
+    await c.until(tasks.done, what="all transactions return", rule=WHOLE)
     await tasks
     for keys, refuses in plans:
         for shard, key in keys:
             await gets(c, asked(c, AT[shard], "GET", key), f"a read of {key}",
                        None if refuses else b"1", ENDS, hint=(
-                           "Home remembers until all other shards have been "
-                           "told, however long that takes."))
+                           "Send Forget only after all other shards have applied their "
+                           "End, however long that takes."))
 
 
-@test("Many transactions at once are each done whole, or not at all",
+@test("Concurrent transactions are each atomic despite failures",
       part="C", points=2, groups=FIVE, config={**ALONE, "lock_ms": 100},
       worlds=("sim",), seeds=2, needs="all_or_nothing", about="one_by_one",
       behind=("dies_anywhere", "asked_again"), rule=ENDS)
 async def many_at_once(c):
-    """Clients meet the locks of several dead coordinators, of which some have
-    committed. Then a living one loses each group in turn for eleven seconds,
-    while it has transactions at all of their steps."""
+    """Clients find the locks of several dead coordinators, some of which had
+    committed. Then a live coordinator is partitioned from each group in turn for
+    eleven seconds, while it has transactions at every step."""
     await spread(c)
     await move(c, 4, 2, SPREAD[1] + 1)
     await c.link("*", "*", delay_ms=5, jitter_ms=10)

@@ -45,10 +45,10 @@ class Traders:
         """All is well by now: they get on, and end."""
         least = self.done + 12
         await self.c.until(lambda: self.done >= least, rule=WHOLE,
-                           what="twelve more transactions are answered")
+                           what="twelve more transactions complete")
         self.goes_on = False
         await asyncio.gather(*self.tasks)
-        self.c.note(f"{self.done} operations in all")
+        self.c.note(f"{self.done} operations completed in total")
 
 
 async def noted(c: Any, node: int, number: int, *commands: List[Any]) -> Any:
@@ -60,11 +60,11 @@ async def noted(c: Any, node: int, number: int, *commands: List[Any]) -> Any:
     return reply
 
 
-@test("The sum of all accounts is the same at every moment", part="D", points=3,
+@test("The sum of all accounts never changes", part="D", points=3,
       groups=THREE, config=CALM, needs="all_or_nothing", rule=WHOLE)
 async def bank(c):
-    """Money goes from account to account, at any group. Shards move, and leaders
-    fall."""
+    """Clients transfer money between accounts in different groups while shards move
+    and leaders crash."""
     accounts = [key_in(shard, "account") for shard in _SHARDS]
     await c.wait_for_leader(group=1)
     await move(c, 1, 2, 5, 10)
@@ -80,7 +80,7 @@ async def bank(c):
         values = await noted(c, node, number, *(["GET", one] for one in accounts))
         if values is not GONE and not isinstance(values, RespError):
             c.check(sum(map(int, values)) == _TOTAL, rule=WHOLE,
-                    expected=f"{_TOTAL} in all accounts together",
+                    expected=f"the accounts add up to {_TOTAL}",
                     observed=repr(values))
 
     traders = Traders(c, 4, trade)
@@ -93,28 +93,29 @@ async def bank(c):
     await traders.stop()
 
 
-@exploration("Whatever breaks, a transaction happens at one moment, or never",
+@exploration("Transactions stay atomic under random faults",
              part="D", points=3, nodes=9, seeds=42, plan="transactions",
              needs="all_or_nothing", rule=WHOLE)
 def swarm():
-    """Lab 10's storm. Clients read and write single keys, and, with MGET and MSET,
-    keys of several groups at once."""
+    """The test injects the same random faults as sharding/swarm. Clients read and
+    write single keys, and use MGET and MSET across groups."""
 
 
-@test("Transactions are answered as Redis answers them", part="D", points=4,
+@test("Transaction commands return the same replies as in Redis", part="D", points=4,
       groups=FIVE, config={**ALONE, "lock_ms": 500}, needs="all_or_nothing",
       rule="Redis, Transactions; labs/11-transactions/README.md, Part D")
 async def redis_words(c):
-    """MULTI, EXEC, DISCARD, WATCH, MSET, MGET, DEL and EXISTS, over keys of three
-    groups, at a node that serves none of them."""
+    """The test sends MULTI, EXEC, DISCARD, WATCH, MSET, MGET, DEL and EXISTS for
+    keys in three groups to a node that serves none of them."""
     keys = await spread(c)
     client = await c.client(4)
 
     async def tells(wanted: Any, *words: Any) -> None:
         reply = await client.cmd(*words)
         seen = word_of(reply) or reply
-        c.check(seen == wanted, expected=f"{' '.join(map(str, words))} is answered "
-                f"by {wanted!r}", observed=f"node 4 answered {reply!r}")
+        c.check(seen == wanted,
+                expected=f"{' '.join(map(str, words))} returns {wanted!r}",
+                observed=f"node 4 returned {reply!r}")
 
     pairs = [word for key in keys for word in (key, "1")]
     await tells(b"OK", "MSET", *pairs)
@@ -141,4 +142,5 @@ async def redis_words(c):
     await tells("EXECABORT", "EXEC")
     await tells(3, "DEL", *keys, "none")
     reply = await ask(c, 5, "MGET", *keys)
-    c.check(reply == [None] * 3, expected="no key is left", observed=repr(reply))
+    c.check(reply == [None] * 3, expected="all three keys are deleted",
+            observed=repr(reply))

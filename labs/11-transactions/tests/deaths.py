@@ -26,28 +26,30 @@ async def unlocked(c, others, keys):
     """A transaction that meets a dead coordinator's locks is answered. Else the test
     names the last lock: those before it may be that transaction's own."""
     try:
-        await c.until(others.done, what="a transaction that meets its locks is "
-                      "answered", rule=ENDS)
+        await c.until(others.done, what="a transaction that finds the dead "
+                      "coordinator's locks completes", rule=ENDS)
     except Failure:
         for shard, key in zip(SPREAD[::-1], keys[::-1]):
             reply = await prepare(c, shard, HIGH, ["GET", key])
             c.check(word_of(reply) != "LOCKED", rule=ENDS,
-                    expected="whoever meets a dead coordinator's lock has it ended",
-                    observed=f"after 20 s shard {shard} still says {reply}, which "
-                    "is who holds it: counter, writer, shard, home",
-                    hint="Each lock stays until its own shard is told what has "
-                    "become of the transaction: committed, or aborted.")
+                    expected="a request that finds a dead coordinator's lock resolves "
+                    "it",
+                    observed=f"after 20 s, shard {shard} still returns {reply} (the "
+                    "holder's counter, writer, shard and home shard)",
+                    hint="A lock remains until its own shard receives an End. Send one "
+                    "for both outcomes, commit and abort.")
         raise
 
 
-@test("Wherever a coordinator dies, all of its transaction is done, or nothing",
+@test("A transaction is atomic if its coordinator crashes at any step",
       part="C", points=3, groups=FIVE, config=BRIEF, worlds=("sim",),
       needs="all_or_nothing", rule=ENDS,
-      hint="Who knows what was decided, and for how long? See the table in the "
-           "assignment.")
+      hint="Check which shard knows the decision after each step, and for how long. "
+      "See the table in Task 10.")
 async def dies_anywhere(c):
-    """It dies at its first, second, third, ... message, until it gets through. Each
-    time others read the keys, which are new ones, and write them."""
+    """The coordinator is killed at its first message, then at its second, and so on
+    until it completes. Each round uses new keys, which another transaction then
+    reads and writes."""
     await spread(c)
     for count in itertools.count(1):
         keys = [key_in(shard, f"{count}-") for shard in SPREAD]
@@ -56,7 +58,7 @@ async def dies_anywhere(c):
         await c.sleep(50)
         await c.crash_at(4, "send", count)
         task = transacting(c, 4, *(["SET", key, "new"] for key in keys))
-        await c.until(task.done, what="the coordinator dies, or gets through",
+        await c.until(task.done, what="the coordinator is killed or completes",
                       rule=ENDS)
         await c.sleep(50)     # what it does after its client has the answer
         died = not c.alive(4)
@@ -66,27 +68,28 @@ async def dies_anywhere(c):
         seen = others.result()
         values = seen[::2] if isinstance(seen, list) else seen
         c.check(values in ([b"old"] * 3, [b"new"] * 3), rule=ENDS,
-                expected="three old values, or three new ones",
-                observed=f"death {count}: {values!r}")
+                expected="all three keys have the old value, or all have the new value",
+                observed=f"after crash {count}, the values are {values!r}")
         c.check(task.result() == GONE or values == [b"new"] * 3, rule=ENDS,
-                expected="what a client was told to be done is done",
-                observed=f"death {count}: {values!r}")
+                expected="a transaction that returned success has taken effect",
+                observed=f"after crash {count}, the values are {values!r}")
         for group, key in enumerate(keys, 1):
             await says(c, group, values[0] + b"er", "GET", key, rule=ENDS)
         await c.restart(4)
         if not died:
-            return f"{count - 1} deaths"
+            return f"{count - 1} crashes"
 
 
-@test("A coordinator that was slow is told what has become of its transaction",
+@test("A slow coordinator learns that its transaction was aborted, and retries",
       part="C", points=2, groups=FIVE, config=BRIEF, worlds=("sim",),
       needs="all_or_nothing", rule=ENDS,
-      hint="Whoever meets a lock asks home, and asks it to abort: only then does a "
-           "coordinator that merely slept not commit later.")
+      hint="await_resolve must ask the home shard to abort. If it only looks up the "
+      "outcome, a slow coordinator can still commit later.")
 async def slow_not_dead(c):
-    """It sleeps after the last Prepare of three transactions, one of them in a single
-    shard. At one node clients meet the locks of each one's last shard. The coordinator
-    wakes up, and must do all of it."""
+    """The coordinator is paused after the last Prepare of three transactions, one
+    of which uses a single shard. Clients at another node find the locks in each
+    transaction's last shard. The coordinator then resumes, and must complete all
+    three."""
     first = await spread(c)
     pairs = [first[:2], [key_in(shard, "more") for shard in SPREAD[:2]],
              [key_in(SPREAD[1], name) for name in ("one", "two")]]
@@ -96,7 +99,7 @@ async def slow_not_dead(c):
     await c.link(2, 4, delay_ms=50)
     tasks = [transacting(c, 4, *(["INCR", key] for key in pair)) for pair in pairs]
     await c.until(lambda: len(sent(c, 4, PREPARE, SPREAD[1])) >= 6, rule=ENDS,
-                  what="all are prepared")
+                  what="all three transactions are prepared")
     await c.sleep(20)
     await c.pause(4)
     seen = [transacting(c, 5, *look(other)) for _, other in pairs]
@@ -109,16 +112,16 @@ async def slow_not_dead(c):
                       [b"2", b"2"], rule=ENDS)
 
 
-@test("A transaction whose coordinator asks home again is done once", part="C",
+@test("A transaction executes once if the reply to its commit is lost", part="C",
       points=2, groups=FIVE, config=BRIEF, worlds=("sim",),
       needs="all_or_nothing", rule=ENDS,
-      hint="Home has committed, and its answer was lost. What does home remember of "
-           "that, and until when?")
+      hint="The home shard committed, but its reply was lost. It must remember the "
+      "commit until the coordinator sends Forget.")
 async def asked_again(c):
-    """Home's answer to the End is lost. A client meets a lock at the second
-    shard, and has the transaction ended there, once it can hear home again.
-    The third hears of it from the coordinator. In the end home may forget it;
-    and one that has no other shard."""
+    """The home shard's reply to the End is lost. A client finds a lock in the
+    second shard, and resolves it once the home shard is reachable again. The third
+    shard gets its End from the coordinator. The coordinator must then send Forget,
+    and must also do so for a single-shard transaction."""
     home, other, _ = keys = await spread(c)
     await transact(c, 5, *(["SET", key, "1"] for key in keys))
     await at_rest(c, *keys)
@@ -127,7 +130,7 @@ async def asked_again(c):
     await until_sent(c, 4, PREPARE, SPREAD[2])
     await c.cut_one_way(1, 4)
     await c.until(lambda: any(step.rest[0] for step in sent(c, 4, END, SPREAD[0])),
-                  rule=ENDS, what="node 4 sends home an End that commits")
+                  rule=ENDS, what="node 4 sends a committing End to the home shard")
     await c.link(1, 5, cut=1)
     others = transacting(c, 5, *look(other))
     await c.sleep(3000)
@@ -137,23 +140,24 @@ async def asked_again(c):
     await c.heal()
     await becomes(c, task, [2, 2, 2], rule=ENDS)
     await says(c, 5, [b"2"] * 3, "MGET", *keys, rule=ENDS,
-               hint="Home alone decides. What does a shard answer that has "
-               "forgotten the transaction, and who goes by that?")
+               hint="Use only the home shard's decision. Another shard that has "
+               "forgotten the transaction replies \"aborted\".")
     await until_sent(c, 4, FORGET, SPREAD[0])
     count = len(sent(c, 4, FORGET, SPREAD[0]))
     await becomes(c, transacting(c, 4, ["INCR", home], ["INCR", home]), [3, 4])
     await c.until(lambda: len(sent(c, 4, FORGET, SPREAD[0])) > count, rule=ENDS,
-                  what="home is told to forget a transaction of its own shard alone")
+                  what="the coordinator sends Forget for a single-shard transaction")
 
 
-@test("A coordinator that comes back is not taken for the dead one", part="C",
+@test("A restarted coordinator does not reuse a transaction ID", part="C",
       points=2, groups=FIVE, config=HELD, worlds=("sim",),
       needs="all_or_nothing", about="one_stamp", rule=ENDS,
-      hint="Its counters and its clock begin anew, and its old locks still stand. What "
-           "tells a node's lives apart?")
+      hint="A restart resets the node's counters and its clock, but its old locks "
+      "still exist. Include node_incarnation() or a random number in the writer.")
 async def same_node_again(c):
-    """It dies once both shards are prepared. In its next life it writes other keys of
-    the same shards. In both lives home tells it of a high stamp, to begin above."""
+    """The coordinator is killed once both shards are prepared. After its restart,
+    it writes other keys in the same shards. In both incarnations, the home shard
+    votes VOTE_OLD with the same high ID."""
     home, other, _ = await spread(c)
     await abort(c, SPREAD[0], HIGH)
     again = [key_in(shard, "again") for shard in SPREAD[:2]]

@@ -13,22 +13,24 @@ from .words import HELD, HIGH, SHARD, abort, prepare
 WRITERS = (1, 2**32 + 1, 2**63 + 2)
 
 # What a vote rests on, and what to look at when it is another.
-PREPARED = "prepared already, and not ended", \
-    "What a Prepare was answered is kept until its End."
-OVER = "a stamp as high has ended here", \
-    "Any End counts: of what was aborted, or is not known here, too."
+PREPARED = "it is already prepared and has not ended", \
+    "Keep the reply to a Prepare until the transaction's End."
+OVER = "a transaction with an equal or higher ID has ended in this shard", \
+    ("Every End raises the highest ended ID, even an abort or the End of a transaction "
+     "that this shard does not know.")
 LOCKED = "another transaction has locked one of its keys", \
-    "Each key that a command names is locked, though it is only read, or " \
-    "there is no such key."
+    "Lock every key that a command names, even if it is only read or does not exist."
 REFUSED = "one of its commands is refused", \
-    "Is each command's answer looked at?"
-FREE = "nothing is in its way", \
-    "What has ended, or was refused, holds no lock. Each command is answered."
-FIRST = "the first End counts", None
-MOVED = "Locks, what would undo them, and which transactions are over: all " \
-    "of that is in locks_put."
-ENDED = "it ended before, or was never prepared", \
-    "Home remembers what has committed, and nothing else, until Forget."
+    "Check the reply to every command with is_refusal."
+FREE = "none of its keys is locked", \
+    ("An ended or refused transaction must hold no locks. A Yes vote must include a "
+     "reply for each command.")
+FIRST = "the first End decides the outcome", None
+MOVED = ("Check that locks_put writes the locks, the undo records, the remembered "
+         "commits and the highest ended ID.")
+ENDED = "it has already ended, or was never prepared", \
+    ("The home shard must remember committed transactions, and only those, until their "
+     "Forget.")
 
 
 class Shard(Keys):
@@ -79,10 +81,10 @@ class Shard(Keys):
     def why(self, key):
         stamp = self.undone.pop(key, None)
         return ("", self.hint(None)) if stamp is None else (
-            "transaction %d %d is undone, and its keys are as they were before"
+            "transaction %d %d was undone, so its keys have their previous state"
             % stamp, self.hint(
-                "That is value, version and time to live, or that there was "
-                "none, before the first of its commands."))
+                "Restore the value, version and TTL that each key had before the "
+                "transaction's first command, or delete the key if it did not exist."))
 
     def hint(self, text):
         """Of steps alone any_order has found nothing wrong."""
@@ -220,7 +222,8 @@ class Shard(Keys):
             check_same(self.c, SHARD, "a Prepare of the same keys",
                        self.holders([wants])[0],
                        await prepare(self.c, self.number, HIGH, wants),
-                       "that is counter, writer, shard and home of the lock")
+                       "the vote gives the lock's counter, writer, shard and home "
+                       "shard")
         if self.held:
             await self.ends(self.rng.choice(list(self.held)))
 
@@ -249,20 +252,20 @@ async def take_steps(c, breaks, number=3):
     await shard.closes()
 
 
-@test("Steps in any order are answered by the shard's state", part="A",
+@test("A shard replies correctly to steps in any order", part="A",
       points=4, groups=ONES, config=HELD, worlds=("sim",), seeds=9,
       needs="done", rule=SHARD)
 async def any_order(c):
-    """Transactions over three keys are prepared, ended and forgotten, once and
-    again; clients write what is not locked. All the while free keys have the
-    values, versions and times to live that they should."""
+    """Transactions on three keys are prepared, ended and forgotten in random order,
+    with repeated steps. Clients write the unlocked keys. After each step, the
+    unlocked keys must have the correct values, versions and TTLs."""
     await take_steps(c, breaks=False)
 
 
-@test("What a shard knows outlives its moves, and a node's new start",
+@test("A shard's transaction state survives moves and restarts",
       part="A", points=3, groups=ONES, config=HELD, worlds=("sim",), seeds=6,
       needs="any_order", rule=SHARD, hint=MOVED)
 async def any_place(c):
-    """The same, while the node takes snapshots and starts anew, and the shard
-    moves."""
+    """The test sends the same steps as any_order while the node takes snapshots and
+    restarts, and the shard moves."""
     await take_steps(c, breaks=True)

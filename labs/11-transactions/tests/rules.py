@@ -50,27 +50,27 @@ def sent(c: Any) -> Iterator[Tuple[Any, Step, Told]]:
 
 
 @rule(source="labs/11-transactions/txn_entry.h, struct stamp",
-      hint="A node that restarts begins anew: its counters, and its clock. "
-           "What tells its lives apart?")
+      hint="A restart resets the node's counters and its clock. Include "
+      "node_incarnation() or a random number in the writer.")
 def one_stamp(c: Any) -> Optional[Breach]:
-    """No two transactions have the same stamp."""
+    """No two transactions have the same ID."""
     known: Dict[Tuple[Stamp, int], Tuple[int, bytes]] = {}
     for node, (act, shard, stamp, rest), size in applied(c):
         if act == PREPARE and known.setdefault((stamp, shard), (size, rest)) \
                 != (size, rest):
             return Breach(
-                f"the stamp {stamp[0]}.{stamp[1]} stands for one transaction",
-                f"shard {shard} was asked to prepare two of that stamp, with "
-                "other commands", node=node)
+                f"only one transaction has the ID {stamp[0]}.{stamp[1]}",
+                f"shard {shard} received two Prepares with that ID and different "
+                "commands", node=node)
     return None
 
 
 @rule(source="labs/11-transactions/README.md, Task 7",
-      hint="What has the coordinator been answered when it takes its next "
-           "step? A call that was given up may have been served.")
+      hint="Check that the coordinator has a reply to each step before it sends the "
+      "next one. A call that it abandoned may still have been executed.")
 def one_by_one(c: Any) -> Optional[Breach]:
-    """A coordinator prepares one shard after the other, the others hear what
-    home has decided, and home forgets when all have been told."""
+    """A coordinator prepares shards one at a time, sends the home shard's decision
+    to the others, and sends Forget only after all of them have applied it."""
     homes: Dict[Stamp, int] = {}
     here = set()      # what a node has asked itself is in no frame
     for node, (act, shard, stamp, rest), _ in applied(c):
@@ -83,28 +83,29 @@ def one_by_one(c: Any) -> Optional[Breach]:
         decided = told.get((END, home))
         wanted = None
         if act == PREPARE and home > shard:
-            wanted = "the lowest shard is home"
+            wanted = "the home shard is the transaction's lowest shard"
         elif act == PREPARE and any(
                 at > shard or at < shard and told[PREPARE, at]
                 and (frame.frm, stamp, at) not in here for at in asked):
-            wanted = "shards are prepared from the lowest to the highest, " \
-                     "each when the one before has said yes"
+            wanted = ("shards are prepared from lowest to highest, each after the "
+                      "previous one has voted Yes")
         elif act == END and shard != home \
                 and decided != rest[0] \
                 and (frame.frm, stamp, home) not in here:
-            wanted = f"home, shard {home}, decides first: " + (
-                "it is sent an End before any other shard"
-                if decided is None else "no other shard is sent an End before "
-                "it has answered" if decided == UNTOLD else "it has answered "
-                f"{'commit' if decided else 'abort'}, and the others are told "
-                "so")
+            wanted = f"the home shard, {home}, decides first: " + (
+                "it receives an End before any other shard does"
+                if decided is None else "no other shard receives an End before the "
+                "home shard has replied" if decided == UNTOLD else "it decided to "
+                f"{'commit' if decided else 'abort'}, so the other shards receive that "
+                "outcome")
         elif act == FORGET and decided == 1 and any(
                 told.get((END, at), UNTOLD) == UNTOLD
                 and (frame.frm, stamp, at) not in here for at in asked):
-            wanted = "home forgets when all other shards have been told"
+            wanted = ("Forget is sent only after all other shards have replied to "
+                      "their End")
         if wanted:
             words = PROPOSE.in_words["entry"](frame.msg["entry"])
             return Breach(
-                wanted, f"by then node {frame.frm} has sent \"{words}\" in "
-                f"frame {frame.n}", [frame.n], frame.frm)
+                wanted, f"node {frame.frm} sent \"{words}\" in frame {frame.n}",
+                [frame.n], frame.frm)
     return None

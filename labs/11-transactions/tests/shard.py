@@ -16,15 +16,15 @@ from .words import (HELD, SHARD, abort, asked, commit, end, gets, prepare, votes
                     votes_yes)
 
 
-@test("What is prepared is neither read nor written by others", part="A",
+@test("Other requests cannot read or write a prepared transaction's keys", part="A",
       points=3, groups=ONES, config=HELD, rule=SHARD,
-      hint="Reads wait, too: the value may be undone, or may be the old one of a "
-           "transaction that has committed. A Prepare that meets a lock locks "
-           "nothing.")
+      hint="Reads must also wait for a lock, because the outcome of the transaction is "
+      "not known yet. A Prepare that finds a lock must lock nothing.")
 async def unseen(c):
-    """A transaction writes one key and reads many others of its shard. Clients ask for
-    that key, for the last of the others, and for one that a second transaction has
-    wanted as well, and that differs from the first behind a zero byte."""
+    """A transaction writes one key and reads many others in its shard. Clients
+    request the written key and the last key that was read. They also request an
+    unlocked key that a second transaction tried to lock, and that differs from the
+    written key only after a zero byte."""
     key, free = (f"{{{key_in(3)}}}\0{letter}" for letter in "ab")
     seen = key_in(3, "seen")
     for name in (key, seen, free):
@@ -32,27 +32,29 @@ async def unseen(c):
     await votes_yes(c, 3, 1, ["SET", key, "new"],
                     ["MGET", *(key_in(3, f"{n}-") for n in range(100)), seen])
     await gets(c, asked(c, 1, "GET", free), "a read of a key that is not locked",
-               b"old", hint="A key is any bytes, zeros among them: bytes_equal.")
+               b"old",
+               hint="Keys can contain zero bytes. Compare them with bytes_equal.")
     await votes(c, "LOCKED 1 7", 3, 2, ["SET", free, "new"], ["EXISTS", free, key])
     waiting = [asked(c, 1, "GET", key), asked(c, 1, "APPEND", seen, "er")]
     await c.sleep(200)
     c.check(not waiting[0].done(), rule=SHARD,
             expected="a read of a locked key waits",
-            observed="it was answered before the transaction ended")
+            observed="it returned before the transaction ended")
     c.check(not waiting[1].done(), rule=SHARD,
             expected="a write of a locked key waits",
-            observed="it was answered before the transaction ended")
-    await gets(c, asked(c, 1, "GET", free), "a read of the third key", b"old")
-    await gets(c, asked(c, 1, "SET", free, "new"), "a write of it", b"OK")
+            observed="it returned before the transaction ended")
+    await gets(c, asked(c, 1, "GET", free), "a read of the unlocked key", b"old")
+    await gets(c, asked(c, 1, "SET", free, "new"), "a write of the unlocked key", b"OK")
     await commit(c, 3, 1)
-    await gets(c, waiting[0], "the read", b"new")
-    await gets(c, waiting[1], "the write", 5)
+    await gets(c, waiting[0], "the waiting read", b"new")
+    await gets(c, waiting[1], "the waiting write", 5)
 
 
-@test("Commit keeps what was prepared", part="A", points=2, groups=ONES,
+@test("A commit keeps the prepared writes", part="A", points=2, groups=ONES,
       config=HELD, rule=SHARD)
 async def done(c):
-    """A transaction writes two keys. Their versions have risen."""
+    """A transaction writes two keys and commits. The keys must have the new values,
+    and the version must have increased."""
     one, other = key_in(3, "one"), key_in(3, "other")
     await says(c, 1, b"OK", "SET", one, "old")
     version = (await ask(c, 1, "GETM", one))[1]
@@ -61,18 +63,18 @@ async def done(c):
     await says(c, 1, b"1", "GET", other, rule=SHARD)
     value = await ask(c, 1, "GETM", one)
     c.check(value[0] == b"new" and value[1] > version, rule=SHARD,
-            expected=f"the new value, with a version above {version}",
+            expected=f"GETM returns the new value with a version above {version}",
             observed=repr(value))
 
 
-@test("What is over leaves nothing behind", part="A", points=1, groups=ONES,
+@test("Finished transactions leave no state behind", part="A", points=1, groups=ONES,
       config=HELD, needs="done", rule=SHARD,
-      hint="Home remembers what has committed until Forget, the other shards until the "
-           "End. Of all that has ended there is one stamp.")
+      hint="The home shard keeps a commit until its Forget, and other shards keep a "
+      "transaction until its End. After that, keep only the highest ended ID.")
 async def forgotten(c):
-    """Snapshots before and after a hundred transactions, a third of which are
-    aborted, and half of which have their home in this shard. Before them there were
-    fifty that home had to remember all at once."""
+    """The test compares snapshot sizes before and after a hundred transactions. A
+    third of them abort, and half have this shard as their home shard. Before that,
+    fifty transactions run without a Forget in between."""
     key = key_in(3)
     for counter in range(1, 151):
         if counter == 51:
@@ -87,17 +89,19 @@ async def forgotten(c):
                 await says(c, 1, b"OK", "TXN", "FORGET", 3, counter, 7, rule=SHARD)
     after = await state_bytes(c, 1, key)
     c.check(after < before + 500, node=1, rule=SHARD,
-            expected=f"a snapshot of about {before} bytes, as before a hundred "
-                     "transactions", observed=f"it has {after}")
+            expected=f"the snapshot has about {before} bytes, as it did before the "
+            "hundred transactions", observed=f"it has {after} bytes")
 
 
-@test("A locked key grows old like any other", part="A", points=3, groups=ONES,
+@test("A key's TTL keeps running while the key is locked",
+      part="A", points=3, groups=ONES,
       config=HELD, worlds=("sim",), start=False, needs="done", rule=SHARD,
-      hint="What is put back has the time to live that is left by then. A moment on "
-           "one group's clock says nothing on another's.")
+      hint="An abort must restore the TTL that remains at that time. The groups' "
+      "clocks differ, so encode durations and not expiry times.")
 async def grows_old(c):
-    """Two keys with a time to live are overwritten, and put back a second later: here,
-    then in groups whose clocks are an hour ahead, and an hour behind."""
+    """Two keys with a TTL are overwritten, and the transaction aborts a second
+    later. This happens in one group, and then with moves to groups whose clocks are
+    an hour ahead and an hour behind."""
     for node, offset in ((1, 0), (2, HOUR_MS), (3, -HOUR_MS)):
         await c.start(node, wall_offset_ms=offset)
     brief, long = key_in(3, "brief"), key_in(3, "long")
@@ -114,26 +118,28 @@ async def grows_old(c):
         await says(c, target, b"old", "GET", long, rule=SHARD)
         left_ms = await ask(c, target, "PTTL", long)
         c.check(1_000 <= life_ms - left_ms < 10_000, rule=SHARD, node=target,
-                expected=f"of {life_ms} ms to live, one second has passed",
-                observed=f"node {target} says {left_ms} ms")
+                expected=f"the TTL is between one and ten seconds less than {life_ms} "
+                "ms",
+                observed=f"node {target} reports {left_ms} ms")
 
 
-@test("Yes is a promise: no condition is looked at later", part="A", points=2,
+@test("A shard that voted Yes can always commit", part="A", points=2,
       groups={1: [1]}, clocks={1: 10.0}, config={**ALONE, "lock_ms": 20}, worlds=("sim",),
       needs="done", behind="any_place", rule=SHARD,
-      hint="By the time of the End, time may have changed what the condition "
-      "rests on. Another shard has committed by then. And no record grows old.")
+      hint="Do not check conditions at the End, because another shard may already have "
+      "committed. Do not expire locks or commit records either.")
 async def a_promise(c):
-    """A transaction compares a key and sets another. The first expires between its
-    Yes and its End, which are five minutes apart: time passes ten times as fast. So long
-    home remembers three hundred others, and so does its snapshot."""
+    """A transaction compares one key and sets another. The first key expires in the
+    five minutes between the Yes vote and the End; the clock runs ten times as fast.
+    Meanwhile, the shard and its snapshot must remember three hundred other
+    commits."""
     mortal, other = key_in(3, "mortal"), key_in(3, "other")
     await says(c, 1, b"OK", "SET", mortal, "x", "PX", 60_000)
     with c.story.quiet():
         await ask_together(c, 1, [step for writer in range(1, 301) for step in (
             ("TXN", "PREPARE", 3, 1, writer, 3, "SET", other, "old"),
             ("TXN", "END", 3, 1, writer, "COMMIT"))])
-    c.note("the transactions 1.1 to 1.300 commit at home, and are not forgotten")
+    c.note("transactions 1.1 to 1.300 commit at their home shard and get no Forget")
     version = (await ask(c, 1, "GETM", mortal))[1]
     await votes_yes(c, 3, 2, ["CAS", mortal, version, "kept"],
                     ["SET", other, "new"], home=2)
@@ -150,14 +156,15 @@ async def a_promise(c):
     await end(c, 3, 1, "ABORT", "COMMITTED", writer=2)
 
 
-@test("Whatever is refused leaves nothing, on all nodes alike", part="A", points=1,
+@test("A refused Prepare leaves no change on any node", part="A", points=1,
       groups={1: [1, 2, 3]}, config={**CALM, "lock_ms": HOUR_MS, "snapshot_log_bytes": 0},
       worlds=("sim",), needs="done", rule=SHARD, about="snapshot-equal",
-      hint="is_refusal knows all answers that say that a command was not done.")
+      hint="Use is_refusal, which recognizes every reply that means that a command was "
+      "not executed.")
 async def no_room(c):
-    """The second command of a Prepare is refused, for each reason that there is; the first
-    has changed a long value. At last the shard is nearly full. Small transactions fill the
-    rest, while a follower starts anew from a snapshot."""
+    """The first command of a Prepare changes a long value, and the second is
+    refused, once for each possible reason. Finally, small transactions fill a
+    nearly full shard while a follower restarts from a snapshot."""
     leader, _ = await c.wait_for_leader()
     key, long = key_in(3), key_in(3, "long")
     for name in (key, long):
@@ -166,13 +173,15 @@ async def no_room(c):
                                       ["SETNX", long, "new"], ["APPEND", long, "x" * 460_000]), 1):
         await votes(c, "REFUSED", 3, 1, ["APPEND", key, "new"], refused, node=leader,
                     writer=writer)
-        await gets(c, asked(c, leader, "STRLEN", key), "a read of its first key", 70_000)
+        await gets(c, asked(c, leader, "STRLEN", key),
+                   "a read of the transaction's first key", 70_000)
     await says(c, leader, 1, "DEL", key)
     await says(c, leader, b"OK", "SET", long, "x" * (MAX_BYTES // 2))
     await says(c, leader, b"OK", "SET", key_in(3, "fuller"), "x" * (MAX_BYTES // 2 - 4000))
     await votes(c, "REFUSED", 3, 1, ["SET", key, "new"], ["SET", key_in(3, "more"), "x" * 5000],
                 node=leader)
-    await gets(c, asked(c, leader, "GET", key), "a read of its first key", None)
+    await gets(c, asked(c, leader, "GET", key), "a read of the transaction's first key",
+               None)
     for counter in range(2, 100):
         if counter == 12:
             await equal_states(c)
@@ -183,15 +192,16 @@ async def no_room(c):
     await equal_states(c)
 
 
-@test("What a shard knows of transactions outlives its leader, and all its nodes",
+@test("Transaction state survives leader crashes and power failures",
       part="A", points=1, groups={1: [1, 2, 3], 2: [4]},
       config={**CALM, "lock_ms": HOUR_MS}, needs="done", rule=SHARD,
-      hint="It is replicated state: what is noted where a request is served is not "
-           "in the log, nor in a snapshot.")
+      hint="Change transaction state only when an entry is applied. Anything recorded "
+      "while serving a request is in neither the log nor a snapshot.")
 async def power_cut(c):
-    """What would undo one transaction has come with its shard. One has committed at
-    home, one is over, one is prepared. The leader dies. Then the power fails
-    everywhere, before and after a snapshot, which is the same on all nodes."""
+    """One transaction's undo record moves with its shard. Then one transaction has
+    committed at its home shard, one has ended elsewhere, and one is prepared. The
+    leader crashes. Next, all nodes lose power, before and after a snapshot that
+    must be the same on all of them."""
     key, other = key_in(3), key_in(3, "other")
     await move(c, 4, 2, 3)
     await says(c, 4, b"OK", "SET", key, "old", "PX", HOUR_MS)
@@ -229,5 +239,5 @@ async def power_cut(c):
                                node=4)
         await abort(c, 3, counter + 1, node=4)
         c.check(seen == [b"old", b"2"], rule=SHARD,
-                expected="what was there before, and what was committed",
+                expected="the aborted write is undone and the committed write is kept",
                 observed=repr(seen))

@@ -11,9 +11,9 @@ from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
 
 from .messages import NAMES, PROPOSE, Step, step_of
 
-SHARD = "labs/11-transactions/README.md, Part A: what a shard promises"
+SHARD = "labs/11-transactions/README.md, Part A: the participant"
 WHOLE = "labs/11-transactions/transactions.h, await_transaction"
-ENDS = "labs/11-transactions/README.md, Part C: a coordinator that has died"
+ENDS = "labs/11-transactions/README.md, Part C: coordinator failures"
 
 # Locks stay until the test ends their transaction.
 HELD = {**ALONE, "lock_ms": HOUR_MS}
@@ -42,7 +42,7 @@ async def votes_yes(c: Any, shard: int, counter: int, *commands: Sequence[Any],
     reply = await prepare(c, shard, counter, *commands, **more)
     c.check(isinstance(reply, list), rule=SHARD,
             expected=f"shard {shard} prepares transaction {counter}",
-            observed=f"it answered {reply!r}")
+            observed=f"it returned {reply!r}")
     return reply
 
 
@@ -52,8 +52,8 @@ async def votes(c: Any, wanted: str, shard: int, counter: int,
     reply = await prepare(c, shard, counter, *commands, **more)
     c.check(isinstance(reply, RespError) and f"{reply} ".startswith(f"{wanted} "),
             rule=SHARD,
-            expected=f"shard {shard} answers {wanted} to transaction {counter}",
-            observed=f"it answered {reply!r}")
+            expected=f"shard {shard} votes {wanted} on transaction {counter}",
+            observed=f"it returned {reply!r}")
 
 
 async def end(c: Any, shard: int, counter: int, wish: str, became: str,
@@ -61,8 +61,8 @@ async def end(c: Any, shard: int, counter: int, wish: str, became: str,
     """An End, which must be told what has become of the transaction."""
     reply = await ask(c, node, "TXN", "END", shard, counter, writer, wish)
     c.check(reply == became.encode(), rule=SHARD,
-            expected=f"an End that wants {wish} is told {became}",
-            observed=f"shard {shard} answered {reply!r}")
+            expected=f"an End that asks for {wish} returns {became}",
+            observed=f"shard {shard} returned {reply!r}")
 
 
 async def commit(c: Any, shard: int, counter: int, node: int = 1,
@@ -84,12 +84,12 @@ async def gets(c: Any, task: "asyncio.Task[Any]", what: str, wanted: Any,
                rule: str = SHARD, hint: Optional[str] = None) -> None:
     """What was asked must be answered so by now, or soon."""
     with c.story.quiet():
-        await c.until(task.done, what=f"{what} is answered", rule=rule)
+        await c.until(task.done, what=f"{what} returns", rule=rule)
     reply = task.result()
-    c.note(f"{what} is answered by {reply!r}")
+    c.note(f"{what} returns {reply!r}")
     c.check(not isinstance(reply, RespError) and reply == wanted, rule=rule,
-            expected=f"{what} is answered by {wanted!r}",
-            observed=f"it was answered by {reply!r}", hint=hint)
+            expected=f"{what} returns {wanted!r}",
+            observed=f"it returned {reply!r}", hint=hint)
 
 
 # ---- Coordinators ------------------------------------------------------------

@@ -15,9 +15,9 @@ from .messages import MESSAGES
 
 LAB = Lab(
     title="Elective: An atomic register", hours="7-10",
-    parts={"A": "the replica: a copy that is kept, and answers that are true",
-           "B": "the coordinator: two phases, stamps, retries that end",
-           "C": "clusters: any node serves, whichever minority is gone"},
+    parts={"A": "the replica: durable copies and correct replies",
+           "B": "the coordinator: two phases, timestamps and retries",
+           "C": "clusters: any node serves while a minority is down"},
     elective=True, messages=MESSAGES,
     rules=(rules.one_stamp, rules.replica_keeps))
 

@@ -29,16 +29,16 @@ async def finish(c: Any, clients: Clients, least: int) -> None:
         if not c.alive(node):
             await c.start(node)
     await c.until(lambda: clients.done >= least,
-                  what=f"{least} operations were answered")
+                  what=f"{least} operations complete")
     await clients.stop()
-    c.note(f"{clients.done} operations in all")
+    c.note(f"{clients.done} operations completed in total")
 
 
-@test("Any node serves any client, as long as three of five are there",
+@test("Any node serves clients while three of five nodes are up",
       part="C", points=2, nodes=5, rule=MAJORITY)
 async def any_node(c):
-    """Each node in turn sets a value, and all others get it. Then two nodes are
-    killed, and it goes on; then two others."""
+    """Each node in turn sets a value, and all others read it. This is repeated with
+    two nodes killed, and then with two other nodes killed."""
     kv = c.kv.client()
     for dead in ((), (1, 2), (3, 5)):
         for node in dead:
@@ -62,15 +62,16 @@ async def _gives(c: Any, kv: Any, node: int, wanted: bytes, *words: str
         if not isinstance(reply, RespError):
             break
         await c.sleep(200)
-    c.check(reply == wanted, expected=f"{' '.join(words)} is answered by "
-            f"{wanted!r}", observed=f"node {node} answers {reply!r}", node=node)
+    c.check(reply == wanted, expected=f"{' '.join(words)} returns {wanted!r}",
+            observed=f"node {node} returned {reply!r}", node=node)
 
 
-@test("Without a majority there is no answer, and nothing is lost", part="C",
+@test("Without a majority, requests fail and no data is lost", part="C",
       points=3, nodes=5, worlds=("sim",), rule=MAJORITY)
 async def no_majority(c):
-    """Three of five nodes are killed; the others can say nothing. They return:
-    all is there. (In the simulated world: each refusal takes five seconds.)"""
+    """Three of five nodes are killed, so the other two must return errors. After
+    the three restart, all values must still be there. The test runs only in the
+    simulator, because each error takes five seconds."""
     kv = c.kv.client()
     for key in _KEYS:
         await kv.set(key, f"{key} of before")
@@ -78,9 +79,9 @@ async def no_majority(c):
         await c.kill(node)
     replies = await asyncio.gather(*(
         c.kv.client().ask(node, *words, timeout_s=50) for node in (1, 4)
-        for words in (("GET", "x"), ("SET", "y", "in vain"))))
+        for words in (("GET", "x"), ("SET", "y", "rejected"))))
     c.check(all(isinstance(one, RespError) for one in replies),
-            expected="two of five nodes answer CLUSTERDOWN or LOST",
+            expected="with two of five nodes up, requests return CLUSTERDOWN or LOST",
             observed=f"{replies!r}")
     for node in (2, 3, 5):
         await c.start(node)
@@ -89,15 +90,16 @@ async def no_majority(c):
         await _gives(c, kv, node, b"z of before", "GET", "z")
 
 
-@test("Whoever reads after one who saw a value sees it, too", part="C", points=4,
+@test("A later read never returns an older value than an earlier read",
+      part="C", points=4,
       nodes=3, peers=[3], rule=ATOMIC,
-      hint="The first Get has found the value on one node. It must not end "
-           "before a majority has it.")
+      hint="The first Get found the value on only one node. It must not return until a "
+      "majority has that value.")
 async def new_then_old(c):
-    """A Set has reached node 1 only, when that is killed. It returns. A client
-    reads at node 2, with node 1's help; node 1 is cut off; another reads at node
-    2, with the help of node 3, which the test plays, and which has not got the
-    new value."""
+    """Node 1 is killed when a Set has reached only its own replica, and is
+    restarted. A client reads at node 2, which hears from node 1. Then node 1 is
+    partitioned, and another client reads at node 2. This time node 2 hears from
+    node 3, a scripted peer that did not get the Set."""
     one, = await replicas(c, 3, node=1)
     two, = await replicas(c, 3, node=2)
     two.cells = one.cells   # node 3 has one copy, whoever asks
@@ -124,26 +126,26 @@ async def _shows(seat: Any, value: bytes) -> bool:
     return cell.value == value
 
 
-@test("Many clients of few registers", part="C", points=1, nodes=3,
+@test("Histories with concurrent clients are linearizable", part="C", points=1, nodes=3,
       rule=ATOMIC)
 async def many_clients(c):
-    """Nothing is broken. Five clients read and write three registers."""
+    """Five clients read and write three registers, without faults."""
     await finish(c, clients_of(c, 5), 120)
 
 
-@test("On links that lose, repeat, delay and reorder, too", part="C", points=2,
+@test("Histories stay linearizable on unreliable links", part="C", points=2,
       nodes=3, rule=ATOMIC)
 async def unreliable_links(c):
-    """A tenth of all messages is lost, a tenth comes twice, some are late."""
+    """Links drop a tenth of the messages, duplicate a tenth, and delay some."""
     await c.link("*", "*", loss=0.1, dup=0.1, jitter_ms=8, reorder="0.15,30")
     await finish(c, clients_of(c, 4), 100)
 
 
-@test("Power cuts, again and again", part="C", points=1, nodes=3,
+@test("Histories stay linearizable across power failures", part="C", points=1, nodes=3,
       rule=ATOMIC,
       config={"store_sync_ms": 10})
 async def power_cuts(c):
-    """Five times all nodes lose their power at once, while clients write."""
+    """All nodes lose power together five times while clients write."""
     clients = clients_of(c, 4)
     for _ in range(5):
         await c.sleep(c.rng.randint(30, 200))
@@ -152,9 +154,10 @@ async def power_cuts(c):
     await finish(c, clients, 60)
 
 
-@exploration("Whatever breaks: disks, links, nodes", part="C", points=2, seeds=40,
+@exploration("Histories stay linearizable under random faults",
+             part="C", points=2, seeds=40,
              plan="register", rule=ATOMIC)
 def swarm():
-    """Clients read and write at any node while nodes crash, pause and are cut off,
-    one way or both, and links lose, double and delay. Once all is well, clients are
-    served, and what they saw from the beginning is judged."""
+    """Clients read and write at any node. Nodes crash, pause and are partitioned in
+    one or both directions, and links drop, duplicate and delay messages. After the
+    faults stop, clients must be served, and the whole history is checked."""

@@ -17,15 +17,15 @@ from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NO_COPY,
                     replicas, shown, stamp_of)
 
 
-@test("A Set's counter is above all that a majority has told", part="B",
+@test("A Set's counter is higher than every counter that phase 1 saw", part="B",
       points=1, nodes=3, peers=[2, 3], rule=UNIQUE,
-      hint="Phase 1 asks what the newest stamp is; phase 2 writes with a higher "
-           "counter.")
+      hint="Phase 1 finds the newest timestamp, and phase 2 must write with a higher "
+      "counter.")
 async def above_all(c):
-    """The others have a value with counter 41, and then an empty one whose
-    counter needs more than 32 bits. At last one of them has the very value
-    that is to be set.
-    Then a Set or a Get hangs in its second phase, while others write newer values."""
+    """The peers have a value with counter 41, and then an empty value whose counter
+    needs more than 32 bits. Next, one peer already has the value that is being set.
+    Finally, a Set or a Get is stalled in phase 2 while the peers receive newer
+    values."""
     seats = await replicas(c, 2, 3)
     for counter in (41, 5_000_000_000, 5_000_000_009):
         for one in seats:
@@ -37,24 +37,24 @@ async def above_all(c):
                 for msg in one.requests(LOCAL_WRITE)
                 if msg["value"] == b"above %d" % counter]
         c.check(sent and min(sent)[0] > counter,
-                expected=f"LocalWrite with a counter above {counter}",
-                observed=f"stamps {sorted(set(sent))}" if sent else "none",
+                expected=f"node 1 sends LocalWrite with a counter above {counter}",
+                observed=f"it sent the timestamps {sorted(set(sent))}"
+                if sent else "none",
                 node=1)
     for words in itertools.product(("SET", "GET"), repeat=2):
         await overtaken(c, seats, *words)
 
 
-@test("Of four nodes three must have a value before its client hears of it",
+@test("Three of four nodes have a value before the client gets a reply",
       part="B", points=2, nodes=4, peers=[2, 3, 4],
       config={"store_sync_ms": 50}, rule=MAJORITY,
-      hint="majority(node_count); the coordinator's own replica counts once, and "
-           "as late as any: when its copy is durable.")
+      hint="Wait for majority(node_count) replies. The coordinator's own replica "
+      "counts once, and only when its copy is durable.")
 async def majority(c):
-    """Two of the other three do not answer LocalWrite. One of them begins to;
-    then the same is tried with LocalRead. As soon as the client has its answer,
-    which needed node 1's own copy, node 1 loses its power. At last node 1 is given
-    something newer while a Set goes on, and before a Get, and only its own disk takes
-    its time."""
+    """Two of the three peers do not reply to LocalWrite, and then one of them does.
+    The same is repeated with LocalRead. Node 1 loses power as soon as the client
+    has its reply, which depended on node 1's own copy. Finally, node 1 receives a
+    newer value during a Set and before a Get, while only its own disk is slow."""
     two, three, four = await replicas(c, 2, 3, 4)
     for method, words, wanted in ((LOCAL_WRITE, ("SET", "x", "1"), b"OK"),
                                   (LOCAL_READ, ("GET", "x"), b"1")):
@@ -62,9 +62,8 @@ async def majority(c):
         four.holds.add(method)
         asked = Asked(c, *words)
         await c.until(lambda: two.requests(method) or asked.is_answered,
-                      what="node 2 is asked")
-        await asked.waits(f"two of four nodes have answered {method.name} at "
-                          "most")
+                      what="node 2 receives a request")
+        await asked.waits(f"at most two of four nodes have replied to {method.name}")
         await three.release()
         await asked.gives(wanted)
         await power_cut(c, two, three, four)
@@ -78,7 +77,7 @@ async def majority(c):
         if words[0] == "SET":
             three.holds = {LOCAL_READ}
             asked = Asked(c, *words)
-            await c.until(lambda: three.held, what="node 3 is asked")
+            await c.until(lambda: three.held, what="node 3 receives a request")
         else:
             two.cells["x"] = three.cells["x"] = newer
         await two.send_write("x", *newer.stamp, newer.value)
@@ -90,21 +89,22 @@ async def majority(c):
         await asked.gives(wanted)
         await power_cut(c, two, three, four)
         cell = await two.read("x")
-        c.check(cell.stamp >= two.cells["x"].stamp, expected="node 1, without which no "
-                "majority has it, is as new as node 2", observed=shown(cell), node=1)
+        c.check(cell.stamp >= two.cells["x"].stamp, expected="node 1's copy is at "
+                "least as new as node 2's, because the majority included node 1",
+                observed=shown(cell), node=1)
 
 
-@test("A Get returns the newest value, once a majority has it", part="B",
+@test("A Get returns the newest value only after a majority has it", part="B",
       points=3, nodes=5, peers=[2, 3, 4, 5], rule=ATOMIC,
-      hint="The newest value may be on one node only, from a Set that goes on or "
-           "has failed. The next Get may ask others.")
+      hint="The newest value may be on only one node, written by an unfinished or "
+      "failed Set. Write it back, because the next Get may hear from other nodes.")
 async def writes_back(c):
-    """Node 2 alone has a newer value than nodes 1 and 3; nodes 4 and 5 are silent.
-    Node 3 shows what it has, and is silent, too: two Gets wait. Then nodes 1 to 3 get a
-    later value, another client asks, and node 1 alone is given something newer still.
-    Then node 4 is there again. Then of nodes 1 to 3 one after the other has another
-    copy than the two others: none, a long value, an empty one with a higher writer, the
-    same value with a newer stamp."""
+    """Only node 2 has the newest value, and nodes 4 and 5 are silent. Node 3
+    replies to LocalRead but not to LocalWrite, so two Gets must wait. Nodes 1 to 3
+    then receive a later value, another client reads, and node 1 alone receives an
+    even newer value. Then node 4 starts replying. Finally, each of nodes 1 to 3 in
+    turn has a different copy from the other two: no value, a long value, an empty
+    value with a higher writer, or the same value with a newer timestamp."""
     two, three, four, five = await replicas(c, 2, 3, 4, 5)
     four.holds = five.holds = {LOCAL_READ, LOCAL_WRITE}
     three.holds = {LOCAL_WRITE}
@@ -112,11 +112,11 @@ async def writes_back(c):
     two.cells["x"] = Cell((5, 7), b"new")
     three.cells["x"] = Cell((4, 9), b"old")
     asked = Asked(c, "GET", "x")
-    await c.until(lambda: three.requests(LOCAL_READ), what="node 3 is asked")
+    await c.until(lambda: three.requests(LOCAL_READ), what="node 3 receives a request")
     await c.sleep(20)
     await asyncio.gather(*(one.waits(
-        "nodes 3 to 5 have not got the newest value yet, and without one of them no "
-        "majority has") for one in (asked, Asked(c, "GET", "x"))))
+        "no majority has the newest value until one of nodes 3 to 5 stores it")
+        for one in (asked, Asked(c, "GET", "x"))))
     two.cells["x"] = three.cells["x"] = Cell((5, 8), b"later")
     await two.write("x", 5, 8, b"later")
     second = Asked(c, "GET", "x")
@@ -126,35 +126,38 @@ async def writes_back(c):
     reply = await asked.reply()
     c.check(reply in (b"new", b"later")
             or reply == two.cells["x"].value == four.cells["x"].value,
-            expected="'new' or 'later', or what nodes 1, 2 and 4 all have: a majority "
-                     "is there",
+            expected="GET returns 'new', 'later', or the value that the majority of "
+            "nodes 1, 2 and 4 has",
             observed=repr(reply), node=1)
     reply = await second.reply()
     c.check(reply in (b"later", b"newest"), node=1, observed=repr(reply),
-            expected="the last client gets 'later', which a majority had before it "
-                     "asked, or 'newest'",
-            hint="The first Get began before that, and its answer may be older.")
+            expected="the last GET returns 'later', which a majority had before it "
+            "started, or 'newest'",
+            hint="Do not reuse the result of an earlier Get. It started before this "
+            "value was written, so its result may be older.")
     await three.release()
     four.holds = {LOCAL_READ, LOCAL_WRITE}
     stamps = {stamp_of(msg) for one in (two, three, four, five)
               for msg in one.requests(LOCAL_WRITE)}
-    c.check((5, 7) in stamps <= {(5, 7), (5, 8), (6, 7)}, expected="the value is "
-            "written back with its own stamp, counter 5 and writer 7",
-            observed=f"the stamps of LocalWrite are {sorted(stamps)}", node=1,
-            hint="With a new stamp an old value would overtake a Set that has "
-                 "come in between.")
+    c.check((5, 7) in stamps <= {(5, 7), (5, 8), (6, 7)},
+            expected="the value is written back with its original timestamp (counter "
+            "5, writer 7)",
+            observed=f"LocalWrite was sent with the timestamps {sorted(stamps)}",
+            node=1,
+            hint="With a new timestamp, an old value would overwrite a Set that ran in "
+            "the meantime.")
     await one_differs(c, two, three, four, five)
 
 
-@test("A Get whose answers agree writes nothing", part="B", points=1, nodes=3,
+@test("A Get writes nothing if all replies agree", part="B", points=1, nodes=3,
       peers=[2, 3],
-      rule="labs/7-register/README.md, Task 5: a register at rest costs one "
-           "phase",
-      hint="If all of a majority have shown one stamp, a majority has it: the Get "
-           "is done, and nothing of it goes on.")
+      rule="labs/7-register/README.md, Task 5: a Get of an idle register takes one "
+      "phase",
+      hint="If a majority returned the same timestamp, that majority already has the "
+      "value. Return it without phase 2.")
 async def quiet_read(c):
-    """All three nodes have the same value; then there is a key that none of
-    them knows."""
+    """The test reads a key that has the same value on all three nodes, and then a
+    key that none of them has."""
     two, three = await replicas(c, 2, 3)
     await two.write("x", 5, 7, b"1")
     two.cells["x"] = three.cells["x"] = Cell((5, 7), b"1")
@@ -164,20 +167,21 @@ async def quiet_read(c):
             await Asked(c, "GET", key).gives(wanted)
         after = [len(one.requests(LOCAL_WRITE, key)) for one in (two, three)]
         c.check(before == after, expected="ten GETs send no LocalWrite",
-                observed=f"they sent {sum(after) - sum(before)}", node=1)
+                observed=f"they sent {sum(after) - sum(before)} LocalWrite requests",
+                node=1)
 
 
-@test("Who has not answered is asked again", part="B", points=2, nodes=3,
+@test("The coordinator retries a replica that has not replied",
+      part="B", points=2, nodes=3,
       peers=[2, 3], rule=TRIES,
-      hint="A call that failed is no answer: its message was lost, or the node "
-           "is being restarted. await_group_quorum takes it for a no. Bytes that do "
-           "not decode are no answer, either.")
+      hint="Retry a failed call: the message may have been lost, or the node may be "
+      "restarting. await_group_quorum counts it as a \"no\" instead. Also retry if a "
+      "reply does not decode.")
 async def asks_again(c):
-    """Node 3 is silent. Node 2 leaves a first request without an answer, refuses
-    the second, fails at the third, and then does what it is asked; so it goes in
-    each phase. To LocalRead it once answers with bytes that are no copy. (A
-    machine that stands still may use up the coordinator's time: then it is asked
-    three times.)"""
+    """Node 3 is silent. In each phase, node 2 ignores the first request, refuses
+    the second, fails the third, and then works normally. It also sends one
+    malformed reply to LocalRead. The test tries up to three times, because a
+    stalled machine can use up the coordinator's time limit."""
     two, three = await replicas(c, 2, 3)
     three.holds = {LOCAL_READ, LOCAL_WRITE}
     two.cells["y"] = Cell((5, 7), b"1")
@@ -190,21 +194,22 @@ async def asks_again(c):
                 break
         await asked.gives(wanted)
         have = two.cells.get(words[1], Cell())
-        c.check(have.value == b"1", expected="node 2 has the value, since node 3 is "
-                "silent and two of three are needed", observed=shown(have), node=1)
+        c.check(have.value == b"1", expected="node 2 has the value, because node 3 is "
+                "silent and two of three nodes are needed",
+                observed=shown(have), node=1)
 
 
 # What is not sent, and what a node has left to do, can be counted where nothing
 # else happens: in the simulated world.
 
-@test("After the answer nobody is asked any more", part="B", points=1, nodes=3,
+@test("Retries stop when the client has its reply", part="B", points=1, nodes=3,
       peers=[2, 3], worlds=("sim",), rule=TRIES,
-      hint="The coroutine that asks a dead node must end with its phase: a "
-           "token's scope does that. Else each SET leaves one behind, until "
-           "there are MAX_COROUTINES.")
+      hint="Use a cancel scope to end the coroutine that calls a dead node when its "
+      "phase ends. Otherwise each SET leaks one, until the node reaches "
+      "MAX_COROUTINES.")
 async def stops_asking(c):
-    """Node 3 is silent. After ten SETs, and after thirty more, node 1 is left
-    alone for ten seconds."""
+    """Node 3 is silent. Node 1 is left idle for ten seconds after ten SETs, and
+    again after thirty more."""
     two, three = await replicas(c, 2, 3)
     three.holds = {LOCAL_READ, LOCAL_WRITE}
     at_rest = await coroutines(c, 1)
@@ -213,22 +218,23 @@ async def stops_asking(c):
             await Asked(c, "SET", "x", str(number)).gives(b"OK")
         await c.sleep(50)
         before, left = len(three.asked_for), await coroutines(c, 1)
-        c.check(left == at_rest, expected=f"{at_rest} coroutines, as before the first "
-                "SET", observed=f"after {count} more SETs there are {left}", node=1)
+        c.check(left == at_rest, expected=f"node 1 has {at_rest} coroutines, as it did "
+                "before the first SET",
+                observed=f"after {count} more SETs it has {left}", node=1)
         await c.sleep(10_000)
-        c.check(len(three.asked_for) == before, expected="node 3 is not asked "
-                "any more once the client has its answer", observed="it was "
-                f"asked {len(three.asked_for) - before} times", node=1)
+        c.check(len(three.asked_for) == before, expected="node 3 receives no more "
+                "requests once the client has its reply",
+                observed=f"it received {len(three.asked_for) - before} more", node=1)
 
 
-@test("Nodes that coordinate at once choose different stamps", part="B", points=2,
+@test("Concurrent coordinators choose different timestamps", part="B", points=2,
       ids=(1, 2, 5, 9, 11), worlds=("sim",), rule=UNIQUE, about="one_stamp",
-      hint="All have seen the same stamp in their first phase, and each may live for "
-           "the first or the thousandth time. What do their own stamps differ in?")
+      hint="All nodes saw the same timestamp in phase 1. Check that the writer differs "
+      "for every combination of node ID and incarnation number.")
 async def two_nodes_at_once(c):
-    """Five nodes are asked to set one register. Messages take their time, so all have
-    heard the same before any writes. Then all nodes have one value. It is tried again
-    in later lives of node 1, up to its 65537th."""
+    """Five nodes set the same register concurrently. Links are slow, so all nodes
+    finish phase 1 before any of them writes. All nodes must end up with the same
+    value. This is repeated in later incarnations of node 1, up to number 65537."""
     await c.link("*", "*", delay_ms=10)
     for life in (1, 2, 3, 11, 17, 101, 257, 1001, 65537):
         if life > 1:
@@ -236,11 +242,12 @@ async def two_nodes_at_once(c):
         values = [f"{life}\0{node}".encode() for node in c.ids]
         replies = await asyncio.gather(*(c.cmd(node, "SET", "x", value)
                                          for node, value in zip(c.ids, values)))
-        c.check(replies == [b"OK"] * 5, expected="all are answered by OK",
+        c.check(replies == [b"OK"] * 5, expected="every SET returns OK",
                 observed=repr(replies))
         seen = [await c.cmd(node, "GET", "x") for node in (5, 1, 2)]
         c.check(seen in ([value] * 3 for value in values),
-                expected="one of the values, whoever is asked", observed=repr(seen))
+                expected="every node returns the same one of the written values",
+                observed=repr(seen))
 
 
 async def live_on(c, node: int, life: int) -> None:
@@ -249,14 +256,14 @@ async def live_on(c, node: int, life: int) -> None:
     await c.restart(node)
 
 
-@test("Two Sets at one node at once have two stamps", part="B", points=2,
+@test("Concurrent Sets at one node get different timestamps", part="B", points=2,
       nodes=3, peers=[2, 3], rule=UNIQUE,
-      hint="Both have seen the same stamp in their first phase. What do their "
-           "own stamps differ in?", about="one_stamp")
+      hint="These Sets saw the same timestamp in phase 1. Check that the writer "
+      "differs between Sets at the same node.", about="one_stamp")
 async def two_at_once(c):
-    """The others keep quiet until twenty Sets have asked for their stamps: so
-    all hear the same. Between two another register is set. Meanwhile node 1's
-    replica is given something newer, which has to stay there."""
+    """The peers hold their replies while twenty Sets of one register start, so that
+    all of them see the same timestamp. A Set of another register runs among them.
+    Meanwhile, node 1's replica receives a newer value, which it must keep."""
     seats = await replicas(c, 2, 3)
     for one in seats:
         one.cells["x"] = Cell((5, 7), b"old")
@@ -264,7 +271,7 @@ async def two_at_once(c):
     asked = [Asked(c, "SET", key, str(number))
              for number, key in enumerate("xy" + 19 * "x")]
     await c.until(lambda: all(len(one.requests(LOCAL_READ)) >= 2
-                              for one in seats), what="Sets ask for stamps")
+                              for one in seats), what="the Sets send LocalRead")
     await seats[0].write("x", 900, 7, b"newer")
     for one in seats:
         await one.release()
@@ -274,11 +281,12 @@ async def two_at_once(c):
     for msg in seats[0].requests(LOCAL_WRITE) + seats[1].requests(LOCAL_WRITE):
         values.setdefault(stamp_of(msg), set()).add(msg["value"])
     c.check(values and all(len(one) == 1 for one in values.values()),
-            expected="all values are sent to others, with different stamps",
+            expected="each value is sent to the peers with a different timestamp",
             observed=f"{values}", node=1)
     cell = await seats[0].read("x")
-    c.check(cell.stamp >= (900, 7), expected="node 1 has what it has "
-            "confirmed, or something newer", observed=shown(cell),
+    c.check(cell.stamp >= (900, 7),
+            expected="node 1 keeps the value that it acknowledged, or a newer one",
+            observed=shown(cell),
             rule=REPLICA, node=1)
 
 
@@ -288,20 +296,20 @@ async def sent_with(c: Any, seat: Replica, value: str) -> Stamp:
     return await c.until(
         lambda: next((stamp_of(msg) for msg in seat.requests(LOCAL_WRITE)
                       if msg["value"] == value.encode()), None),
-        what=f"'{value}' is sent to node {seat.id}")
+        what=f"node 1 sends '{value}' to node {seat.id}")
 
 
-@test("A stamp is not used again after a restart", part="B", points=2, nodes=3,
+@test("A timestamp is not reused after a restart", part="B", points=2, nodes=3,
       peers=[2, 3], config={"store_sync_ms": 2000}, worlds=("sim",),
       rule=UNIQUE,
-      hint="The node remembers nothing of the Set that it had begun. What tells "
-           "its lives apart? node_incarnation, or chance.", about="one_stamp")
+      hint="A restarted node does not remember the Sets that it had started. Include "
+      "node_incarnation() or a random number in the writer.", about="one_stamp")
 async def after_restart(c):
-    """Node 1 has sent a value to the others, and loses its power: nobody has
-    confirmed the value, and its own disk was too slow. Restarted, it hears the
-    same stamps as before, and sets other values; so in its second life, and in
-    much later ones. (Slow disks are simulated.) The counter that it hears is
-    above any clock."""
+    """Node 1 sends a value to its peers, and loses power before any replica,
+    including its own, has stored it. After the restart, it sees the same timestamps
+    as before and sets other values. This happens in its second incarnation and in
+    much later ones. The counter that it sees is larger than any clock value. The
+    slow disk is simulated."""
     seats = await replicas(c, 2, 3)
     for one in seats:
         one.cells["x"] = Cell((2**62, 7), b"old")
@@ -312,22 +320,25 @@ async def after_restart(c):
             seen.append(await sent_with(c, seats[0], value))
         c.node(1).lives = life - 1
         await power_cut(c, *seats)
-    c.check(len(set(seen)) == len(seen), observed=f"the stamps {seen}", node=1,
-            expected=f"{len(seen)} values have {len(seen)} stamps")
-    c.check(min(seen)[0] > 2**62, node=1, observed=f"the stamps {seen}",
-            expected=f"their counters are above {2**62}, which all have told",
-            hint="Clocks do not know what others have written: phase 1 asks them.")
+    c.check(len(set(seen)) == len(seen), observed=f"the timestamps are {seen}", node=1,
+            expected=f"{len(seen)} values have {len(seen)} different timestamps")
+    c.check(min(seen)[0] > 2**62, node=1, observed=f"the timestamps are {seen}",
+            expected=f"all counters are above {2 ** 62}, which every peer returned",
+            hint="A clock does not know what other nodes have written. Take the "
+            "counter from phase 1.")
 
 
-@test("A client is told what is known", part="B", points=2, nodes=3,
+@test("Without a majority, clients get CLUSTERDOWN or LOST",
+      part="B", points=2, nodes=3,
       peers=[2, 3], worlds=("sim",), rule=TOLD,
       config={"store_sync_ms": LIMIT_MS + 500})
 async def says_what_it_knows(c):
-    """Nobody answers: CLUSTERDOWN. Nobody answers LocalWrite, not even node 1 itself,
-    whose disk is slow: LOST, for a SET, and CLUSTERDOWN for a GET that has to write
-    back. Then LocalRead is answered after four seconds: one more is left for
-    LocalWrite. At last either phase takes three seconds, which is in time. (In the
-    simulated world, where it costs nothing to wait.)"""
+    """First no peer replies, and requests must return CLUSTERDOWN. Then no replica
+    acknowledges LocalWrite, not even node 1, whose disk is slow: a SET must return
+    LOST, and a GET that has to write back must return CLUSTERDOWN. Next, LocalRead
+    takes four seconds, which leaves one second for LocalWrite. Finally, one of the
+    phases takes three seconds, which is within the limit. The test runs only in the
+    simulator, where waiting is free."""
     two, three = await replicas(c, 2, 3)
     two.cells["x"] = Cell((5, 7), b"new")
     for held, words, wanted in (
@@ -344,15 +355,17 @@ async def says_what_it_knows(c):
             await Asked(c, "SET", "x", "next").gives(wanted)
         sent = len(two.asked_for)
         await c.sleep(1000)
-        c.check(len(two.asked_for) == sent, expected="nothing goes on once the client "
-                "has its answer", observed="node 2 is asked again", node=1, rule=TRIES)
+        c.check(len(two.asked_for) == sent,
+                expected="node 1 sends no more requests once the client has its reply",
+                observed="node 2 received another request", node=1, rule=TRIES)
     stamps = {stamp_of(msg) for msg in two.requests(LOCAL_WRITE)
               if msg["value"] == b"2"}
-    c.check(len(stamps) == 1, expected="a Set sends its value with one stamp, however "
-            "often it asks", observed=f"'2' was sent with {sorted(stamps)}", node=1,
-            rule=ATOMIC, hint="Some replica may have the first one, and others have "
-            "read it and written something newer since. With another stamp the value "
-            "would take effect twice.")
+    c.check(len(stamps) == 1,
+            expected="a Set uses one timestamp for all of its attempts",
+            observed=f"'2' was sent with the timestamps {sorted(stamps)}", node=1,
+            rule=ATOMIC, hint="A replica may have stored the value with the first "
+            "timestamp, and clients may have read and overwritten it since. With a "
+            "second timestamp, the Set would take effect twice.")
     for words in (("SET", "x", "3"), ("GET", "x")):
         two.holds = three.holds = {LOCAL_READ, LOCAL_WRITE}
         two.held = []
@@ -362,10 +375,10 @@ async def says_what_it_knows(c):
         await two.release()
         two.holds = {LOCAL_WRITE}
         await c.sleep(2000)
-        c.check(asked.is_answered, expected=f"{asked.text} ends after "
-                f"{LIMIT_MS} ms, whatever its two phases took", rule=TRIES,
-                observed=f"it still waits after {LIMIT_MS + 1000} ms", node=1,
-                hint="The second phase has what the first has left of the time.")
+        c.check(asked.is_answered, expected=f"{asked.text} returns within {LIMIT_MS} "
+                "ms for both phases together", rule=TRIES,
+                observed=f"it was still waiting after {LIMIT_MS + 1000} ms", node=1,
+                hint="Use one deadline for both phases.")
     for method in (LOCAL_READ, LOCAL_WRITE):
         for one in (two, three):    # any two copies differ
             one.cells[method.name] = Cell((one.id, 7), b"late")

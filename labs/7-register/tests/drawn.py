@@ -17,16 +17,16 @@ from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
                     Replica, Stamp, replicas, shown, stamp_of)
 
 
-@test("Whenever it is asked, and whenever it dies, a replica has what it told",
+@test("A replica keeps its promises under random requests and power failures",
       part="A", points=2, nodes=2, peers=[2], config={"store_sync_ms": 100},
       worlds=("sim",), seeds=4, needs="survives", rule=REPLICA,
       about=("replica_keeps", "one_stamp"),
-      hint="Several requests are served at once: while one waits for the disk "
-           "the next one comes.")
+      hint="Handlers run concurrently. Check what happens if a request arrives while "
+      "another one is waiting for the disk.")
 async def requests_at_any_time(c):
-    """Writes and reads of two registers, one of which has the empty name, come
-    while a slow disk works, some of them twice. Then the power fails, before
-    all are answered, or it does not."""
+    """Random reads and writes of two registers arrive while a slow disk is busy.
+    Some are duplicates, and one register has an empty name. In some rounds, the
+    power fails before all requests have a reply."""
     two, = await replicas(c, 2)
     sent = {key: {NEVER: b""} for key in ("x", "")}
     least = dict.fromkeys(sent, NEVER)   # what it has told of,
@@ -67,7 +67,7 @@ async def requests_at_any_time(c):
                     cell.value == sent[key].get(cell.stamp), node=1,
                     expected=f"the register '{key}' is "
                     + shown(Cell(low, sent[key].get(low, b"")))
-                    + ", or something newer that was sent" * is_cut,
+                    + ", or a newer value that was written" * is_cut,
                     observed=shown(cell))
             least[key] = newest[key] = cell.stamp
 
@@ -79,7 +79,7 @@ _BOTH = (LOCAL_READ, LOCAL_WRITE)
 # There is a right design that asks eight times, and then no more. So a replica
 # that is needed is never away: calls to it would fail at once, and more often.
 _REFUSALS = 7
-_ANSWERS = {"refusing": REFUSED, "failing": FAILED, "no copy": NO_COPY}
+_ANSWERS = {"refusing": REFUSED, "failing": FAILED, "malformed": NO_COPY}
 
 Sent = Set[Tuple[bytes, Stamp]]  # values, and the stamps they came with
 
@@ -126,21 +126,24 @@ class Round:
         if seat != self.seats[0]:     # which looks at node 1's copies
             moods += ["slow"] * 5
         if seat in self.lasting:
-            moods, until_ms = ["silent", "late", "away"], LIMIT_MS + 500
+            moods = ["silent", "late", "unreachable"]
+            until_ms = LIMIT_MS + 500
         mood = "slow" if seat == self.far else c.rng.choice(moods)
-        c.note(f"node {seat.id} is {mood} for {until_ms} ms")
+        c.note(f"node {seat.id} acts as '{mood}' for {until_ms} ms")
         if mood == "late":
             seat.holds = set(self.methods)
         elif mood == "slow":
-            await c.link(seat.id, 1, delay_ms=200)
+            # Kit 1.1 did not say how slow a reply may be.
+            delay_ms = 200 if c.kit_at_least("1.2") else 10
+            await c.link(seat.id, 1, delay_ms=delay_ms)
             until_ms = LIMIT_MS
-        elif mood == "away":
+        elif mood == "unreachable":
             await c.cut(1, seat.id)
             await c.reset(1, seat.id)
         elif mood != "good":
             seat.refusals = {
                 one: [_ANSWERS.get(mood)] * _REFUSALS for one in self.methods
-                if mood != "no copy" or one == LOCAL_READ}
+                if mood != "malformed" or one == LOCAL_READ}
         await c.sleep(until_ms)
         await c.jump_wall(1, c.rng.choice((3_600_000, -3_600_000)))
         seat.refusals = {}
@@ -168,10 +171,10 @@ class Round:
             stamps = {stamp for one, stamp in new if one == value.encode()}
             self.c.check(
                 len(stamps) == 1, rule=UNIQUE, node=1,
-                expected=f"SET {key} sends its value with one stamp",
-                observed=f"it was sent with {sorted(stamps)}",
-                hint="However often it asks, a Set has one stamp. Is the "
-                "other one another client's? Two are served at once.")
+                expected=f"SET {key} sends its value with one timestamp",
+                observed=f"it was sent with the timestamps {sorted(stamps)}",
+                hint="A Set must use one timestamp for all of its attempts. Also check "
+                "that concurrent Sets do not share variables.")
             self.done(f"SET {key}", value.encode(), copies, self.floor[key],
                       stamps)
 
@@ -180,17 +183,18 @@ class Round:
         """Nothing was done: there was no majority, and the words are right."""
         self.c.check(
             len(self.lasting) == 2, rule=TRIES, node=1,
-            expected=f"{what} is done: after 300 ms three of four nodes do "
-            "what they are asked, if one of them in 200 ms",
-            observed=f"node 1 answers {reply}",
-            hint="Who has not answered is asked again and again.")
+            expected=f"{what} succeeds, because after 300 ms three of four nodes work, "
+            "even if one of them replies slowly",
+            observed=f"node 1 returned {reply}",
+            hint="Keep retrying every replica that has not replied, and allow 200 ms "
+            "for a reply.")
         was_sent = is_set and value in {one for one, _ in new}
         self.c.check(
             reply == "CLUSTERDOWN" if not is_set else
             reply == "LOST" or not was_sent, rule=TOLD, node=1,
-            expected=f"{what} is answered by "
-            + ("LOST, since its value was sent" if is_set else "CLUSTERDOWN"),
-            observed=f"node 1 answers {reply}")
+            expected=f"{what} returns "
+            + ("LOST, because its value was sent" if is_set else "CLUSTERDOWN"),
+            observed=f"node 1 returned {reply}")
 
     def done(self, what: str, value: bytes, copies: List[Cell], floor: Cell,
              stamps: Set[Stamp]) -> None:
@@ -198,28 +202,29 @@ class Round:
         what a majority had before."""
         self.c.check(
             stamps and max(stamps) >= floor.stamp, node=1,
-            expected=f"{what} comes after {shown(floor)}, which a majority "
-            "had before", observed=f"its value is {value[:20]!r}, with "
-            + (f"the stamp {max(stamps)}" if stamps else "a stamp of no Set"),
-            hint=None if stamps else "A value may be long; and what cell_get "
-            "or a decoder lends is gone when others have run." if value else
-            "Whether a register was ever written, the newest stamp says that "
-            "was heard: neither its value nor this node's own copy.")
+            expected=f"{what} is ordered after {shown(floor)}, which a majority "
+            "already had", observed=f"its value is {value[:20]!r}, with "
+            + (f"the timestamp {max(stamps)}" if stamps else "a timestamp that no Set "
+               "used"),
+            hint=None if stamps else "Values can be long. Copy the bytes from cell_get "
+            "or a decoder before you wait, because other coroutines can invalidate "
+            "them." if value else
+            "Use the newest timestamp of phase 1 to decide whether a register was ever "
+            "written. Do not use its value or this node's own copy.")
         self.c.check(
             sum(one.stamp >= min(stamps) for one in copies) >= _NEED, node=1,
-            rule=MAJORITY, expected=f"once {what} is answered, three of four "
-            f"nodes have {shown(Cell(min(stamps), value))}, or something "
-            "newer",
+            rule=MAJORITY, expected=f"when {what} returns, three of four nodes have "
+            f"{shown(Cell(min(stamps), value))} or a newer value",
             observed=", ".join(map(shown, copies)))
 
 
-@test("Whatever the replicas do, clients are told what is true", part="B",
+@test("Clients get correct replies when replicas misbehave at random", part="B",
       points=2, ids=(0, 1, 9, 15), peers=[0, 9, 15], worlds=("sim",), seeds=4,
       config={"store_sync_ms": 5}, rule=ATOMIC)
 async def among_odd_replicas(c):
-    """Of three replicas each is silent, refuses, fails, sends bytes that are
-    no copy, answers late or slowly or is away, or none of that, for as long as
-    is drawn. Meanwhile clients set and get two registers at node 1, whose wall
+    """For a random time, each of three scripted replicas is silent, refuses, fails,
+    sends malformed replies, replies late or slowly, is unreachable, or works
+    normally. Meanwhile, clients set and get two registers at node 1, whose wall
     clock jumps."""
     seats = await replicas(c, 0, 9, 15)
     own = {key: Cell() for key in _KEYS}
@@ -243,5 +248,6 @@ async def among_odd_replicas(c):
         before = [len(seat.asked_for) for seat in seats]
         await c.sleep(1000)
         c.check(before == [len(seat.asked_for) for seat in seats], rule=TRIES,
-                expected="nothing goes on once clients have their answers",
-                observed="replicas are asked again", node=1)
+                expected="node 1 sends no more requests once the clients have their "
+                "replies",
+                observed="the replicas received more requests", node=1)

@@ -13,13 +13,14 @@ from .words import (NEWER, REPLICA, SLOW_DISK, SYNC_MS, Cell, check_copy,
                     replicas)
 
 
-@test("A replica shows what it was given, byte for byte", part="A", points=1,
+@test("A replica returns exactly the bytes that it was given", part="A", points=1,
       nodes=2, peers=[2], rule=REPLICA,
-      hint="register_msg.h decodes requests and encodes replies; cells.h keeps "
-           "the copies.")
+      hint="Use register_msg.h to decode requests and encode replies, and cells.h to "
+      "store the copies.")
 async def stores(c):
-    """A register that was never written; values of every length and byte; keys
-    that differ in one byte."""
+    """The test reads a register that was never written. It then writes and reads
+    values of various lengths with every byte value, under keys that differ in one
+    byte."""
     two, = await replicas(c, 2)
     await check_copy(c, two, "x", Cell())
     values = {"x": bytes(range(256)), "x ": b"", "": b"of the empty key",
@@ -31,14 +32,14 @@ async def stores(c):
     await check_copy(c, two, "z", Cell())
 
 
-@test("A late write is confirmed, and changes nothing", part="A", points=2,
+@test("A late write is acknowledged and changes nothing", part="A", points=2,
       nodes=2, peers=[2], needs="stores", rule=REPLICA,
-      hint="Its coordinator wants to hear that this replica has a value as new "
-           "as that, and it has. Without an answer it asks for ever.",
+      hint="Acknowledge an older write too. The coordinator only needs to know that "
+      "your copy is at least as new, and it retries until you reply.",
       about="replica_keeps")
 async def late_write(c):
-    """The newer value has arrived first; then the older one comes, and the
-    newer one a second time. Then both come in the same moment."""
+    """A newer value arrives first, followed by an older value and a duplicate of
+    the newer one. Then a newer and an older value arrive together."""
     two, = await replicas(c, 2)
     await two.write("x", 5, 7, b"new")
     await two.write("x", 3, 9, b"old")
@@ -52,12 +53,12 @@ async def late_write(c):
     await check_copy(c, two, "y", Cell((9, 7), b"9"))
 
 
-@test("Of two values with one counter the higher writer's stays", part="A",
+@test("If counters are equal, the value with the higher writer wins", part="A",
       points=1, nodes=2, peers=[2], needs="stores", rule=NEWER,
       about="replica_keeps")
 async def ties(c):
-    """Two Sets at the same moment have the same counter. Their values arrive in
-    both orders, and one replica must end like the other."""
+    """Two concurrent Sets have the same counter. Their values arrive in both
+    orders, and the result must be the same."""
     two, = await replicas(c, 2)
     for key, order in (("x", (2, 1)), ("y", (1, 2)), ("z", (3, 2**64 - 1)),
                        ("w", (2**64 - 1, 3))):
@@ -68,12 +69,12 @@ async def ties(c):
                          NEWER)
 
 
-@test("What was confirmed outlives a power cut", part="A", points=3, nodes=2,
+@test("An acknowledged write survives a power failure", part="A", points=3, nodes=2,
       peers=[2], config={"store_sync_ms": 100}, needs="stores", rule=REPLICA,
-      hint="await_cells_sync, before the answer.", about="replica_keeps")
+      hint="Call await_cells_sync before you reply.", about="replica_keeps")
 async def survives(c):
-    """Three times the node loses its power just after it has confirmed a
-    write. Its disk takes 100 ms for a sync."""
+    """The node loses power three times, each time right after it acknowledges a
+    write. A sync takes 100 ms."""
     two, = await replicas(c, 2)
     for counter in (1, 2, 3):
         value = b"value %d" % counter
@@ -85,15 +86,16 @@ async def survives(c):
 # The next two look at what a disk has not written yet: in the simulated world,
 # where a sync takes as long as the test says.
 
-@test("A late write is confirmed only when the newer value is durable",
+@test("A late write is acknowledged only when the newer value is durable",
       part="A", points=3, nodes=2, peers=[2], config=SLOW_DISK,
       worlds=("sim",), needs="survives", rule=REPLICA,
-      hint="The late write has changed nothing here; but what makes it late may "
-           "be in memory only. If that is lost, the node has neither.",
+      hint="Sync even if the write changed nothing. The newer value may be only in "
+      "memory, and after a power failure the node would have neither value.",
       about="replica_keeps")
 async def late_waits(c):
-    """The newer value is on its way to a slow disk when the older one comes. As
-    soon as that is confirmed, the power fails. Then the same request comes twice."""
+    """An older value arrives while the newer one is being written to a slow disk.
+    The power fails as soon as the older write is acknowledged. This is repeated
+    with a duplicate of the newer write."""
     two, = await replicas(c, 2)
     await two.write("x", 2, 7, b"oldest")
     for newer, late in ((5, 3), (9, 9)):
@@ -102,9 +104,9 @@ async def late_waits(c):
         await two.write("x", late, 7, b"new" if late == newer else b"old")
         await power_cut(c, two)
         cell = await two.read("x")
-        c.check(cell.stamp >= (late, 7), expected="the copy is as new as what was "
-                f"confirmed: counter {late}, writer 7, or newer",
-                observed=f"its stamp is {cell.stamp}", node=1)
+        c.check(cell.stamp >= (late, 7), expected="the copy is at least as new as the "
+                f"acknowledged write (counter {late}, writer 7)",
+                observed=f"its timestamp is {cell.stamp}", node=1)
 
 
 async def writes_on(c, seat, counter):
@@ -114,16 +116,18 @@ async def writes_on(c, seat, counter):
         await c.sleep(0.8 * SYNC_MS)
 
 
-@test("What was shown outlives a power cut", part="A", points=3, nodes=2,
+@test("A value that LocalRead returned survives a power failure",
+      part="A", points=3, nodes=2,
       peers=[2], config=SLOW_DISK, worlds=("sim",), needs="survives",
       rule=REPLICA,
-      hint="A Get that finds a majority agreed ends there. If what these have "
-           "shown can be lost, the next Get finds an older value.",
+      hint="LocalRead must return only a durable value. A Get skips its write-back if "
+      "a majority agrees, so if their copies are lost, the next Get returns an older "
+      "value.",
       about="replica_keeps")
 async def shown_stays(c):
-    """A value is on its way to a slow disk when LocalRead comes, and while that
-    waits other values come. As soon as it is answered, the power fails. The last
-    time another register's value has just become durable."""
+    """LocalRead arrives while a value is being written to a slow disk, and more
+    values arrive while it waits. The power fails as soon as it replies. In the last
+    round, another register's value has just become durable."""
     two, = await replicas(c, 2)
     for turn in range(4):
         if turn == 3:
@@ -138,6 +142,6 @@ async def shown_stays(c):
         more.cancel()
         await power_cut(c, two)
         after = await two.read("x")
-        c.check(after.stamp >= before.stamp, expected="the copy is as new as "
-                f"what was shown: stamp {before.stamp}, or newer",
-                observed=f"its stamp is {after.stamp}", node=1)
+        c.check(after.stamp >= before.stamp, expected="the copy is at least as new as "
+                f"the one that LocalRead returned (timestamp {before.stamp})",
+                observed=f"its timestamp is {after.stamp}", node=1)

@@ -39,13 +39,12 @@ def answers(frames: List[Frame]) -> Iterator[Answer]:
             yield Answer(request, one, request.msg["key"], stamp_of(told.msg))
 
 
-@rule(source=UNIQUE, hint="What tells apart two Sets that have seen the same "
-                          "stamp, at one node, or before and after a restart? If "
-                          "nobody has set one of the values: cell_get lends its "
-                          "bytes until the next cell_put, which may come during "
-                          "any wait.")
+@rule(source=UNIQUE, hint="Two Sets that saw the same timestamp need different "
+      "writers, even at one node or across a restart. If no client set one of the "
+      "values, check your use of cell_get: its bytes are valid only until the next "
+      "cell_put, which can run during any wait.")
 def one_stamp(c: Any) -> Optional[Breach]:
-    """Values of a register with equal stamps are equal."""
+    """Values of a register that have equal timestamps are equal."""
     known: Dict[Tuple[bytes, Stamp], Tuple[bytes, Frame]] = {}
     told = [(one, one.msg["key"]) for one in c.frames
             if one.type == "REQUEST" and one.method == LOCAL_WRITE and one.msg]
@@ -55,8 +54,9 @@ def one_stamp(c: Any) -> Optional[Breach]:
         stamp, value = stamp_of(frame.msg), frame.msg["value"]
         other, first = known.setdefault((key, stamp), (value, frame))
         if other != value:
-            return Breach(f"one value has counter {stamp[0]} and writer "
-                          f"{stamp[1]}", f"{shown(Cell(stamp, other))}, and "
+            return Breach(f"only one value has counter {stamp[0]} and writer "
+                          f"{stamp[1]}", "two values have that timestamp: "
+                          f"{shown(Cell(stamp, other))} and "
                           f"{shown(Cell(stamp, value))}", frames=[first.n, frame.n])
     return None
 
@@ -73,20 +73,19 @@ def forgot(c: Any, past: Answer, now: Answer) -> str:
     if life_of(c, node, past.reply.time_us) < life_of(c, node, now.reply.time_us):
         return ""                       # the rule's own
     if past.stamp[0] == now.stamp[0]:
-        return ("Of two stamps with one counter the one with the higher writer is "
-                "newer.")
-    return ("It ran all the time: an older value has taken the place of a newer one, "
-            "or something else was shown than this register's copy. Does "
-            "stamp_is_newer compare all 64 bits, and LocalWrite with the copy as it "
-            "is now?")
+        return ("If two timestamps have the same counter, the one with the higher "
+                "writer is newer.")
+    return ("The node did not restart, so an older value replaced a newer one, or "
+            "LocalRead returned the wrong copy. Check that stamp_is_newer compares all "
+            "64 bits, and that LocalWrite compares with the current copy.")
 
 
-@rule(source=REPLICA, hint="It has lost its power in between. await_cells_sync before "
-                           "each answer, also where nothing was written; and what is "
-                           "shown must be what that sync has covered.")
+@rule(source=REPLICA, hint="The node lost power between the two replies. Call "
+      "await_cells_sync before every reply, even if nothing was written, and return "
+      "only a value that the sync covered.")
 def replica_keeps(c: Any) -> Optional[Breach]:
-    """What a replica has confirmed or shown it has for ever, or something
-    newer."""
+    """A replica always keeps a value that it has acknowledged or returned, or a
+    newer one."""
     latest: Dict[Tuple[int, bytes], List[Answer]] = {}  # stamps that rise
     for one in answers(c.frames):
         former = latest.setdefault((one.reply.frm, one.key), [])
@@ -98,11 +97,11 @@ def replica_keeps(c: Any) -> Optional[Breach]:
                          if past.reply.time_us < came_us), None)
             if past is not None and past.stamp > one.stamp:
                 return Breach(
-                    f"node {one.reply.frm} has what it told of in frame "
-                    f"{past.reply.n}, counter {past.stamp[0]} and writer "
-                    f"{past.stamp[1]}, or something newer",
-                    f"asked in frame {one.request.n}, it shows counter "
-                    f"{one.stamp[0]} and writer {one.stamp[1]}",
+                    f"node {one.reply.frm} still has the value that it acknowledged or "
+                    f"returned in frame {past.reply.n} (counter {past.stamp[0]}, "
+                    f"writer {past.stamp[1]}), or a newer one",
+                    f"its reply to frame {one.request.n} has counter {one.stamp[0]} "
+                    f"and writer {one.stamp[1]}",
                     frames=[past.reply.n, one.request.n, one.reply.n],
                     node=one.reply.frm, hint=forgot(c, past, one))
         if not former or one.stamp > former[-1].stamp:

@@ -31,16 +31,17 @@ NEVER: Stamp = (0, 0)
 SYNC_MS = 1000
 SLOW_DISK = {"store_sync_ms": SYNC_MS}
 
-REPLICA = ("labs/7-register/register.h, replica_start: an answer says \"what I "
-           "have is at least as new as this, and stays so\"")
-NEWER = "labs/7-register/register.h, struct stamp: which of two values is newer"
-UNIQUE = "labs/7-register/register.h: no two Sets ever have the same stamp"
+REPLICA = ("labs/7-register/register.h, replica_start: a reply promises that the "
+           "replica's copy is at least this new, and stays so")
+NEWER = ("labs/7-register/register.h, struct stamp: timestamps are ordered by counter, "
+         "then by writer")
+UNIQUE = "labs/7-register/register.h: two Sets never have the same timestamp"
 MAJORITY = ("any two majorities have a node in common (Attiya, Bar-Noy, Dolev, "
             "section 3)")
-ATOMIC = ("whoever asks after a Get or a Set has ended gets what it has read or "
-          "written, or something newer (labs/7-register/register.h)")
-TRIES = ("labs/7-register/register.h: both wait for a majority, "
-         "REGISTER_LIMIT_MS at most")
+ATOMIC = ("a Get that starts after a Get or Set has returned sees that value or a "
+          "newer one (labs/7-register/register.h)")
+TRIES = ("labs/7-register/register.h: Set and Get wait for a majority for at most "
+         "REGISTER_LIMIT_MS, and leave nothing running")
 TOLD = "labs/7-register/register.h, enum registered"
 _LONG_S = 600.0   # a seat waits for as long as its test lasts
 
@@ -139,7 +140,7 @@ class Replica(Seat):
         """The answer to such a request."""
         msg = await self.answer_to(call)
         cell = Cell(stamp_of(msg), msg["value"])
-        self.c.note(f"node {self.node} shows {shown(cell)}")
+        self.c.note(f"node {self.node} returns {shown(cell)}")
         return cell
 
     async def write(self, key: str, counter: int, writer: int, value: bytes
@@ -150,7 +151,7 @@ class Replica(Seat):
     async def send_write(self, key: str, counter: int, writer: int,
                          value: bytes) -> int:
         """LocalWrite, not waiting for the answer."""
-        self.c.note(f"LocalWrite to node {self.node}: {key[:20]} is "
+        self.c.note(f"LocalWrite to node {self.node}: set '{key[:20]}' to "
                     f"{shown(Cell((counter, writer), value))}")
         return await self.send(LOCAL_WRITE, key=key.encode(), counter=counter,
                                writer=writer, value=value)
@@ -158,7 +159,7 @@ class Replica(Seat):
     async def confirmed(self, call: int) -> None:
         """The answer to such a request."""
         await self.answer_to(call)
-        self.c.note(f"node {self.node} confirms it")
+        self.c.note(f"node {self.node} acknowledges the write")
 
 
 def stamp_of(msg: Dict[str, Any]) -> Stamp:
@@ -187,7 +188,7 @@ async def check_copy(c: Any, seat: Replica, key: str, wanted: Cell,
     """The node's replica shows this."""
     cell = await seat.read(key)
     c.check(cell == wanted, expected=f"the copy is {shown(wanted)}",
-            observed=f"LocalRead shows {shown(cell)}", rule=rule, hint=hint,
+            observed=f"LocalRead returned {shown(cell)}", rule=rule, hint=hint,
             node=seat.node)
 
 
@@ -217,14 +218,14 @@ class Asked:
         await self.c.sleep(200)
         self.c.check(not self._task.done(),
                      expected=f"{self.text} waits: {why}",
-                     observed="node 1 has answered", node=1)
+                     observed="node 1 has already replied", node=1)
 
     async def gives(self, wanted: Any) -> None:
         """It is answered by this value, or by an error of this kind."""
         reply = await self.reply()
         self.c.check(reply == wanted,
-                     expected=f"{self.text} is answered by {said(wanted)}",
-                     observed=f"node 1 answers {said(reply)}", node=1,
+                     expected=f"{self.text} returns {said(wanted)}",
+                     observed=f"node 1 returned {said(reply)}", node=1,
                      hint=_why(self.text.startswith("GET"), wanted, reply))
 
 
@@ -246,7 +247,7 @@ async def overtaken(c: Any, seats: List[Replica], first: str, second: str) -> No
         one.holds = {LOCAL_WRITE}
     hangs = asks(first, "first")
     await c.until(lambda: hangs.is_answered or any(one.held for one in seats),
-                  what=f"{hangs.text} is in its second phase")
+                  what=f"{hangs.text} reaches phase 2")
     others_write(b"meanwhile")
     asked = asks(second, "second")
     await c.sleep(100)
@@ -261,7 +262,7 @@ async def overtaken(c: Any, seats: List[Replica], first: str, second: str) -> No
 def said(reply: Any) -> str:
     """A client's answer, for people."""
     if reply is None:
-        return "nil, as if it had never been written"
+        return "nil (never written)"
     if isinstance(reply, str):
         return f"the error {reply}"
     text = reply.decode(errors="replace")
@@ -271,16 +272,19 @@ def said(reply: Any) -> str:
 def _why(is_get: bool, wanted: Any, reply: Any) -> Optional[str]:
     """Where to look when a client was told one thing in the place of another."""
     if wanted == b"" and reply is None:
-        return ("Whether a register was ever written is for its stamp to say: its "
-                "value may be empty.")
+        return ("Use the timestamp to decide whether a register was ever written, "
+                "because its value can be empty.")
     if wanted == "LOST" and reply == "CLUSTERDOWN":
-        return ("Its value was sent: a replica may have it, and a Get may spread it "
-                "next year.")
+        return ("Return REGISTER_LOST once the value has been sent. A replica may have "
+                "stored it, and any later Get can spread it.")
     if wanted == "CLUSTERDOWN" and reply == "LOST":
-        return ("A Get has no new value that may yet take effect." if is_get else
-                "As long as no LocalWrite was sent, nothing was written.")
+        return ("A Get never returns LOST, because it writes no new value."
+                if is_get else
+                "Return REGISTER_UNAVAILABLE if no LocalWrite was sent, because "
+                "nothing was written.")
     if isinstance(wanted, str):
-        return "No majority has that value yet: the next Get may not find it."
+        return ("Do not report success before a majority has the value. The next Get "
+                "might not find it.")
     return None
 
 
@@ -303,8 +307,8 @@ async def one_differs(c: Any, two: Replica, three: Replica, four: Replica,
             told = {stamp_of(msg) for seat in (two, three, four, five)
                     for msg in seat.requests(LOCAL_WRITE, key)}
             c.check(have == [newest] * 3 and told <= {newest.stamp}, node=1,
-                    expected="of nodes 1 to 3, which answer, all have "
-                             f"{shown(newest)} once a Get has returned it",
+                    expected="nodes 1 to 3, the only ones that reply, all have "
+                    f"{shown(newest)} after a Get has returned it",
                     observed=", ".join(map(shown, have)),
-                    hint="The next Get may ask others. Two copies agree if their "
-                         "stamps do, whatever their values are.")
+                    hint="Write the value back, because the next Get may hear from "
+                    "other nodes. Compare copies by timestamp and not by value.")

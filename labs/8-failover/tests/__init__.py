@@ -16,10 +16,10 @@ from .messages import MESSAGES
 
 LAB = Lab(
     title="Elective: Failover", hours="14-18",
-    parts={"A": "a detector: who is silent, and who was only slow",
-           "B": "views: who decides who belongs to the group",
-           "C": "a primary, its backups, and no request lost or done twice",
-           "D": "active replicas: every member executes, in one order"},
+    parts={"A": "the failure detector: dead, slow and restarted nodes",
+           "B": "views: the monitor decides who is in the group",
+           "C": "primary and backups: each request executes once",
+           "D": "active replication: all members execute in one order"},
     elective=True, messages=MESSAGES, rules=rules.RULES)
 
 # In the order of the parts.

@@ -25,57 +25,61 @@ async def written(c, three, value):
     return three.latest()
 
 
-@test("A checkpoint that comes late does not put a backup back", part="C",
+@test("A late checkpoint does not roll a backup back", part="C",
       points=1, nodes=3, peers=[1, 3], config=dict(CALM, checkpoint_ms=50), rule=ORDER,
-      hint="Its answers have long left. What tells which of two is later? And which view "
-           "is it when a pause is over?")
+      hint="Ignore a checkpoint that is older than the one you have: compare the view "
+      "and then the number. Also read the view again after waiting for checkpoint_ms.")
 async def late_checkpoint(c):
-    """Node 2 is deposed while it waits for others that may share its next checkpoint.
-    It takes one of node 3's, and the one before arrives. A command that node 3 does not
-    answer is brought to it again. Then node 2 leads, as it has before; what it sent last
-    in those days is of no use now."""
+    """Node 2 is deposed while it waits to make its next checkpoint. It accepts a
+    checkpoint from node 3, and then the previous one arrives. Node 2 must resend a
+    command that node 3 does not answer. Then node 2 becomes the primary again, and
+    must not reuse the last update of its earlier view."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     new, former = await written(c, three, "new"), await written(c, three, "former")
     asked = asyncio.ensure_future(c.cmd(2, "GET", "x"))
     await c.sleep(5)
     c.check(c.proxy.name != "sim" or not asked.done(), node=2, rule=HELD,
-            expected="no answer to the GET yet: node 3 has taken no update since it came",
-            observed="it was answered", hint="A read waits as a write does: who was "
-            "deposed, and has not heard of it, would answer what was true once.")
+            expected="the GET has no reply yet, because node 3 has accepted no update "
+            "since it arrived",
+            observed="the GET has already returned",
+            hint="A read must wait for an update, as a write does. Otherwise a deposed "
+            "primary returns stale data.")
     await monitor.set(THREE)
     view = await monitor.set(THREE, TWO)
     await three.tell(view)
     await c.sleep(LONG_MS)
     c.check(await three.update(view, former["number"] + 1, TWO, new), node=2,
-            expected="node 2 takes the checkpoint", observed="it refuses it")
+            expected="node 2 accepts the checkpoint", observed="it rejected the update")
     await three.update(view, former["number"], TWO, former)
     if c.proxy.name == "sim":   # where five seconds cost nothing
         seen = len(three.executes)
         await asked
         c.check(len(three.executes) > seen, node=2, rule="labs/8-failover/README.md, "
-                "Task 14: again and again, until it is answered", observed="it was not",
-                expected="node 3, which leads and has not answered, is asked again")
+                "Task 14: the front end retries until it gets a reply",
+                observed="node 2 did not resend it",
+                expected="node 2 resends the command to the primary, node 3, which has "
+                "not replied")
     seen = len(three.updates)
     await monitor.set(TWO)
     await three.tell(await monitor.set(TWO, THREE))
     await c.sleep(LONG_MS)
     c.check(former["content"] not in [one.msg["content"] for one in
                                       three.updates[seen:]], node=2,
-            expected="node 2, which leads again, sends the state that it has now",
-            observed="it sends the one that it had sent when it led before")
+            expected="node 2, the primary again, sends its current state",
+            observed="it sent the checkpoint from its earlier time as primary")
     await says(c, 2, b"new", "GET", "x", rule=ORDER)
     await asked
 
 
-@test("Who was deposed changes no backup any more", part="C", points=1, nodes=4,
+@test("A deposed primary cannot change a backup's state", part="C", points=1, nodes=4,
       peers=[1, 3, 4], config={"detect_ms": 1000}, rule=ORDER,
-      hint="The old primary's number may be the higher one. What comes before "
-           "the number?")
+      hint="Compare views before update numbers. The old primary's number can be the "
+      "higher one.")
 async def old_primary(c):
-    """Views are drawn, and updates of old and new ones, in any order, some of them for
-    another life. Nodes 3 and 4 send them when they lead, or have led. When node 2
-    leads it is asked for what it has."""
+    """The test creates random views. Their primaries, nodes 3 and 4, send updates
+    of old and new views in random order, some addressed to another incarnation of
+    node 2. Whenever node 2 is the primary, a client reads its state."""
     three, four = await places(c, 3, 4)
     monitor = await lead(c, three)
     states = [(one.encode(), await written(c, three, one)) for one in "abc"]
@@ -102,16 +106,17 @@ async def old_primary(c):
         known = max(known, view)
         wanted = view == known and to == TWO
         c.check(seat.view == known, node=2, rule="labs/8-failover/failover.h, struct "
-                "update_reply: its view_now()", observed=f"it tells of {seat.view}",
-                expected=f"the reply to an update of {view} tells of {known}",
-                hint="A backup learns the view of each update, and answers with the "
-                     "newest that it knows.")
+                "update_reply: the reply carries view_now()",
+                observed=f"it carries {seat.view}",
+                expected=f"the reply to an update of {view} carries {known}",
+                hint="A backup must learn the view in each update, and reply with the "
+                "newest view that it knows.")
         # Who has taken or made an update of a later view may say so.
         has_later = to == TWO and view.number < max(stamp[0], *(
             one.number for one in views if one.members[0] == TWO and one <= known))
         c.check(taken == wanted or has_later, node=2, observed="taken" if taken else "refused",
-                expected=f"{'taken' if wanted else 'refused'}; the latest that node 2 has "
-                         f"is update {stamp[1]} of view {stamp[0]}")
+                expected=f"the update is {'taken' if wanted else 'refused'}; node 2's "
+                f"latest is update {stamp[1]} of view {stamp[0]}")
         if wanted and (view.number, number) > stamp:
             value, stamp = brings, (view.number, number)
     await two_primaries(c, three, four, monitor.view.number + 2, states)
@@ -123,8 +128,10 @@ async def two_primaries(c, three, four, first, states):
     old, new = View(first, (THREE, FOUR, TWO)), View(first + 1, (FOUR, TWO))
     await three.update(old, 2005, TWO, a)
     await four.tell(new)
-    c.check(not await three.update(old, 2006, TWO, b), node=2, observed="it takes it",
-            expected=f"node 2, which knows {new}, refuses an update of the view before")
+    c.check(not await three.update(old, 2006, TWO, b), node=2,
+            observed="it accepted the update",
+            expected=f"node 2 knows {new}, so it rejects an update of the previous "
+            "view")
     await four.update(new, 2005, TWO, like)
     await four.tell(View(first + 2, (TWO,)))
     await says(c, 2, last, "GET", "x", rule=ORDER)
@@ -139,21 +146,21 @@ async def next_view(c, monitor):
     return await monitor.set(*view.members)
 
 
-@test("A request whose answer was lost with the primary is done once", part="C",
+@test("A request executes once if the primary dies before replying", part="C",
       points=1, nodes=3, peers=[1, 3], config=CALM, rule=ONCE,
-      hint="The heir has the sum. Does it know that the request is in it, and "
-           "what was answered?")
+      hint="Include the table of replies in each checkpoint, so that the next primary "
+      "recognizes the retry.")
 async def answer_lost(c):
-    """The update is sent, and the primary dies before it answers. Whoever has
-    taken the update leads, and the client asks again. That nobody else lacks it is
-    not known yet."""
+    """The primary sends an update and dies before it replies to the client. A
+    server that accepted the update becomes the primary, and the client retries. The
+    new primary must not reply until the other member has its update."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     await c.kv.client([2]).incr("x", 5)
     three.holding, seen = True, len(three.updates)
     one = await Request(c).begin("INCRBY", "x", 7)
     await c.until(lambda: len(three.updates) > seen,
-                  what="the update is on its way")
+                  what="node 2 sends the update")
     sent = three.latest()
     await restart(c, 2, monitor, three)
     me = Member(2, 2)
@@ -161,41 +168,42 @@ async def answer_lost(c):
     view = await monitor.set(THREE, me)
     await three.tell(view)
     c.check(not await three.update(view, three.ahead(), TWO, sent), node=2,
-            expected="node 2 refuses what is meant for its former life",
-            observed="it takes it", rule=JOINING)
+            expected="node 2 rejects an update for its previous incarnation",
+            observed="it accepted the update", rule=JOINING)
     c.check(await three.update(view, three.ahead(), me, sent), node=2,
-            expected="node 2, in its next life, takes the state",
-            observed="it refuses it")
+            expected="node 2's new incarnation accepts the state",
+            observed="it rejected the update")
     three.holding = True
     await monitor.set(me)
     await three.tell(await monitor.set(me, THREE))
     await c.sleep(LONG_MS)
-    one.check_waits("node 3 has taken no update of node 2's, which leads now")
+    one.check_waits("node 3 has accepted no update from the new primary, node 2")
     await three.release()
     reply = await one.reply()
     c.check(reply == 12, node=2, observed=repr(reply),
-            expected="the request has its first answer: 12")
+            expected="the retry gets the original reply, 12")
     monitor.silent = True
     three.view = await monitor.set(me)
     await says(c, 2, b"12", "GET", "x", rule=ONCE)
-    c.check(await view_of(c, 2) == three.view, node=2, rule=TOLD, observed="it does not",
-            expected=f"node 2 knows {three.view}, of which node 3's answer has told")
+    c.check(await view_of(c, 2) == three.view, node=2, rule=TOLD,
+            observed="it knows a different view",
+            expected=f"node 2 learns {three.view} from node 3's reply")
 
 
-@test("Who leads again answers nothing of what it has lost meanwhile", part="C",
+@test("A re-elected primary does not reply from a state that was replaced", part="C",
       points=1, nodes=3, peers=[1, 3], config=CALM, rule=HELD,
-      hint="A request was executed, and waits. Is what it did still in the state "
-           "when the wait is over?")
+      hint="If the state is replaced while a reply is held back, the request's effect "
+      "may be lost. Check server.restored after each wait.")
 async def leads_again(c):
-    """Node 2 has executed a request that no backup holds, and sleeps. Meanwhile
-    node 3 has led without it, and was removed. Node 2 wakes, and finds node 3's
-    state, and that it leads again, both at once."""
+    """Node 2 executes a request that no backup has, and is paused. Meanwhile, node
+    3 becomes the primary and is then removed. When node 2 resumes, it receives node
+    3's state and learns that it is the primary again, both at once."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     state = three.latest()  # an empty one, with which node 3 was let in
     three.holding = True
     one = await Request(c).begin("INCRBY", "n", 7)
-    await c.until(lambda: three.held, what="the update is on its way")
+    await c.until(lambda: three.held, what="node 2 sends the update")
     await c.pause(2)
     monitor.silent = True
     await monitor.set(THREE)
@@ -211,6 +219,6 @@ async def leads_again(c):
     await three.outcome_of(call)
     await three.release()  # node 2 may take it for one who wants to join
     reply = await one.reply()
-    c.check(reply == 7, node=2, expected="the request is answered: 7",
+    c.check(reply == 7, node=2, expected="the request returns 7",
             observed=repr(reply))
     await says(c, 2, b"7", "GET", "n")

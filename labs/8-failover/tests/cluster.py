@@ -18,8 +18,8 @@ from .words import (HELD, JOINING, ONCE, Member, others, says, until_group,
 
 WORDS = ("get", "get", "set", "append", "incr")
 _MOST_LEFT = 30   # coroutines more than before
-_AGAIN = "replica_execute: a request is new if its number is above the client's last " \
-         "one. What becomes of an equal one, and of one below?"
+_AGAIN = ("In replica_execute, a request is new only if its sequence number is higher "
+          "than the client's latest. Check the cases of an equal and a lower number.")
 
 
 async def finish(c: Any, clients: Clients, least: int) -> None:
@@ -30,41 +30,46 @@ async def finish(c: Any, clients: Clients, least: int) -> None:
             await c.start(node)
     with explained(c, not_accused):
         await c.until(lambda: clients.done >= least,
-                      what=f"{least} operations were answered", rule=ONCE)
+                      what=f"{least} operations complete", rule=ONCE)
     await clients.stop()
-    c.note(f"{clients.done} operations in all")
+    c.note(f"{clients.done} operations completed in total")
 
 
 async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float = 1
                        ) -> None:
     """The clients have ended, and soon so have the coroutines that served them;
     before: how many there were on each node."""
+    if not c.kit_at_least("1.2"):   # Task 14 did not require it
+        return
     for node, count in zip(c.ids, before):
         async def is_tidy() -> bool:
             return await coroutines(c, node) <= count + _MOST_LEFT
 
         await c.until(is_tidy, limit_s=limit_s, what=f"node {node} has about as many "
-                      f"coroutines as before {done} commands came",
-                      rule="labs/8-failover/README.md, Task 14: nothing of an "
-                           "answered command stays behind",
-                      hint="co list, in make debug, shows what they wait for.")
+                      f"coroutines as it had before the {done} commands",
+                      rule="labs/8-failover/README.md, Task 14: a command's coroutines "
+                      "end once it has its reply",
+                      hint="Run `make debug` and use `co list` to see what the "
+                      "coroutines are waiting for.")
 
 
-@test("Any node takes any command", part="C", points=1, nodes=4, rule=ONCE,
-      hint="await_group_execute brings a command to the primary, also on the "
-           "monitor, and on the primary itself.")
+@test("Any node accepts any command", part="C", points=1, nodes=4, rule=ONCE,
+      hint="await_group_execute must send the command to the primary from every node, "
+      "including the monitor and the primary itself.")
 async def words(c):
-    """Nothing is broken. Each node is asked, the monitor too. Then all links take
-    160 ms, it is tried again, and a server comes anew. (In the simulated world, where
-    it costs nothing to wait.)"""
+    """Clients send commands to every node, including the monitor. In the simulator,
+    this is repeated with a delay of 160 ms on all links. Then a server restarts and
+    must rejoin."""
     total, slow = 0, None
-    for node in (*c.ids, *(c.ids if c.proxy.name == "sim" else ())):
+    # Kit 1.1 did not mention slow links.
+    tries_slow_links = c.proxy.name == "sim" and c.kit_at_least("1.2")
+    for node in (*c.ids, *(c.ids if tries_slow_links else ())):
         if node == 1 and total:
             await until_group(c, 3)
             await c.link("*", "*", delay_ms=160)
-            slow = "An answer takes 320 ms now, and more if others are asked first. " \
-                   "Is an attempt, of the front's or of the updates', ever given " \
-                   "more time than the one before?"
+            slow = ("A reply now takes at least 320 ms. Check that both the front end "
+                    "and the sending of updates allow more time after an attempt times "
+                    "out.")
         total += node
         await says(c, node, b"OK", "SET", f"key {node}", "a", rule=ONCE,
                    hint=slow)
@@ -78,13 +83,14 @@ async def words(c):
     async def is_back() -> bool:
         return Member(4, 2) in (await view_of(c, 1)).members
 
-    await c.until(is_back, rule=JOINING, what="node 4, which was started again, is let in")
+    await c.until(is_back, rule=JOINING,
+                  what="node 4 rejoins the group after its restart")
 
 
-@test("A request that comes again is done once", part="C", points=1, nodes=4, rule=ONCE)
+@test("A duplicate request executes once", part="C", points=1, nodes=4, rule=ONCE)
 async def asked_again(c):
-    """A session asks for everything twice, at two nodes. Nothing is broken. Of fifty
-    commands more nothing is left."""
+    """A session sends each request twice, through two different nodes. Then fifty
+    more commands run, and must leave no coroutines behind."""
     await ask_twice(c)
     before = [await coroutines(c, node) for node in c.ids]
     await asyncio.gather(*(c.cmd(1, "INCR", "n") for _ in range(50)))
@@ -100,29 +106,32 @@ async def ask_twice(c: Any) -> None:
         words[1:1] = ["twice"]
         first = await c.cmd(2, "REQ", session, number, *words)
         c.check(str(first).startswith(wanted), rule=ONCE, observed=f"{first!r}", node=2,
-                expected=f"{' '.join(map(str, words))} is answered by {wanted}", hint="An "
-                "error of the store is an answer, too: the group has executed the command.")
+                expected=f"{' '.join(map(str, words))} returns {wanted}",
+                hint="An error from the store is a valid reply, because the group "
+                "executed the command. Do not retry it.")
         await says(c, 3, b"OK", "SET", "twice", value)
         again = await c.cmd(4, "REQ", session, number, *words)
         c.check(str(again) == str(first), rule=ONCE, observed=f"{again!r}",
-                expected=f"request {number}, {' '.join(map(str, words))}, has its first "
-                         f"answer when it is asked again: {first!r}", hint=_AGAIN)
+                expected=f"the retry of request {number} ({' '.join(map(str, words))}) "
+                f"gets the original reply, {first!r}", hint=_AGAIN)
     await says(c, 1, b"8", "GET", "twice", rule=ONCE)
     for node in (2, 3, 4):
         late, _ = await asyncio.gather(c.cmd(node, "REQ", session, 1, "GET", "twice"),
                                        c.cmd(1, "SET", "twice", node))
         c.check(str(late).startswith("OLDSEQUENCE"), rule="labs/8-failover/server.h, "
                 "await_group_execute: RPC_FAILED", observed=str(late), node=node,
-                expected="OLDSEQUENCE: the session has been answered a later request",
+                expected="OLDSEQUENCE, because a later request of the session already "
+                "has its reply",
                 hint=_AGAIN)
 
 
-@test("A primary that is cut off answers no read", part="C", points=1, nodes=4,
+@test("A partitioned primary serves no reads", part="C", points=1, nodes=4,
       needs="words", rule=HELD,
-      hint="It does not know that it was deposed. Who does?")
+      hint="A partitioned primary does not know that it was deposed. Hold reads back "
+      "until all members have acknowledged an update.")
 async def reads_too(c):
-    """The primary is alone, with clients who read there all the time, while the
-    others go on and write."""
+    """The primary is partitioned while clients keep reading from it. The other
+    servers continue and accept a write."""
     kv = c.kv.client()
     await kv.set("x", "old")
     for turn in range(3):
@@ -136,14 +145,15 @@ async def reads_too(c):
         await readers.stop()
 
 
-@test("A primary that is back at once, and empty, is somebody new", part="C",
+@test("A primary that restarts quickly is treated as a new, empty server", part="C",
       points=1, nodes=4, needs="words", rule=HELD, about="patient",
-      hint="No timeout has passed, and everybody trusts the node. Is it still "
-           "the member that the view names? And when may an answer leave that a former "
-           "attempt has left behind?")
+      hint="No timeout has expired, so compare incarnations: the restarted node is not "
+      "the member that the view names. Also check that the reply to a retry waits "
+      "until all members have the request.")
 async def fast_restart(c):
-    """The primary is killed and started within a moment, three times; the last time
-    the backup after it is, too. Then (in the simulated world) all servers are."""
+    """The primary is killed and immediately restarted three times, the last time
+    together with the first backup. Then, in the simulator, all servers restart at
+    once."""
     kv = c.kv.client()
     await kv.open_session()
     for turn in range(1, 4):
@@ -164,17 +174,20 @@ async def fast_restart(c):
         reply = str(await c.cmd(1, "GET", "x"))
         lasted = c.now_ms() - begun
         c.check(reply.startswith("LOST") and 4_900 < lasted < 10_000, node=1,
-                rule="labs/8-failover/server.h, await_group_execute: RPC_TIMEOUT, after "
-                     "GROUP_LIMIT_MS", observed=f"after {lasted:.0f} ms: {reply}",
-                expected="no server has the state any more: LOST, after five seconds",
-                hint="The limit is one for all attempts together.")
+                rule="labs/8-failover/server.h, await_group_execute: returns "
+                "RPC_TIMEOUT after GROUP_LIMIT_MS",
+                observed=f"after {lasted:.0f} ms: {reply}",
+                expected="GET returns LOST after five seconds, because no server has "
+                "the state",
+                hint="Use one deadline for all attempts.")
 
 
-@test("Who lives, and is accused all the same, costs no request", part="C",
+@test("Falsely suspecting a server loses no requests", part="C",
       points=1, nodes=4, needs="words", rule=ONCE)
 async def wrong_suspicion(c):
-    """The servers are paused and cut off in turn, each for longer than anybody
-    is patient. When the clients have ended, nothing of their requests is left."""
+    """Each server in turn is paused, and later partitioned, for long enough to be
+    suspected. After the clients stop, their requests must leave no coroutines
+    behind."""
     await until_group(c, 3)
     before = [await coroutines(c, node) for node in c.ids]
     clients = Clients(c, 2, does=WORDS)
@@ -194,10 +207,11 @@ async def wrong_suspicion(c):
     await nothing_left(c, before, clients.done + once.done, limit_s=15)
 
 
-@exploration("Whatever breaks, and whoever accuses whom", part="C", points=1,
+@exploration("Histories stay linearizable under random faults and suspicions",
+             part="C", points=1,
              nodes=4, seeds=60, plan="failover", needs="words", rule=ONCE)
 def swarm():
-    """Clients read, write, append and count while nodes, the monitor's among them,
-    crash, pause and are cut off, one way or both, and links lose, double and delay:
-    anybody accuses anybody. What clients saw is judged; and once all is well they
-    are served, unless the state may have died with its servers."""
+    """Clients read, write, append and increment. Nodes, including the monitor,
+    crash, pause and are partitioned in one or both directions, and links drop,
+    duplicate and delay messages. The history is checked. After the faults stop,
+    clients must be served, unless all copies of the state may have been lost."""

@@ -22,8 +22,8 @@ HASTE = 10.0        # how fast time passes where patience is tried
 LONGEST_S = 100.0   # that patience may last
 STRANGE = View(1_000_000, (Member(99, 1),))
 CUTS = 11           # it would last longer by then, had it no limit
-SHOWN = ("TRUSTS shows what detector_life said when detector_changed was "
-         "broadcast last. That is due when a life changes, too.")
+SHOWN = ("TRUSTS shows the value of detector_life at the last broadcast of "
+         "detector_changed. Also broadcast it when a node's incarnation changes.")
 
 
 async def mistakes(c: Any, node: int) -> int:
@@ -48,11 +48,12 @@ async def until_trusted(c: Any, whom: Sequence[int], by: Sequence[int],
 def check_life(c: Any, node: int, other: int, known: int, life: int) -> None:
     """What a node knows of another one's life, as TRUSTS shows it."""
     c.check(known == life, node=node, rule=LIVES,
-            expected=f"node {node} tells of node {other}'s life {life}",
-            observed=f"it tells of life {known}" if known else "it tells of no life",
+            expected=f"node {node} reports that node {other} is in incarnation {life}",
+            observed=f"it reports incarnation {known}"
+            if known else "it reports no incarnation",
             hint=SHOWN
-                 + " And whoever has heard of a life knows that the ones before are "
-                   "over." * (known > 0))
+                 + " Ignore messages from an incarnation that is older than the latest "
+            "one seen." * (known > 0))
 
 
 async def beat_on(c: Any, among: Sequence[int]) -> None:
@@ -65,37 +66,39 @@ async def beat_on(c: Any, among: Sequence[int]) -> None:
         sent = [one.to for one in lately(c, node, Method.HEARTBEAT)]
         least, to = min((sent.count(one), one) for one in among if one != node)
         c.check(least >= 2 * 2000 / c.config["detect_ms"], node=node,
-                rule="labs/8-failover/detector.h: to every other, several times in "
-                     "detect_ms", expected="heartbeats as often as ever among those who "
-                                           "answer, when one does not",
-                observed=f"node {node} has sent {least} to node {to} in two seconds",
-                hint="Who waits for one node's answer sends nothing to the others "
-                     "meanwhile.")
+                rule="labs/8-failover/detector.h: a node sends heartbeats to every "
+                "other node several times per detect_ms",
+                expected="heartbeats to the responsive nodes continue at the normal "
+                "rate while one node is silent",
+                observed=f"node {node} sent only {least} heartbeats to node {to} in "
+                "two seconds",
+                hint="Send to each peer from a separate coroutine, so that a silent "
+                "peer does not delay the others.")
 
 
-@test("Nobody is suspected for twenty seconds in which nothing happens",
+@test("No node is suspected during twenty seconds without faults",
       part="A", points=1, nodes=3, worlds=("sim",), rule=ACCURATE,
-      hint="Heartbeats go out several times in detect_ms, to every node.")
+      hint="Send heartbeats to every node several times per detect_ms.")
 async def trusts(c):
-    """Nothing is broken. (In the simulated world, where nobody is late.) That
-    each has been heard is asked as well."""
+    """The cluster runs without faults, in the simulator, where no node is ever
+    late. Each node must also know the incarnation of every other node."""
     await c.sleep(20_000)
     for node in c.ids:
         for other, one in (await beliefs(c, node)).items():
             c.check(one.trusted and one.suspected == 0, node=node,
                     expected=f"node {node} has never suspected node {other}",
-                    observed=f"it has, {one.suspected} times")
+                    observed=f"it suspected that node {one.suspected} times")
             check_life(c, node, other, one.life, 1)
 
 
-@test("A node that is dead is suspected by all, who trust each other", part="A",
+@test("All nodes suspect a dead node and still trust each other", part="A",
       points=2, nodes=NODES, rule=COMPLETE,
-      hint="Does silence count when nothing arrives that could start the "
-           "counting?")
+      hint="Check for silence on a timer, even if no message arrives. Also suspect a "
+      "node that was never heard from.")
 async def notices_death(c):
-    """Node 3 is killed. Node 2 starts anew, and never hears it."""
+    """Node 3 is killed. Node 2 then restarts, so it never hears from node 3."""
     rest = [node for node in c.ids if node != 3]
-    await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust all")
+    await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust each other")
     await c.kill(3)
     await c.restart(2)
 
@@ -107,23 +110,23 @@ async def notices_death(c):
                 return False
         return True
 
-    await c.until(is_noticed, what="all suspect node 3, and nobody else")
+    await c.until(is_noticed, what="all nodes suspect node 3 and no other node")
     await c.sleep(2000)
     for node in rest:
         one = (await beliefs(c, node))[3]
         c.check(not one.trusted, node=node, observed=f"node {node} trusts it again",
-                expected="node 3, which is dead, stays suspected")
+                expected="node 3, which is dead, remains suspected")
         c.check(one.suspected > 0, node=node, expected="detector_changed is broadcast "
-                "when a node is suspected", observed="it was not")
+                "when a node is suspected", observed="node 2 did not resend it")
 
 
-@test("A node that is back at once is known to live another life", part="A",
+@test("A quick restart is detected as a new incarnation", part="A",
       points=1, nodes=NODES, rule=LIVES, about="newest_told",
-      hint="Nobody was silent long enough to be suspected. What else tells one "
-           "life from the next?")
+      hint="The node was never silent for long enough to be suspected. Use the "
+      "incarnation number in its heartbeats.")
 async def notices_restart(c):
-    """Node 3 is killed and started, twice. Then (in the simulated world) it is
-    by turns suspected before it is started again, and back at once."""
+    """Node 3 is killed and restarted twice. Then, in the simulator, it alternates
+    between staying down until it is suspected and restarting immediately."""
     async def is_known() -> bool:
         for node in (1, 2, 4):
             one = (await beliefs(c, node))[3]
@@ -133,10 +136,10 @@ async def notices_restart(c):
 
     async def is_back_at_once() -> None:
         await c.restart(3)
-        await c.until(is_known, what="all know that node 3 lives its life "
-                      f"{c.nodes[3].lives}, and trust it",
-                      hint="detector_changed is broadcast when a life "
-                           "changes, too.")
+        await c.until(is_known, what="all nodes trust node 3 and know that it is in "
+                      f"incarnation {c.nodes[3].lives}",
+                      hint="Also broadcast detector_changed when a node's incarnation "
+                      "changes.")
 
     for _ in range(2):
         await is_back_at_once()
@@ -145,14 +148,16 @@ async def notices_restart(c):
         return not (await beliefs(c, 2))[3].trusted
 
     first_ms = 0.0
-    for _ in range(6 if c.proxy.name == "sim" else 0):
+    # Kit 1.1 did not say that a restart must not increase the timeout.
+    for _ in range(6 if c.proxy.name == "sim" and c.kit_at_least("1.2") else 0):
         await c.kill(3)
         killed_ms = c.now_ms()
         limit_s = 3 * max(first_ms, c.config["detect_ms"]) / 1000 if first_ms else 2
-        await c.until(is_suspected, limit_s=limit_s, rule=COMPLETE, what="node 2 suspects "
-                      "node 3, which is dead once more, as soon as the first time",
-                      hint="Who comes back in another life was dead: that was no "
-                           "mistake.")
+        await c.until(is_suspected, limit_s=limit_s, rule=COMPLETE,
+                      what="node 2 suspects node 3, which is dead again, about as "
+                      "quickly as the first time",
+                      hint="Do not increase the timeout of a node that returns in a "
+                      "new incarnation. That suspicion was correct.")
         first_ms = first_ms or c.now_ms() - killed_ms
         await c.start(3)
         await until_trusted(c, [3], [2], ACCURATE, "node 2 trusts node 3 again")
@@ -161,11 +166,11 @@ async def notices_restart(c):
         await c.sleep(2000)     # heartbeats tell of the views that have come
 
 
-@test("A late word of a former life changes nothing", part="A", points=1,
+@test("A late message from an earlier incarnation changes nothing", part="A", points=1,
       nodes=3, peers=[1, 3], config={"detect_ms": 400}, rule=LIVES)
 async def former_life(c):
-    """Node 3 is heard in its life 7, and then heartbeats and answers of its
-    life 6 arrive. The next one tells of a view that cannot be."""
+    """Node 2 hears from incarnation 7 of node 3, and then receives heartbeats and
+    replies from incarnation 6. The next heartbeat carries an invalid view."""
     async def known() -> int:
         return (await beliefs(c, 2))[3].life
 
@@ -175,8 +180,8 @@ async def former_life(c):
     async def is_heard() -> bool:
         return await known() == 7
 
-    await c.until(is_heard, what="node 2 tells of node 3's life 7, which is "
-                  "in its heartbeats and in its answers", hint=SHOWN)
+    await c.until(is_heard, what="node 2 reports incarnation 7 of node 3, which is in "
+                  "node 3's heartbeats and replies", hint=SHOWN)
     three.me = Member(3, 6)
     await three.ask(Method.HEARTBEAT, life=6, view=NO_VIEW.span())
     await c.sleep(c.config["detect_ms"])
@@ -184,19 +189,22 @@ async def former_life(c):
     await three.outcome_of(await three.send(Method.HEARTBEAT, life=7,
                                             view=STRANGE.span()))
     view = await view_of(c, 2)
-    c.check(view.number < STRANGE.number, node=2, rule="handout/runtime/node.h: bad bytes "
-            "from outside are refused", observed=f"it knows {view}",
-            expected="node 2 learns no view whose members are in no configuration",
-            hint="get_heartbeat returns OK or BAD_BYTES.")
+    c.check(view.number < STRANGE.number, node=2,
+            rule="handout/runtime/node.h: a node rejects malformed input",
+            observed=f"it knows {view}",
+            expected="node 2 ignores a view whose members are not in the configuration",
+            hint="Check the result of get_heartbeat, which can be BAD_BYTES.")
 
 
-@test("The last words of a former life are no sign of life", part="A", points=1,
+@test("Messages from an earlier incarnation do not show that a node is alive",
+      part="A", points=1,
       nodes=3, peers=[1, 3], config={"detect_ms": 400}, worlds=("sim",),
       needs="former_life", rule="labs/8-failover/README.md, Task 2",
-      hint="Compare the life first. Nothing follows from a word of one that is over.")
+      hint="Compare the incarnation first. A message from an earlier one must not "
+      "reset the silence timer or end a suspicion.")
 async def last_words(c):
-    """Node 3 dies in its life 7, and is suspected. Then words of its life 6 arrive.
-    It comes back, and dies again, while such words go on."""
+    """Node 3 dies in incarnation 7 and is suspected. Then messages from incarnation
+    6 arrive. Node 3 restarts and dies again while those messages continue."""
     async def is_suspected() -> bool:
         return not (await beliefs(c, 2))[3].trusted
 
@@ -206,44 +214,45 @@ async def last_words(c):
         three.me, three.is_mute = Member(3, life), False
         await c.sleep(1000)
         three.me, three.is_mute, died_ms = Member(3, 6), life == 7, c.now_ms()
-        await c.until(is_suspected, what=f"node 2 suspects node 3, dead in its life "
-                      f"{life}, as soon as any other", limit_s=limit_s, rule=COMPLETE)
+        await c.until(is_suspected, what="node 2 suspects node 3, which died in "
+                      f"incarnation {life}, within the usual time",
+                      limit_s=limit_s, rule=COMPLETE)
         limit_s = 3 * max(c.now_ms() - died_ms, c.config["detect_ms"]) / 1000
         three.is_mute = False
         for _ in range(8):
             await c.sleep(c.config["detect_ms"] / 8)
             c.check(await is_suspected(), node=2, observed="node 2 trusts it again",
-                    expected=f"node 3, dead in its life {life}, stays suspected "
-                             "when heartbeats and answers of life 6 come")
+                    expected=f"node 3, which died in incarnation {life}, remains "
+                    "suspected when messages from incarnation 6 arrive")
 
 
-@test("Who suspects wrongly learns to wait", part="A", points=1, nodes=3,
+@test("The timeout grows after a false suspicion", part="A", points=1, nodes=3,
       worlds=("sim",), needs="trusts", rule=ACCURATE,
-      hint="A node that is heard again in the same life was never dead: the "
-           "patience with it was too short. Does a word that comes late count "
-           "at all?")
+      hint="If a suspected node is heard from in the same incarnation, double its "
+      "timeout. Also check that late messages count.")
 async def learns_patience(c):
-    """All links take up to 500 ms, which no node was told. (In the simulated
-    world, where they take no more.)"""
+    """All links take up to 500 ms, which the nodes do not know. The test runs in
+    the simulator, where that bound is exact."""
     await c.link("*", "*", jitter_ms=500)
     await c.sleep(50_000)
     for node in c.ids:
         count = await mistakes(c, node)
         c.check(count <= MOST_MISTAKES, node=node,
-                expected=f"at most {MOST_MISTAKES} wrong suspicions of a node "
-                         "in fifty seconds: each time it is given twice as long",
-                observed=f"node {node} has suspected one {count} times")
-    await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust all")
+                expected=f"each node is falsely suspected at most {MOST_MISTAKES} "
+                "times in fifty seconds, because its timeout doubles each time",
+                observed=f"node {node} suspected one peer {count} times")
+    await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust each other")
 
 
-@test("Patience has a limit", part="A", points=1, nodes=3, worlds=("sim",),
+@test("The timeout has an upper limit", part="A", points=1, nodes=3, worlds=("sim",),
       config={"detect_ms": 250}, clocks={node: HASTE for node in (1, 2, 3)},
       needs="trusts", rule=COMPLETE,
-      hint="A link that was cut for a minute looks like a mistake, too.")
+      hint="Limit the timeout to at most 100 seconds. A link that was cut for a minute "
+      "also looks like a false suspicion.")
 async def limited_patience(c):
-    """A link is cut again and again, until one end suspects the other, and once for a
-    minute. Then another node dies, with which nobody needed patience. (In the
-    simulated world, where time may pass ten times as fast.)"""
+    """A link is cut repeatedly until one end suspects the other, and once for a
+    minute. Then a different node dies, which was never falsely suspected. The test
+    runs in the simulator, with clocks that run ten times as fast."""
     async def is_suspected(whom: int = 3) -> bool:
         return not (await beliefs(c, 2))[whom].trusted
 
@@ -252,27 +261,31 @@ async def limited_patience(c):
             break
         await c.cut(2, 3)
         await c.sleep(60_000 / HASTE * (turn == 1))
-        await c.until(is_suspected, what=f"node 2, which has heard nothing for "
-                      f"{LONGEST_S:g} s, suspects node 3",
+        await c.until(is_suspected,
+                      what=f"node 2 suspects node 3 within {LONGEST_S:g} s of silence",
                       limit_s=LONGEST_S / HASTE)
         await c.heal()
         await until_trusted(c, [3], [2], ACCURATE, "node 2 trusts node 3 again")
+    if not c.kit_at_least("1.3"):   # one timeout for all peers was allowed
+        return
     await c.kill(1)
     await c.until(lambda: is_suspected(1), limit_s=2.5 / HASTE,
-                  what="node 2 suspects node 1 soon: it was patient with node 3",
-                  hint="Who was wrong about one node has learned nothing of others.")
+                  what="node 2 suspects node 1 quickly, because only node 3's timeout "
+                  "has grown",
+                  hint="Keep a separate timeout for each peer.")
 
 
 @test("A node that was only slow is trusted again", part="A", points=1,
       nodes=3, rule=ACCURATE,
-      hint="Whoever is heard lives, whatever was believed before.")
+      hint="End the suspicion when you hear from the node again.")
 async def trusts_again(c):
-    """Node 2 is paused until the others suspect it, and goes on; three times."""
+    """Three times, node 2 is paused until the others suspect it, and is then
+    resumed."""
     async def is_suspected() -> bool:
         return not any([(await beliefs(c, node))[2].trusted
                         for node in (1, 3)])
 
-    await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust all")
+    await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust each other")
     for turn in (1, 2, 3):
         await c.pause(2)
         await c.until(is_suspected, what="nodes 1 and 3 suspect node 2, which is "
@@ -282,24 +295,26 @@ async def trusts_again(c):
         await c.resume(2)
         await until_trusted(c, [2], [1, 3], ACCURATE, "node 2 is trusted again")
         count = await mistakes(c, 1)
-        c.check(count >= turn, node=1, observed=f"it has told of {count}",
-                expected="detector_changed is broadcast when a node is suspected, and "
-                         f"when it is trusted again: {turn} times")
+        c.check(count >= turn, node=1, observed=f"TRUSTS counts {count} suspicions",
+                expected=f"TRUSTS counts {turn} suspicions, because detector_changed "
+                "is broadcast when each one starts and ends")
 
 
-@test("A node that was paused suspects nobody when it wakes", part="A",
+@test("A node suspects no peer because of its own pause", part="A",
       points=1, nodes=3, worlds=("sim",), needs="trusts", rule=ACCURATE,
-      hint="Was it they who were silent, or this node that slept? A tick that "
-           "comes late says nothing about others.")
+      hint="If the detector's own timer fires late, this node was paused. Do not count "
+      "that time as silence of the peers.")
 async def own_sleep(c):
-    """Node 2 is paused for hardly longer than detect_ms, then for longer, up to ten
-    seconds. (In the simulated world, where nobody else is late.)"""
-    for pause_ms in (110, 150, 200, 300, 1000, 10_000):
+    """Node 2 is paused for slightly longer than detect_ms, and then for up to ten
+    seconds. The test runs in the simulator, where no other node is late."""
+    # Before kit 1.3, Task 4 mentioned only a pause of ten seconds.
+    short_ms = (110, 150, 200, 300, 1000) if c.kit_at_least("1.3") else ()
+    for pause_ms in (*short_ms, 10_000):
         await c.pause(2)
         await c.sleep(pause_ms + c.rng.randint(0, 100))
         await c.resume(2)
         await c.sleep(500)
     count = await mistakes(c, 2)
-    c.check(count == 0, expected="node 2 has suspected nobody",
-            observed=f"it has suspected one of the others {count} times",
+    c.check(count == 0, expected="node 2 has suspected no peer",
+            observed=f"it suspected one peer {count} times",
             node=2)

@@ -27,18 +27,18 @@ MOST_MS = 35_000    # of all rounds, so that a slow design ends in time
 WRITE = ("INCR", "n")
 WORDS = (WRITE, WRITE, ("GET", "n"), ("INCR", "word"))
 # What the monitor does with a change during a round.
-PROMPT = "answers changes"
-SILENT = "obeys changes, and its answers are lost"
-BROKEN = "obeys changes, and its stream breaks before it answers"
-LATE = "gets just one change, and that late"
-LOST = "gets no change, or cannot note it"
+PROMPT = "replies to changes"
+SILENT = "applies changes, but its replies are lost"
+BROKEN = "applies changes, but its connection breaks before it replies"
+LATE = "receives only one change, and receives it late"
+LOST = "receives no change, or cannot write it to disk"
 # What a server does with updates during a round.
-TAKES = "takes updates"
-SLOW = "takes updates late, and in any order"
-REFUSES = "answers some updates with an error, and refuses some"
-DEAF = "lives, and gets no update"
-CUT = "is cut off"
-RESTARTS = "is started again, and gets no update"
+TAKES = "accepts updates"
+SLOW = "accepts updates late and in any order"
+REFUSES = "fails some updates and rejects others"
+DEAF = "is alive but receives no updates"
+CUT = "is partitioned"
+RESTARTS = "has restarted and receives no updates"
 # From when on.
 AT_ONCE, SENT, PROPOSED = "at once", "once an update comes", "once proposed"
 # Fates that meet: of the monitor, and of two newcomers.
@@ -197,7 +197,7 @@ class Group:
         self.front = await self.monitor.peer.dial(2)    # it brings requests
         await self.c.until(
             lambda: TWO in self.monitor.view.members,
-            what="node 2 asks the monitor to be the first member")
+            what="node 2 asks the monitor to add it as the first member")
         await self.c.cmd(2, "SET", "word", "no number")
 
     def judge(self) -> None:
@@ -221,14 +221,14 @@ class Group:
         is_new = one not in self.known.members
         self.c.check(
             False, node=2, rule=JOINING if is_new else HELD,
-            expected=f"client {asked.client} is answered when all members of "
-                     f"{view} hold an update that covers its request",
-            observed=f"it has its answer, and {one} has taken none",
-            hint="From before the monitor is asked until a view says "
-                 "otherwise, a newcomer may be a member, whatever becomes of "
-                 "the call, of its Joins, and of other newcomers." if is_new
-            else "An answer says that one life has taken one update, and only "
-                 "if it says so. A member counts until a view is without it.")
+            expected=f"client {asked.client} gets its reply only when all members of "
+            f"{view} have an update that covers its request",
+            observed=f"the client has its reply, but {one} has accepted no such update",
+            hint="Once you ask the monitor to add a server, treat it as a member until "
+            "a view says otherwise. This holds even if the call fails, more Joins "
+            "arrive, or another joining server dies." if is_new
+            else "A reply confirms one update for one incarnation, and only if `taken` "
+            "is set. Keep waiting for a member until a view excludes it.")
 
     async def ask(self, asked: Optional[Asked] = None) -> None:
         """A new request, or one that was made before."""
@@ -236,7 +236,7 @@ class Group:
             self.clients += 1
             asked = Asked(self.clients, self.c.rng.choice(WORDS),
                           self.c.now_ms())
-        self.c.note(f"client {asked.client} asks for {' '.join(asked.words)}")
+        self.c.note(f"client {asked.client} sends {' '.join(asked.words)}")
         call = next(self.calls)
         self.waiting[call] = asked
         await self.front.request(
@@ -252,7 +252,7 @@ class Group:
                 await self.c.sleep(50)
                 await self.ask(asked)
             elif asked not in self.answered:
-                self.c.note(f"client {asked.client} is answered")
+                self.c.note(f"client {asked.client} gets its reply")
                 self.answered.append(asked)
                 self.sums += [frame.msg["answer"]] * (asked.words == WRITE)
                 self.judge()
@@ -329,9 +329,11 @@ class Group:
             self.c.check(
                 self.c.now_ms() < until_ms, node=2, rule=lacks[0],
                 expected=lacks[1],
-                observed=f"it is not, after 20 s, in {self.monitor.view}",
-                hint="Who is dead is accused, or forgotten if it was not "
-                     "proposed. What was not answered is asked again.")
+                observed="that has not happened after 20 s; the view is "
+                f"{self.monitor.view}",
+                hint="Ask the monitor to remove a dead member, and stop waiting for a "
+                "dead joining server that you have not proposed. Retry every call that "
+                "gets no reply.")
         for one in self.servers.values():
             one.joins = False
             if one.is_mute:
@@ -346,9 +348,9 @@ class Group:
                 return LEAVING, f"{one}, which is dead, is removed"
         for seat in self.servers.values():
             if seat.joins and seat.me in living - set(members):
-                return JOINING, f"{seat.me}, which asks for it, is let in"
+                return JOINING, f"{seat.me}, which asks to join, is added"
         for asked in self.waiting.values():
-            return HELD, f"client {asked.client} is answered"
+            return HELD, f"client {asked.client} gets its reply"
         return None
 
 
@@ -366,16 +368,16 @@ async def draws(c: Any) -> None:
     hears.cancel()
     wanted = {b":%d\r\n" % (n + 1) for n in range(len(group.sums))}
     c.check(set(group.sums) == wanted, node=2, rule=ONCE,
-            expected=f"{len(wanted)} INCRs are answered 1 to {len(wanted)}",
+            expected=f"{len(wanted)} INCRs return the numbers 1 to {len(wanted)}",
             observed=b"".join(group.sums).decode(errors="replace"))
 
 
-@test("Whoever comes and goes, all members hold what was answered", part="C",
+@test("All members have every answered request as servers join and leave", part="C",
       points=2, nodes=5, peers=[1, 3, 4, 5], worlds=("sim",), seeds=2,
       config={"detect_ms": DETECT_MS}, needs="held_back", rule=HELD,
       behind=("state_first", "removal_last"))
 async def comes_and_goes(c):
-    """Three servers ask to be let in, are slow, refuse updates, are cut off
-    and start again. The monitor gets changes late, or its answers are lost.
-    All the while clients read and write."""
+    """Three servers ask to join, are slow, reject updates, are partitioned and
+    restart. The monitor receives changes late, or its replies are lost. Clients
+    read and write throughout."""
     await draws(c)

@@ -12,16 +12,16 @@ from .messages import Method, View, command
 from .drawn import DETECT_MS
 from .words import REFUSED, Place, around
 
-AGAIN = "labs/8-failover/README.md, Task 14: again and again, until it is " \
-    "answered, with the same client and sequence"
-LIMIT = "labs/8-failover/server.h, await_group_execute: RPC_TIMEOUT, after " \
-    "GROUP_LIMIT_MS"
+AGAIN = ("labs/8-failover/README.md, Task 14: the front end retries with the same "
+         "client ID and sequence number until it gets a reply")
+LIMIT = ("labs/8-failover/server.h, await_group_execute: returns RPC_TIMEOUT after "
+         "GROUP_LIMIT_MS")
 # What becomes of a command's first attempt. A right design may wait so long
 # for each, that only one of them can be lost within five seconds.
-TROUBLES = ("goes to a member that serves no more", "is refused", "is lost",
-            "breaks its stream")
+TROUBLES = ("goes to a member that no longer serves", "is refused", "is lost",
+            "breaks its connection")
 # What a member does that does not serve: always the same, or any of two.
-OTHERS = (("is silent",), ("refuses",), ("hangs up",),
+OTHERS = (("is silent",), ("refuses",), ("closes the connection",),
           ("is silent", "refuses"))
 
 
@@ -43,13 +43,13 @@ class Server(Place):
             does = self.c.rng.choice(group.others)
             if does == "refuses":
                 await self.asked_on.reply(frame, outcome=REFUSED, text="no")
-            elif does == "hangs up":
+            elif does == "closes the connection":
                 await self.hang_up()
             return
         fate = group.first.pop(msg["command"], None)
         if fate == "is refused":
             await self.asked_on.reply(frame, outcome=REFUSED, text="not now")
-        elif fate == "breaks its stream":
+        elif fate == "breaks its connection":
             group.first.clear()     # the others lose theirs with it
             await self.hang_up()
         elif fate is None:
@@ -96,8 +96,8 @@ class Group:
         """Some clients ask at once, and each has its own answer."""
         c = self.c
         self.serves, self.delay_ms = 0, delay_ms
-        c.note(f"the first attempt of each next command {trouble}; an answer "
-               f"takes {delay_ms} ms; a member that does not serve "
+        c.note(f"the first attempt of each following command {trouble}; a reply takes "
+               f"{delay_ms} ms; a member that is not serving "
                + ", or ".join(self.others))
         if trouble != TROUBLES[0]:
             self.first = {command("GET", key): trouble for key in keys}
@@ -108,16 +108,15 @@ class Group:
             await self.next_view(serves=True)
         for key, reply in zip(keys, await asyncio.gather(*asked)):
             c.check(reply == key.encode(), node=2, rule=AGAIN,
-                    expected=f"GET {key} is answered by {key}, as node "
-                             f"{self.serves} says", observed=repr(reply),
-                    hint="Is view_now() read again for each attempt? Is one "
-                         "ever given more time than the one before? What do "
-                         "two commands share? And a suspicion is no reason "
-                         "to leave a member out.")
+                    expected=f"GET {key} returns {key}, the reply of node "
+                    f"{self.serves}", observed=repr(reply),
+                    hint="Read view_now() again for each attempt, and allow more time "
+                    "after a timeout. Check that concurrent commands share no "
+                    "variables, and do not skip a suspected member.")
             ids = sorted(self.ids[command("GET", key)])
             c.check(len(ids) == 1, node=2, rule=AGAIN, observed=str(ids),
-                    expected=f"all attempts of GET {key} have the same client "
-                             "and sequence")
+                    expected=f"all attempts of GET {key} use the same client ID and "
+                    "sequence number")
 
     async def serve_nobody(self) -> None:
         """No member answers. Views come and go, once there is a first one."""
@@ -129,11 +128,12 @@ class Group:
             await asyncio.wait({asked}, timeout=0.7)
             if self.monitor.view.number > 0:
                 await self.next_view()
-        reply = asked.result() if asked.done() else "it waits after 10 s"
+        reply = asked.result() if asked.done() else "still waiting after 10 s"
         c.check(str(reply).startswith("LOST"), node=2, rule=LIMIT,
-                expected="no member answers: LOST, after five seconds",
-                observed=str(reply), hint="The limit is one for all attempts "
-                "together, whichever views come meanwhile, or none.")
+                expected="GET returns LOST after five seconds, because no member "
+                "replies",
+                observed=str(reply), hint="Use one deadline for all attempts, whether "
+                "the view changes or no view is known yet.")
 
 
 async def asks(c: Any) -> None:
@@ -148,18 +148,19 @@ async def asks(c: Any) -> None:
             group.others = others
             await group.serve([digit + letter for letter in "abc"], trouble,
                               delay_ms)
-    c.note("from now on nodes 3 and 4 send and answer no heartbeats")
+    c.note("from now on nodes 3 and 4 neither send nor reply to heartbeats")
     for one in group.servers:
         one.is_mute = True
     await group.serve_nobody()
     await group.serve(["zz"], TROUBLES[0], 0)
 
 
-@test("A command is brought to whoever leads, until it is answered", part="C",
+@test("The front end retries a command at the current primary until it replies",
+      part="C",
       points=1, nodes=4, peers=[1, 3, 4], config={"detect_ms": DETECT_MS},
       worlds=("sim",), rule=AGAIN, about="patient")
 async def brought(c):
-    """Three clients ask at once. Attempts are refused or lost, streams break,
-    answers are slow, and the primary changes. Twice nobody answers. At last
-    the members are suspected, and serve all the same."""
+    """Three clients send commands concurrently. Attempts are refused or lost,
+    connections break, replies are slow, and the primary changes. Twice, no member
+    replies. Finally, the members are suspected but still serve."""
     await asks(c)

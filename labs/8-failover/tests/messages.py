@@ -45,7 +45,7 @@ NO_VIEW = View(0, ())
 def read_view(span: bytes) -> View:
     """What a view's bytes say. BadBytes."""
     if len(span) < 8 or (len(span) - 8) % _MEMBER.size:
-        raise BadBytes(f"a view of {len(span)} bytes")
+        raise BadBytes(f"a view with an invalid length of {len(span)} bytes")
     return View(int.from_bytes(span[:8], "little"),
                 tuple(Member(*one) for one in _MEMBER.iter_unpack(span[8:])))
 
@@ -55,7 +55,7 @@ def view_in(span: bytes) -> View:
     try:
         return read_view(span)
     except BadBytes as error:
-        raise Failure("views as labs/8-failover/README.md has them",
+        raise Failure("views are encoded as in labs/8-failover/README.md",
                       str(error)) from error
 
 

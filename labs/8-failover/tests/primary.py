@@ -40,35 +40,35 @@ async def comes_again(c, first, *words):
     return reply
 
 
-@test("An answer leaves when every member holds what it rests on", part="C",
+@test("A reply is sent only when every member has its update", part="C",
       points=1, nodes=4, peers=[1, 3, 4], config=CALM, rule=HELD,
-      hint="Any member may lead next, and nobody knows which. A request that "
-           "comes again waits as the first did.")
+      hint="Wait for all members, because any of them can become the next primary. A "
+      "duplicate request must wait too.")
 async def held_back(c):
-    """Node 3 holds the update; node 4 does not say so yet. Meanwhile the client
-    asks once more. Then another client asks while an update is on its way."""
+    """Node 3 acknowledges an update, but node 4 does not yet. Meanwhile, the client
+    retries. Then a second client sends a request while an update is in flight."""
     three, four = await places(c, 3, 4)
     await lead(c, three, four)
     three.holding = four.holding = True
     first = await Request(c).begin("INCRBY", "x", 7)
-    await c.until(lambda: three.held or four.held, what="the update is on its way")
+    await c.until(lambda: three.held or four.held, what="node 2 sends the update")
     await c.sleep(LONG_MS)
-    first.check_waits("no backup holds it")
+    first.check_waits("no backup has the update")
     await three.release()
     again = asyncio.ensure_future(comes_again(c, first, "INCRBY", "x", 7))
     await c.sleep(LONG_MS)
-    first.check_waits("node 4 does not hold it")
-    c.check(not again.done(), expected="no answer to the same request when it "
-            "comes again", observed="it was answered from memory, and node 4 "
-            "does not hold it", node=2)
+    first.check_waits("node 4 does not have the update")
+    c.check(not again.done(), expected="the retry of the request has no reply yet",
+            observed="it was answered from the table although node 4 does not have the "
+            "update", node=2)
     await four.release()
     reply = await first.reply()
-    c.check(reply == 7, expected="then the answer: 7", observed=repr(reply))
-    c.check(await again == 7, expected="and the same to who asked again",
-            observed="another one", node=2)
+    c.check(reply == 7, expected="the request then returns 7", observed=repr(reply))
+    c.check(await again == 7, expected="the retry also returns 7",
+            observed="it returned something else", node=2)
     three.holding = four.holding = True
     await first.begin("INCRBY", "x", 1)
-    await c.until(lambda: three.held or four.held, what="the next update is on its way")
+    await c.until(lambda: three.held or four.held, what="node 2 sends the next update")
     await c.sleep(20)   # to both, unless they are sent it one after the other
     counts = len(three.held), len(four.held)
     later = await Request(c).begin("INCR", "y")
@@ -76,25 +76,27 @@ async def held_back(c):
     for one, count in zip((three, four), counts):
         await one.release(count)
     await c.sleep(LONG_MS)
-    later.check_waits("it came when that update was on its way, and no backup holds a "
-                      "later one", hint="Which update is the first to cover a request? "
-                      "Not the one that was made before it came.")
+    later.check_waits("the request arrived while an update was in flight, and no "
+                      "backup has a later update",
+                      hint="An update that was made before a request arrived does not "
+                      "cover that request. Wait for the next one.")
     for one in (three, four):
         await one.release()
     replies = [await first.reply(), await later.reply()]
-    c.check(replies == [8, 1], expected="then both answers: 8 and 1",
+    c.check(replies == [8, 1], expected="the two requests then return 8 and 1",
             observed=repr(replies))
 
 
-@test("What a backup took when this server led before holds nothing now", part="C",
+@test("Acknowledgments from an earlier view do not count in a later one", part="C",
       points=1, nodes=5, peers=[1, 3, 4, 5], config=CALM, worlds=("sim",),
       needs="held_back", rule=HELD,
-      hint="A server goes on from the update that it has taken last, and may have made "
-           "higher ones. Which view were they of?")
+      hint="Compare the view as well as the update number. A new primary continues "
+      "from the last update that it accepted, so it can reuse numbers from an earlier "
+      "view.")
 async def in_office_again(c):
-    """Node 3 takes an update of each of seven views, and node 4 none. Then node 4
-    leads, whose update has a lower number, and then node 2 once more, until a refusal
-    tells it of a view without it."""
+    """Node 3 accepts an update in each of seven views, and node 4 accepts none.
+    Node 4 then becomes the primary and sends an update with a lower number. Node 2
+    becomes the primary again, until a rejection reports a view without it."""
     three, four = await places(c, 3, 4)
     monitor = await lead(c, three, four)
     for one in (busy := Request(c), last := Request(c)):
@@ -105,26 +107,27 @@ async def in_office_again(c):
     for five in ([Member(5, 1)], []) * 3:
         view = await monitor.set(Member(2, 1), THREE, FOUR, *five)
         await c.until(lambda: view_in(three.updates[-1].msg["view"]) == view, rule=HELD,
-                      what=f"node 3 is sent an update of {view}")
+                      what=f"node 3 receives an update of {view}")
     await monitor.set(FOUR, THREE)
     await four.tell(await monitor.set(FOUR, THREE, Member(2, 1)))
     c.check(await four.update(monitor.view, state["number"] + 1, Member(2, 1), state),
-            expected="node 2 takes the new primary's state", observed="it refuses it",
+            expected="node 2 accepts the new primary's state",
+            observed="it rejected the update",
             node=2)
     three.holding = True
     await until_known(c, await monitor.set(Member(2, 1), THREE))
     await last.begin("INCR", "x")
     await c.sleep(LONG_MS)
-    last.check_waits("node 3 has taken nothing of this view")
+    last.check_waits("node 3 has accepted no update in this view")
     await three.release()
     replies = [await last.reply(), await busy.reply()]
-    c.check(replies == [3, 1], expected="then both answers: 3 and 1",
+    c.check(replies == [3, 1], expected="the two requests then return 3 and 1",
             observed=repr(replies))
     monitor.silent = monitor.is_mute = three.is_mute = three.holding = True
     await last.begin("INCR", "x")
-    await c.until(lambda: three.held, what="the update is on its way")
+    await c.until(lambda: three.held, what="node 2 sends the update")
     view = await monitor.set(THREE)
-    c.note("node 3 refuses the update, and tells of that view")
+    c.note("node 3 rejects the update and reports that view")
     await three.asked_on.reply(three.held[-1], taken=False, view=view.span())
     await until_known(c, view)
 
@@ -133,8 +136,8 @@ async def in_office_again(c):
       peers=[1, 3], config=dict(CALM, checkpoint_ms=100), worlds=("sim",),
       rule="handout/runtime/config.h: checkpoint_ms")
 async def shared(c):
-    """They come one by one within half of checkpoint_ms. (In the simulated
-    world, where they do.)"""
+    """The requests arrive one by one within half of checkpoint_ms. The test runs in
+    the simulator, where that timing is exact."""
     await c.restart(2)   # before anybody has made it a member
     (three,) = await places(c, 3)
     await lead(c, three)
@@ -146,10 +149,11 @@ async def shared(c):
         await c.sleep(1)
     sums = await asyncio.gather(*asked)
     c.check(set(sums) == set(range(1, 51)), node=2,
-            expected="the sums 1 to 50", observed=f"{sums}")
+            expected="the INCRs return the numbers 1 to 50", observed=f"{sums}")
     numbers = {one.msg["number"] for one in three.updates[seen:]}
-    c.check(len(numbers) <= 2, node=2, expected="one checkpoint, or two",
-            observed=f"{len(numbers)} of them")
+    c.check(len(numbers) <= 2, node=2,
+            expected="the primary makes at most two checkpoints",
+            observed=f"it made {len(numbers)}")
 
 
 async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
@@ -158,28 +162,28 @@ async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
     seen, asked = len(one.updates), monitor.asked_to(True, one.me)
     joins = asyncio.ensure_future(one.join(monitor))
     await c.until(lambda: len(one.updates) > seen, rule=JOINING,
-                  what=f"{one.me} is sent the state")
+                  what=f"{one.me} receives the state")
     await c.sleep(LONG_MS)
     c.check(monitor.asked_to(True, one.me) == asked, node=2, rule=JOINING,
-            expected=f"{one.me} is not proposed before it has said that it "
-                     "holds the state",
+            expected=f"the primary does not ask the monitor to add {one.me} before "
+            "that server acknowledges the state",
             observed="the monitor was asked to add it",
-            hint="What it held before is gone if it was started again, and old if "
-                 "something was written since.")
+            hint="Do not rely on an earlier acknowledgment. The server may have "
+            "restarted, or there may have been writes since.")
     await one.release()
     await joins
 
 
-@test("A newcomer has the state before it is proposed, and is waited for from "
-      "then on", part="C", points=1, nodes=4, peers=[1, 3, 4],
+@test("A joining server gets the state first, and then counts as a member",
+      part="C", points=1, nodes=4, peers=[1, 3, 4],
       config={"detect_ms": 1000, "checkpoint_ms": 100}, rule=JOINING,
-      hint="Between the monitor's decision and its answer nobody here knows "
-           "whether the newcomer is a member. It may be, and may lead next.")
+      hint="Until the monitor's reply arrives, the primary cannot know whether the new "
+      "server is a member. Wait for it, because it could become the next primary.")
 async def state_first(c):
-    """Node 3 asks to be let in, and is slow to take the state. Then the monitor
-    adds it, and its answer is lost. Nor is anything heard of node 3 for a while.
-    Later it is removed, is started again, and asks once more; nothing has been
-    written since."""
+    """Node 3 asks to join and is slow to accept the state. The monitor then adds
+    it, but the monitor's reply is lost, and node 3 is silent for a while. Later,
+    node 3 is removed, restarts and asks to join again, with no writes in
+    between."""
     (three,) = await places(c, 3)
     three.me = Member(3, 2)
     monitor = await lead(c)
@@ -190,18 +194,19 @@ async def state_first(c):
     seen = len(three.updates)
     one = await Request(c).begin("INCRBY", "x", 7)
     await c.until(lambda: len(three.updates) > seen, rule=JOINING,
-                  what="the next update is sent to node 3, too")
+                  what="node 3 also receives the next update")
     await outlast(c)
-    one.check_waits("node 3 may be a member, and does not hold it",
+    one.check_waits("node 3 may be a member and does not have the update",
                     rule=JOINING)
     c.check(c.proxy.name != "sim" or len(three.updates) > seen + 1, node=2,
-            rule="labs/8-failover/README.md, Task 10: again and again until each has "
-                 "taken it", expected="an update that is not answered is sent again",
-            observed="it was sent once in more than four seconds")
+            rule="labs/8-failover/README.md, Task 10: the primary resends an update "
+            "until each member accepts it",
+            expected="an unacknowledged update is sent again",
+            observed="it was sent only once in more than four seconds")
     three.is_mute = False
     await three.release()
     reply = await one.reply()
-    c.check(reply == 7, expected="then the answer: 7", observed=repr(reply))
+    c.check(reply == 7, expected="the request then returns 7", observed=repr(reply))
     monitor.is_mute = monitor.silent = False
     await monitor.set(monitor.view.members[0])
     await monitor.tell(monitor.view)
@@ -218,15 +223,20 @@ async def far_view(monitor: Any, *members: Member) -> None:
 
 async def asks_to_join(c: Any, monitor: Any, *others: Place) -> None:
     """Node 2 is removed, and before it is let in another one leads."""
+    # Before kit 1.3, Task 12 did not require a second Join after a reply.
+    repeats = 1 if c.kit_at_least("1.3") else 0
     for seat in others:
         await far_view(monitor, seat.me)
         since = len(c.frames)
         await c.until(lambda: sum(
             one.method == Method.JOIN and one.type == "REQUEST" and one.to == seat.id
-            for one in c.frames[since:]) > 1, rule="labs/8-failover/README.md, Task 12: who "
-            "is no member asks the primary", what=f"node 2 asks {seat.me}, which leads, "
-            "to be let in, and asks again", hint="Who leads may be another one each time "
-            "that it asks. And a primary forgets a newcomer that it believes to be dead.")
+            for one in c.frames[since:]) > repeats,
+                      rule="labs/8-failover/README.md, Task 12: a server that is not a "
+                      "member keeps asking the primary to join",
+                      what=f"node 2 keeps sending Join to the primary, {seat.me}",
+                      hint="Look up the primary again for each attempt. Keep asking "
+                      "after a reply, because a primary drops a joining server that it "
+                      "suspects.")
 
 
 async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
@@ -243,29 +253,34 @@ async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
         gone = {one.me for one in dead}
         for one in dead:
             one.is_mute = c.rng.random() < 0.5
-            c.note(f"{one.me} is dead" + ", and its node lives again" * (not one.is_mute))
+            c.note(f"{one.me} is dead"
+                   + ", and its node has restarted" * (not one.is_mute))
             one.me = Member(one.id, one.me.life + 1)
         await c.sleep(2000 * monitor.idle)
         monitor.idle = False
-        await c.until(lambda: not gone & set(monitor.view.members), rule="labs/8-failover/"
-                      "README.md, Task 13: leaving", what="node 2, a member, has the monitor "
-                      "remove " + " and ".join(map(str, sorted(gone))),
-                      hint="A member that hears another one no longer, or in another life, "
-                      "says so until it is heard, whatever their places are: the others may "
-                      "not reach the monitor.")
+        await c.until(lambda: not gone & set(monitor.view.members),
+                      rule="labs/8-failover/README.md, Task 13: removing failed "
+                      "members", what="node 2, a member, asks the monitor to remove "
+                      + " and ".join(map(str, sorted(gone))),
+                      hint="Every member must keep asking to remove a suspected or "
+                      "restarted member until a view excludes it, whether that is the "
+                      "primary or a backup. The other members may be unable to reach "
+                      "the monitor.")
         for one in dead:
             one.is_mute = False
         await c.sleep(300)      # node 2 hears their next lives
 
 
-@test("A dead backup is waited for until the monitor has let it go", part="C",
+@test("The primary waits for a dead backup until the monitor removes it", part="C",
       points=1, nodes=5, peers=[1, 3, 4, 5], config={"detect_ms": 1000},
       rule=LEAVING,
-      hint="It may be alive, and lead next: who knows whom the monitor hears?")
+      hint="Wait until a view excludes the backup. It may be alive and become the next "
+      "primary.")
 async def removal_last(c):
-    """Node 3 falls silent, and node 2 asks the monitor to remove it. The monitor takes
-    its time, and then tells nobody but who has asked. Then (in the simulated world) node 2
-    joins others, and stands at any place while any of them die."""
+    """Node 3 falls silent, and node 2 asks the monitor to remove it. The monitor is
+    slow, and reports the new view only in its reply to that request. Then, in the
+    simulator, node 2 joins other groups and takes each position in the view while
+    other members die."""
     three, *rest = await places(c, 3, 4, 5)
     monitor = await lead(c, three)
     monitor.idle = True
@@ -274,14 +289,16 @@ async def removal_last(c):
     await c.until(lambda: monitor.asked_to(False, THREE), rule=LEAVING,
                   what="node 2 asks the monitor to remove node 3")
     await outlast(c)
-    one.check_waits("node 3 is a member", rule=LEAVING)
+    one.check_waits("node 3 is still a member", rule=LEAVING)
     monitor.idle, monitor.is_brief, monitor.is_mute = False, True, True
     await c.until(lambda: one.done, rule="labs/8-failover/view.h, await_view_change: "
-                  "learns the view that it answers", what="the monitor has removed node 3 "
-                  "and told node 2, which had asked for it: then the client is answered",
-                  hint="Nobody else tells node 2 of that view.", limit_s=12)
+                  "the caller learns the view in the reply",
+                  what="the client gets its reply after the monitor tells node 2 that "
+                  "node 3 is removed",
+                  hint="Learn the view from the reply to Change. No other message "
+                  "carries it in this test.", limit_s=12)
     reply = await one.reply()
-    c.check(reply == 7, expected="then the answer: 7", observed=repr(reply))
+    c.check(reply == 7, expected="the request then returns 7", observed=repr(reply))
     if c.proxy.name == "sim":
         monitor.is_brief = monitor.is_mute = False
         three.me = Member(3, 2)

@@ -28,11 +28,10 @@ def _told(c: Any) -> List[Tuple[Any, View]]:
     return views_in([one for one, first in _alike(c) if one is first])
 
 
-@rule(source=_VIEWS, hint="The monitor's disk knows a view before anybody else "
-                          "does; and a change that has waited for another one is "
-                          "compared with what came of that.")
+@rule(source=_VIEWS, hint="Make a view durable before any node learns of it. A change "
+      "that waited for another change must be compared with the resulting view.")
 def one_view(c: Any) -> Optional[Breach]:
-    """A view's number stands for one list of members, for ever."""
+    """Each view number always has the same list of members."""
     known: Dict[int, Tuple[View, Any]] = {}
     for frame, view in _told(c):
         first, said = known.setdefault(view.number, (view, frame))
@@ -43,10 +42,11 @@ def one_view(c: Any) -> Optional[Breach]:
     return None
 
 
-@rule(source=_VIEWS, hint="Who was no member may lack what was answered.")
+@rule(source=_VIEWS, hint="A server that was not a member may lack requests that were "
+      "already answered.")
 def heirs(c: Any) -> Optional[Breach]:
-    """Views that follow each other differ by one member, and whoever leads was
-    a member before. The others keep their order."""
+    """Consecutive views differ by one member, and the new primary was a member of
+    the previous view. The other members keep their order."""
     views = {view.number: (view, frame) for frame, view in _told(c)}
     for number, (now, frame) in sorted(views.items()):
         then, before = views.get(number - 1, (None, None))
@@ -54,22 +54,23 @@ def heirs(c: Any) -> Optional[Breach]:
             continue
         if len(set(now.members) ^ set(then.members)) != 1 or \
                 not set(now.members[:1]) & set(then.members):
-            return Breach("one member comes or goes, and the primary was a "
-                          "member before", f"{now} follows {then}",
+            return Breach("one member is added or removed, and the primary was a "
+                          "member of the previous view", f"{now} follows {then}",
                           [before.n, frame.n])
         stay = [one for one in then.members[1:] if one in now.members[1:]]
         if [one for one in now.members[1:] if one in stay] != stay:
             return Breach("backups keep their order", f"{now} follows {then}",
-                          [before.n, frame.n], hint="Who comes stands last, who goes "
-                          "leaves no gap, and an accuser that leads leaves its place.")
+                          [before.n, frame.n], hint="Append a new member at the end, "
+                          "and close the gap when you remove one. If the primary is "
+                          "removed, move the requester to the front.")
     return None
 
 
-@rule(source=_VIEWS, hint="view_now() is read again for each heartbeat, and "
-                          "view_learn takes a higher number only.")
+@rule(source=_VIEWS, hint="Read view_now() again for each heartbeat, and accept only a "
+      "higher view number in view_learn.")
 def newest_told(c: Any) -> Optional[Breach]:
-    """Heartbeats, and their answers, tell in which life their sender is, and of the
-    newest view that it knows."""
+    """Heartbeats and their replies carry the sender's incarnation and the newest
+    view that it knows."""
     newest: Dict[Tuple[int, int], Tuple[View, Any]] = {}  # by node and life
     for frame, first in _alike(c) if c.proxy.name == "sim" else ():
         msg = first.msg if frame.method == Method.HEARTBEAT else None
@@ -78,26 +79,27 @@ def newest_told(c: Any) -> Optional[Breach]:
         life, lives = msg["life"], c.nodes[frame.frm].lives
         view = view_in(msg["view"])
         if not 1 <= life <= lives:
-            return Breach(f"node {frame.frm}, which was started {lives} times, tells "
-                          "its own life", f"it says that it lives its life {life}",
-                          [frame.n], frame.frm, hint="An answer has the life of who "
-                          "answers, as a request has that of who asks.")
+            return Breach(f"node {frame.frm}, which was started {lives} times, reports "
+                          "its own incarnation",
+                          f"it reports incarnation {life}",
+                          [frame.n], frame.frm,
+                          hint="A reply must carry the incarnation of the replying "
+                          "node, and not the one from the request.")
         known, said = newest.setdefault((frame.frm, life), (view, frame))
         if view.number > known.number:
             newest[frame.frm, life] = view, frame
         elif view.number < known.number and \
                 frame.time_us > said.time_us + _LATE_US:
-            return Breach(f"node {frame.frm}, which has told of {known}, tells of "
-                          "that or a newer one", f"it tells of {view}",
+            return Breach(f"node {frame.frm} has already sent {known}, so it sends "
+                          "that view or a newer one", f"it sent {view}",
                           [said.n, frame.n], frame.frm)
     return None
 
 
-@rule(source=_UPDATES, hint="Two backups that hold the same number may hold "
-                            "different things. When is the number given, and "
-                            "when are the bytes written?")
+@rule(source=_UPDATES, hint="Fix an update's content when you assign its number. "
+      "Otherwise two backups with the same number can have different states.")
 def one_update(c: Any) -> Optional[Breach]:
-    """Updates of one view with one number have equal contents."""
+    """Updates with the same view and number have the same content."""
     known: Dict[Tuple[bytes, int], Any] = {}
     for frame in c.frames:
         if frame.type != "REQUEST" or frame.method != Method.UPDATE \
@@ -108,16 +110,17 @@ def one_update(c: Any) -> Optional[Breach]:
         if (first.msg["is_state"], first.msg["content"]) != \
                 (msg["is_state"], msg["content"]):
             return Breach(f"update {msg['number']} has one content",
-                          f"frames {first.n} and {frame.n} bring different "
-                          "ones", [first.n, frame.n], frame.frm)
+                          f"frames {first.n} and {frame.n} carry different contents",
+                          [first.n, frame.n], frame.frm)
     return None
 
 
-@rule(source=_UPDATES, hint="A new primary goes on from the update that it has taken "
-                            "last. What else could held mean in the next view?")
+@rule(source=_UPDATES,
+      hint="A new primary must continue numbering from the last update that it "
+      "accepted, and set held only to an update that all members have acknowledged.")
 def rising(c: Any) -> Optional[Breach]:
-    """An update's number is above that of the one which its sender had before; and
-    what it says to be held is held by all members."""
+    """An update's number is higher than that of its sender's previous update, and
+    all members have the update that held names."""
     calls: Dict[Tuple[int, int], Tuple[Member, Tuple[int, int]]] = {}
     latest: Dict[Member, Tuple[int, int]] = {}    # view and number
     for frame in c.frames:
@@ -137,23 +140,24 @@ def rising(c: Any) -> Optional[Breach]:
         lacks = [one for one in view.members[1:] if frame.frm in c.nodes and
                  c.config["active"] and latest.get(one, stamp)[1] < frame.msg["held"]]
         if lacks:
-            return Breach("held is the number of an update that all members hold",
-                          f"it is {frame.msg['held']}, and {lacks[0]} has taken "
-                          f"none above {latest[lacks[0]][1]}", [frame.n],
+            return Breach("held is the number of an update that all members have",
+                          f"held is {frame.msg['held']}, but {lacks[0]} has accepted "
+                          f"no update above {latest[lacks[0]][1]}", [frame.n],
                           frame.frm)
         if stamp > former and number <= former[1] and frame.frm in c.nodes:
-            return Breach(f"{sender}, which had update {former[1]} of view {former[0]}, "
-                          "goes on with a higher number", f"update {number} of view "
-                          f"{view.number} follows", [frame.n], frame.frm)
+            return Breach(f"{sender} had update {former[1]} of view {former[0]}, so "
+                          "its next update has a higher number",
+                          f"it sent update {number} of view {view.number}",
+                          [frame.n], frame.frm)
         latest[sender] = max(stamp, former)
     return None
 
 
-@rule(source="labs/8-failover/view.h, await_view_beyond", hint="A wait for a condition "
-      "ends when something has changed. Was it this?")
+@rule(source="labs/8-failover/view.h, await_view_beyond", hint="Check the view number "
+      "again after each wait. A wakeup does not mean that the view is new enough.")
 def beyond(c: Any) -> Optional[Breach]:
-    """A View call is answered by a view above the caller's number, and a
-    Change by the current one."""
+    """A View call returns a view with a higher number than the caller's, and a
+    Change call returns the current view."""
     after: Dict[Tuple[int, int], int] = {}
     newest: Dict[int, View] = {}    # that a node has answered
     for frame in c.frames:
@@ -167,26 +171,30 @@ def beyond(c: Any) -> Optional[Breach]:
         view = view_in(msg["view"])
         told = newest[frame.frm] = max(view, newest.get(frame.frm, view))
         if view.number <= after.get(call, -1):
-            return Breach(f"a view above {after[call]}", str(view), [frame.n],
+            return Breach(f"the reply has a view number above {after[call]}",
+                          str(view), [frame.n],
                           frame.frm)
         if frame.method == Method.CHANGE and view.number < told.number \
                 and c.proxy.name == "sim":
-            return Breach(f"the current view: node {frame.frm} has told of "
-                          f"{told}", str(view), [frame.n], frame.frm,
-                          hint="The view may change while a request waits.")
+            return Breach(f"the reply has the current view; node {frame.frm} has "
+                          f"already reported {told}", str(view), [frame.n], frame.frm,
+                          hint="Read the view when you reply, because it can change "
+                          "while the request waits.")
     return None
 
 
-@rule(source="labs/8-failover/server.h, await_group_execute: RPC_TIMEOUT, after "
-      "GROUP_LIMIT_MS", hint="One attempt that fails says nothing of the next.")
+@rule(source="labs/8-failover/server.h, await_group_execute: returns RPC_TIMEOUT after "
+      "GROUP_LIMIT_MS",
+      hint="Keep retrying after a failed attempt until GROUP_LIMIT_MS has passed.")
 def patient(c: Any) -> Optional[Breach]:
-    """A client is told LOST when it was tried for five seconds, and no sooner."""
+    """A client gets LOST only after the front end has tried for five seconds."""
     for node in () if c.spec.clocks else c.nodes.values():
         for one in node.asked:
             lasted = (one.ended_s or one.began_s) - one.began_s
             if one.reply.startswith("error 'LOST") and lasted < _LIMIT_S:
-                return Breach(f"node {node.id} goes on asking the group for {one.text}",
-                              f"it says LOST after {lasted:.3f} s", node=node.id)
+                return Breach(f"node {node.id} keeps retrying {one.text} for five "
+                              "seconds",
+                              f"it returned LOST after {lasted:.3f} s", node=node.id)
     return None
 
 

@@ -6,7 +6,7 @@ from conclave import coroutines, test
 
 from .messages import Method
 from .words import (CALM, REFUSED, TOLD, VIEWS, Member, Monitor, View, around,
-                    changed, restart, view_in, view_of)
+                    changed, restart, view_in, view_of, with_allowed_order)
 
 TWO, THREE, FOUR = (Member(node, 1) for node in (2, 3, 4))
 
@@ -14,18 +14,24 @@ TWO, THREE, FOUR = (Member(node, 1) for node in (2, 3, 4))
 def expect(c, seen, number, *members, hint=None):
     """The monitor's answer is this view."""
     wanted = View(number, members)
-    c.check(seen == wanted, expected=f"the monitor answers {wanted}",
-            observed=f"it answers {seen}", node=1, hint=hint)
+    c.check(seen == wanted, expected=f"the monitor replies with {wanted}",
+            observed=f"it replied with {seen}", node=1, hint=hint)
 
 
-@test("A change is obeyed in the view that it is meant for, and in no other",
+@test("The monitor applies a change only in the view that it is meant for",
       part="B", points=2, nodes=4, peers=[2, 3, 4], config=CALM, rule=VIEWS,
-      hint="The monitor compares, then sets. What does a request mean that was "
-           "under way while the group has changed twice?")
+      hint="Compare `expected` with the current view number first. A request can be "
+      "delayed while the group changes several times.")
 async def compares(c):
-    """Servers come and go. Some changes are meant for a view that is over, or has not
-    come yet."""
+    """Servers are added and removed. Some changes are meant for an earlier or a
+    later view."""
     await draws(c, 1)
+
+
+def may_fail_notes(c):
+    """Whether the test may fail the monitor's disk writes. Only the simulator can,
+    and kit 1.1 did not say what the monitor must do then."""
+    return c.proxy.name == "sim" and c.kit_at_least("1.2")
 
 
 def any_request(c, view, nodes, lives):
@@ -61,52 +67,56 @@ async def draws(c, *lives):
         met.add(kind_of(view, asked, by, adds, who))
         with c.story.quiet():
             seen = await seats[by.id].change(asked, adds, who, by)
-        before, view = view, changed(view, asked, by, adds, who)
-        c.check(seen == view, node=1, observed=f"it answers {seen}",
+        before = view
+        view = with_allowed_order(c, changed(view, asked, by, adds, who), before, seen)
+        c.check(seen == view, node=1, observed=f"it replied with {seen}",
                 expected=f"in {before}, {by} asks to {'add' if adds else 'remove'} "
-                         f"{who}, meant for view {asked}: the monitor answers {view}")
+                f"{who} with expected view {asked}, and the monitor replies with "
+                f"{view}")
 
 
-@test("Who is no member changes nothing", part="B", points=2, nodes=4,
+@test("The monitor ignores changes from non-members", part="B", points=2, nodes=4,
       peers=[2, 3, 4], config=CALM, needs="compares", rule=VIEWS,
-      hint="A member is a node in one of its lives.", about="heirs")
+      hint="Compare both the node ID and the incarnation with the view's members.",
+      about="heirs")
 async def members_only(c):
-    """Strangers, and members in earlier and later lives, ask for changes that a
-    member may ask for."""
+    """Non-members, and earlier and later incarnations of members, request changes
+    that only a member may request."""
     await draws(c, 1, 2, 5)
 
 
-@test("A primary that is accused is followed by its accuser", part="B",
+@test("A member that removes the primary becomes the new primary", part="B",
       points=1, nodes=7, peers=[2, 3, 4, 5, 6, 7], config=CALM,
       needs="compares", rule=VIEWS,
-      hint="The accuser has just shown that it lives. The others keep their "
-           "order.")
+      hint="Move the requester to the front, because it is known to be alive. The "
+      "other members keep their order.")
 async def accuser_leads(c):
-    """Six servers come, and accuse each other: of so many the order is seen."""
+    """Six servers join and remove each other, which is enough to reveal changes in
+    their order."""
     await draws(c, 1)
 
 
-@test("The last member stays, and its next life does not take its place",
+@test("The last member is never removed or replaced by its next incarnation",
       part="B", points=1, nodes=3, peers=[2, 3], config=CALM,
       needs="members_only", rule=VIEWS,
-      hint="Only that member ever had the state. Nobody can bring it back; a "
-           "group that begins anew would lie about it.", about="heirs")
+      hint="Only that member had the state, and it cannot be recovered. Starting a new "
+      "group would hide the data loss.", about="heirs")
 async def last_stays(c):
-    """Two servers, in several lives, ask to add and to remove each other and
+    """Several incarnations of two servers ask to add and remove each other and
     themselves."""
     await draws(c, 1, 2)
 
 
-@test("A view that was told outlives the monitor's power", part="B", points=3,
+@test("A published view survives a power failure of the monitor", part="B", points=3,
       nodes=3, peers=[2, 3], config=dict(CALM, store_sync_ms=50),
       needs="compares", rule=VIEWS, about="one_view",
-      hint="Two lists of members under one number are two groups, each with a "
-           "primary. When may anybody hear of a view?")
+      hint="Publish a view only after await_note has succeeded. Two member lists with "
+      "one number would be two groups, each with a primary.")
 async def remembers(c):
-    """Each time that a subscriber has heard of a view, the monitor's power
-    fails. Its disk is slow. In the simulated world it refuses a sync as the monitor
-    starts, and then a view. Several changes come at once, again and again. At last one
-    comes while the monitor starts."""
+    """The monitor has a slow disk, and loses power each time a subscriber learns of
+    a view. In the simulator, a sync fails during startup, and another while a view
+    is written. Then several changes arrive concurrently, many times. Finally, a
+    change arrives during startup."""
     two, three = await around(c, 1, 2, 3)
     members = ()
     for number, (adds, who) in enumerate(
@@ -117,30 +127,33 @@ async def remembers(c):
                        id=who.id, life=who.life)
         msg = await three.answer_to(waits)
         expect(c, view_in(msg["view"]), number + 1, *members)
-        refuses = number == 3 and c.proxy.name == "sim"
+        refuses = number == 3 and may_fail_notes(c)
         if refuses:
             await c.disk.set(1, fail_at=1)
         await restart(c, 1, two, three)
         msg = await two.outcome_of(await two.send(Method.VIEW, after=number))
-        c.check(msg["outcome"] == 0, node=1, observed="it knows of none above view "
-                f"{number}", expected=f"node 1 knows view {number + 1}, of which it had "
-                "told node 3 before its power failed" + ", though its disk refuses a "
-                "sync as it starts" * refuses,
-                hint="What was noted is there, whatever the disk takes now." if refuses
+        c.check(msg["outcome"] == 0, node=1,
+                observed=f"it knows no view above {number}",
+                expected=f"node 1 still knows view {number + 1}, which it sent to node "
+                "3 before the power failure" + ", even though a sync fails during "
+                "startup" * refuses,
+                hint="noted() returns the stored view, even if the disk now rejects "
+                "writes." if refuses
                 else None)
         expect(c, view_in(msg["view"]), number + 1, *members)
-    if c.proxy.name == "sim":
+    if may_fail_notes(c):
         await c.disk.set(1, fail_at=1)
         await three.send(Method.VIEW, after=4)
         msg = await two.outcome_of(await accuse(two, THREE))
         told = view_in((await two.ask(Method.VIEW, after=3))["view"])
         if msg["outcome"] == 0:
             expect(c, view_in(msg["view"]), told.number, *told.members,
-                   hint="The note has failed: there is no next view.")
+                   hint="If await_note fails, keep the old view.")
         await restart(c, 1, two, three)
         now = view_in((await two.ask(Method.VIEW, after=3))["view"])
-        c.check(told == now, expected=f"{told}, which was told when the note had "
-                "failed, is there after a restart", observed=f"{now} is", node=1)
+        c.check(told == now, expected=f"{told}, which the monitor reported after the "
+                "failed write, is still the view after a restart",
+                observed=f"the view is {now}", node=1)
     for turn in range(36 if c.proxy.name == "sim" else 2):
         await crowd(c, turn, two, three)
     await while_it_starts(c, two, three)
@@ -151,13 +164,14 @@ async def while_it_starts(c, two, three):
     view = view_in((await two.ask(Method.VIEW, after=0))["view"])
     await c.restart(1)
     early = await three.peer.dial(1)
-    c.note("node 3 asks to be the first member, again and again")
+    c.note("node 3 repeatedly asks to be the first member")
     for call in range(1, 11):
         await early.request(Method.CHANGE, call, expected=0, by=1, adds=True, id=3, life=1)
         await c.sleep(20)
     await restart(c, 1, two, three)
     expect(c, view_in((await two.ask(Method.VIEW, after=0))["view"]), view.number,
-           *view.members, hint="Requests may come whenever view_start suspends.")
+           *view.members, hint="Load the stored view before you serve requests. They "
+           "can arrive whenever view_start suspends.")
 
 
 async def crowd(c, turn, *seats):
@@ -166,7 +180,7 @@ async def crowd(c, turn, *seats):
     alone is obeyed."""
     is_sim = c.proxy.name == "sim"
     view = view_in((await seats[0].ask(Method.VIEW, after=0))["view"])
-    if is_sim and turn % 2:
+    if may_fail_notes(c) and turn % 2:
         await c.disk.set(1, fail_at=1)
     calls, may_follow = [], {view}
     for place in range(4):
@@ -175,8 +189,8 @@ async def crowd(c, turn, *seats):
         call = await seat.send(Method.CHANGE, expected=view.number, by=seat.me.life,
                                id=who.id, life=who.life, adds=who not in view.members)
         gives_up = place == turn // 2 % 4 - 1
-        c.note(f"{seat.me} asks to {'remove' if who in view.members else 'add'} {who}, "
-               f"meant for {view}" + ", and gives up soon" * gives_up)
+        c.note(f"{seat.me} asks to {'remove' if who in view.members else 'add'} {who} "
+               f"in {view}" + ", and soon cancels the request" * gives_up)
         await c.sleep(c.rng.randint(1, 10))
         if gives_up:
             await seat.ask_on.send("CANCEL", call_id=call)
@@ -185,10 +199,11 @@ async def crowd(c, turn, *seats):
     replies = [await seat.outcome_of(call) for seat, call in calls]
     told = {view_in(msg["view"]) for msg in replies if msg["outcome"] == 0}
     failed = sum(msg["outcome"] != 0 for msg in replies)
-    c.check(failed <= 1, node=1, observed=f"{failed} changes were answered by an error",
-            expected="who has waited for a note is answered, also if that has failed",
-            hint="A disk that refuses a note ends that change alone. Who waits for its "
-                 "turn is woken, and compares with the view as it is.")
+    c.check(failed <= 1, node=1, observed=f"{failed} changes returned an error",
+            expected="a change that waited for another change's disk write gets a "
+            "normal reply, even if that write failed",
+            hint="A failed await_note affects only its own change. Wake the waiting "
+            "changes, and compare each with the current view.")
     await c.sleep(300)      # the notes of those who have given up are written
     if is_sim:
         await c.disk.set(1, fail_at=0)
@@ -196,14 +211,17 @@ async def crowd(c, turn, *seats):
         await restart(c, 1, *seats)
     now = view_in((await seats[0].ask(Method.VIEW, after=0))["view"])
     c.check(told - {view} <= {now} <= may_follow, node=1,
-            expected=f"one view {view.number + 1}, in all answers and after a restart",
+            expected="all replies, and the monitor after a restart, agree on view "
+            f"{view.number + 1}",
             observed=" and ".join(sorted(map(str, told - {view} | {now}))),
-            hint="One note is written at a time, whoever gives up waiting meanwhile.")
+            hint="Write only one note at a time, even if a waiting request is "
+            "cancelled.")
     seat, who = any_change(c, now, seats)
     change = now.number, who not in now.members, who
     after = changed(now, now.number, seat.me, *change[1:])
     expect(c, await seat.change(*change), after.number, *after.members,
-           hint="A note has failed, or somebody has given up. What waits for it still?")
+           hint="A note failed or a request was cancelled. Check that this leaves no "
+           "later change blocked.")
 
 
 def any_change(c, view, seats):
@@ -221,15 +239,15 @@ async def accuse(seat, other):
                            id=other.id, life=1)
 
 
-@test("A subscriber is answered by the next view, at once", part="B", points=1,
+@test("A View call returns as soon as there is a newer view", part="B", points=1,
       nodes=4, peers=[2, 3, 4], config=CALM, needs="compares",
       rule="labs/8-failover/view.h, await_view_beyond",
-      hint="A View call waits in its handler. Its token ends the wait when the "
-           "caller gives up.")
+      hint="Wait in the View handler until the view is new enough. The request's "
+      "cancel token ends the wait if the caller gives up.")
 async def subscribers(c):
-    """Node 3 asks for the view after the present one, and for the one after
-    that: two changes answer it. Node 4 asks for the first and for ninety-nine
-    later ones, and gives up each time; then for the one after 0, which is long over."""
+    """Node 3 waits for each of the next two views, and two changes create them.
+    Node 4 sends a hundred View calls and cancels each one. It then asks for a view
+    after 0, which already exists."""
     two, three, four = await around(c, 1, 2, 3, 4)
     await two.change(0, True, TWO)
     waits = await three.send(Method.VIEW, after=1, budget_ms=100_000)
@@ -245,7 +263,7 @@ async def subscribers(c):
     async def is_tidy() -> bool:
         return await coroutines(c, 1) <= before + 10
 
-    await c.until(is_tidy, what="what was cancelled leaves no coroutine")
+    await c.until(is_tidy, what="cancelled View calls leave no coroutines behind")
     # Node 99 is in no configuration: get_change returns BAD_BYTES.
     await two.outcome_of(await two.send(Method.CHANGE, expected=1, by=TWO.life, adds=True,
                                         id=99, life=1))
@@ -255,13 +273,13 @@ async def subscribers(c):
     begun = c.now_ms()
     msg = await four.outcome_of(await four.send(Method.VIEW, after=0))
     c.check(msg["outcome"] == 0 and (c.now_ms() - begun < 1000 or c.proxy.name != "sim"),
-            node=1, observed="it is not, until the caller gives up",
-            expected="a View call after 0 is answered by view 2 at once: who has missed a "
-                     "view waits for none", hint="Any higher number will do.")
+            node=1, observed="it did not return promptly",
+            expected="a View call with after = 0 returns view 2 immediately",
+            hint="Reply with any view whose number is higher than `after`.")
     expect(c, view_in(msg["view"]), 2, TWO, THREE)
     await two.change(2, False, THREE)
     expect(c, view_in((await three.answer_to(ahead))["view"]), 3, TWO,
-           hint="Who asks for a view after 2 waits on when view 2 comes.")
+           hint="A call with after = 2 must keep waiting when view 2 is created.")
 
 
 class Source(Monitor):
@@ -281,17 +299,19 @@ class Source(Monitor):
             await self.hang_up()
 
 
-@test("A subscription outlasts silence, errors and broken streams", part="B", points=1,
+@test("A subscription survives silence, errors and broken connections",
+      part="B", points=1,
       nodes=3, peers=[1, 3], config=CALM, worlds=("sim",),
-      rule="labs/8-failover/view.h, view_start: subscribes to the monitor's views",
-      hint="A View call that has ended is made anew, whatever has ended it.")
+      rule="labs/8-failover/view.h, view_start: a server subscribes to the monitor's "
+      "views",
+      hint="Send a new View call whenever the previous one ends, for any reason.")
 async def subscribes(c):
-    """Node 2 hears of views by its View calls alone. Between two of them its calls fail,
-    or there is nothing new for twenty seconds. Then heartbeats tell of views."""
+    """Node 2 can learn views only from its View calls. Between views, its calls
+    fail, or nothing changes for twenty seconds. Then heartbeats carry new views."""
     monitor = Source(c)
     await monitor.sit()
     monitor.begin()
-    for life, trouble in enumerate(("is refused", "breaks its stream", "", ""), 1):
+    for life, trouble in enumerate(("is refused", "breaks its connection", "", ""), 1):
         monitor.troubles = [trouble] * 2 if trouble else []
         monitor.view = View(monitor.view.number + 1, ())    # nobody hears of that one
         view = await monitor.set(Member(3, life))
@@ -299,7 +319,7 @@ async def subscribes(c):
         async def is_known():
             return await view_of(c, 2) == view
 
-        await c.until(is_known, what=f"node 2 hears of {view}")
+        await c.until(is_known, what=f"node 2 learns {view}")
         if trouble:
             c.note(f"node 2's next View call {trouble}, and so does the one after it")
             await c.until(lambda: not monitor.troubles, what="node 2 makes two View calls")
@@ -309,9 +329,10 @@ async def subscribes(c):
         view = View(view.number + 2, (Member(3, life),))
         msg = await monitor.ask(Method.HEARTBEAT, life=life, view=view.span())
         c.check(await view_of(c, 2) == view, rule=TOLD, node=2,
-                expected=f"node 2 hears of {view} from node 1's life {life}",
-                observed=f"it answers {view_in(msg['view'])}",
-                hint="Who tells of a view does not matter, not even if that life is over.")
+                expected=f"node 2 learns {view} from incarnation {life} of node 1",
+                observed=f"it replied with {view_in(msg['view'])}",
+                hint="Learn a newer view from any message, even one from an earlier "
+                "incarnation.")
 
 
 async def all_members(c, after=0):
@@ -323,16 +344,18 @@ async def all_members(c, after=0):
         return view.number if is_whole else 0
 
     with c.story.quiet():
-        return await c.until(found, what="all know one view, of three members"
-                             + (f", after view {after}" if after else ""))
+        return await c.until(found,
+                             what="all nodes know the same view with three members"
+                             + (f", later than view {after}" if after else ""))
 
 
-@test("Who has lost the monitor hears of views from others", part="B", points=1,
+@test("A server that cannot reach the monitor learns views from its peers",
+      part="B", points=1,
       nodes=4, start=False, rule=TOLD,
-      hint="Views travel with heartbeats and their answers.")
+      hint="Learn the views in heartbeats and in their replies.")
 async def hearsay(c):
-    """Node 4 and the monitor are cut off from each other from the start. When all
-    three servers are members, one is killed and comes back."""
+    """Node 4 is partitioned from the monitor from the start. When all three servers
+    are members, one of them is killed and restarted."""
     await c.cut(1, 4)
     await c.start()
     first = await all_members(c)

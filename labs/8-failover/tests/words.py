@@ -17,19 +17,21 @@ REFUSED, FAILED = -5, -6   # outcomes of calls: docs/protocol.md, Frames
 # Nobody is suspected while the test plays the others.
 CALM = {"detect_ms": HOUR_MS}
 
-COMPLETE = ("labs/8-failover/detector.h: who is dead is suspected in the end, "
-            "and stays so")
-ACCURATE = ("labs/8-failover/detector.h: from some time on, nobody who lives "
-            "is suspected")
+COMPLETE = ("labs/8-failover/detector.h: a dead node is eventually suspected, and "
+            "stays suspected")
+ACCURATE = ("labs/8-failover/detector.h: eventually, no live node is suspected")
 LIVES = "labs/8-failover/detector.h, detector_life"
-VIEWS = "labs/8-failover/view.h: which changes the monitor obeys"
-TOLD = "labs/8-failover/view.h: whoever tells of a view, a higher number wins"
-HELD = ("labs/8-failover/server.h: an answer leaves when every member holds a "
-        "checkpoint that covers it")
-ORDER = "labs/8-failover/README.md, Part C: checkpoints in their order"
-ONCE = "labs/8-failover/server.h, await_group_execute: executed once"
-JOINING = "labs/8-failover/README.md, Part C: adding counts early"
-LEAVING = "labs/8-failover/README.md, Part C: removing counts late"
+VIEWS = ("labs/8-failover/view.h: the conditions under which the monitor applies a "
+         "change")
+TOLD = ("labs/8-failover/view.h: the view with the higher number wins, regardless of "
+        "its sender")
+HELD = ("labs/8-failover/server.h: a reply is sent only when every member has an "
+        "update that covers it")
+ORDER = "labs/8-failover/README.md, Part C: backups apply updates in order"
+ONCE = "labs/8-failover/server.h, await_group_execute: a command executes once"
+JOINING = ("labs/8-failover/README.md, Task 12: a joining server counts before the "
+           "monitor adds it")
+LEAVING = "labs/8-failover/README.md, Task 13: a member counts until a view excludes it"
 
 
 def changed(view: View, expected: int, by: Member, adds: bool, who: Member
@@ -51,6 +53,16 @@ def changed(view: View, expected: int, by: Member, adds: bool, who: Member
     return View(number + 1, rest)
 
 
+def with_allowed_order(c: Any, wanted: View, before: View, seen: View) -> View:
+    """The view to expect. Kit 1.1 did not say that a new member comes last, so for
+    that kit it may take any position after the primary."""
+    others = tuple(one for one in seen.members if one in before.members)
+    is_allowed = not c.kit_at_least("1.2") and others == before.members \
+        and (seen.number, seen.members[:1]) == (wanted.number, wanted.members[:1]) \
+        and sorted(seen.members) == sorted(wanted.members)
+    return seen if is_allowed else wanted
+
+
 # ---- What nodes say of themselves ------------------------------------------
 
 async def view_of(c: Any, node: int) -> View:
@@ -64,7 +76,7 @@ async def until_known(c: Any, view: View) -> None:
     async def is_known() -> bool:
         return await view_of(c, 2) == view
 
-    await c.until(is_known, what=f"node 2 hears of {view}", rule=TOLD)
+    await c.until(is_known, what=f"node 2 learns {view}", rule=TOLD)
 
 
 async def until_group(c: Any, count: int) -> View:
@@ -107,11 +119,11 @@ async def says(c: Any, node: int, wanted: Any, *words: Any,
     """A command, which must be answered so."""
     reply = await c.cmd(node, *words)
     if isinstance(reply, RespError) and str(reply).startswith("OLDSEQUENCE"):
-        hint = "OLDSEQUENCE is what RPC_FAILED becomes: it is for a client that has " \
-               "been answered a later request, and for nobody else."
+        hint = ("RPC_FAILED reaches the client as OLDSEQUENCE. Return it only if a "
+                "later request of that client already has its reply.")
     c.check(not isinstance(reply, RespError) and reply == wanted, node=node,
-            expected=f"{' '.join(map(str, words))[:60]} is answered by {wanted!r}",
-            observed=f"node {node} answered {reply!r}", rule=rule, hint=hint)
+            expected=f"{' '.join(map(str, words))[:60]} returns {wanted!r}",
+            observed=f"node {node} returned {reply!r}", rule=rule, hint=hint)
 
 
 # ---- Seats -----------------------------------------------------------------
@@ -204,9 +216,9 @@ class Place(Seat):
                              view=view.span())
         known = view_in(msg["view"])
         self.c.check(known.number >= view.number, rule=TOLD, node=self.node,
-                     expected=f"node {self.node} has heard of {view}",
-                     observed=f"it answers {known}")
-        self.c.note(f"node {self.id} tells of {view}")
+                     expected=f"node {self.node} learns {view}",
+                     observed=f"it replied with {known}")
+        self.c.note(f"node {self.id} announces {view}")
 
     async def change(self, expected: int, adds: bool, who: Member,
                      by: Optional[Member] = None) -> View:
@@ -215,8 +227,8 @@ class Place(Seat):
         msg = await self.ask(Method.CHANGE, expected=expected, by=caller.life,
                              adds=adds, id=who.id, life=who.life)
         view = view_in(msg["view"])
-        self.c.note(f"{caller} asks to {'add' if adds else 'remove'} {who}, "
-                    f"meant for view {expected}: {view}")
+        self.c.note(f"{caller} asks to {'add' if adds else 'remove'} {who} with "
+                    f"expected view {expected}; the reply is {view}")
         return view
 
     async def join(self, monitor: "Monitor") -> None:
@@ -248,8 +260,8 @@ class Place(Seat):
         for frame in reversed(self.updates):
             if frame.msg["is_state"] == is_state:
                 return frame.msg
-        raise Failure("a view's first update is a state, and the next ones, if "
-                      "active is 1, are requests", "no "
+        raise Failure("the first update of a view carries the state, and with active 1 "
+                      "the following ones carry requests", "no "
                       f"{'state' if is_state else 'request'} was sent",
                       rule=ORDER, node=self.node)
 
@@ -292,7 +304,7 @@ class Monitor(Place):
     async def set(self, *members: Member) -> View:
         """The next view."""
         self.view = View(self.view.number + 1, members)
-        self.c.note(f"the monitor makes {self.view}")
+        self.c.note(f"the monitor creates {self.view}")
         await self.show()
         return self.view
 
@@ -329,8 +341,9 @@ async def lead(c: Any, *backups: Place) -> Monitor:
     (monitor,) = await around(c, 2, 1)
     me = Member(2, c.nodes[2].lives)
     await c.until(lambda: me in monitor.view.members, rule=VIEWS,
-                  what="node 2 asks the monitor to be the first member",
-                  hint="await_view_change(0, true, member_self())")
+                  what="node 2 asks the monitor to add it as the first member",
+                  hint="The first server must call await_view_change(0, true, "
+                  "member_self()).")
     for one in backups:
         await one.join(monitor)
     return monitor
@@ -359,15 +372,15 @@ class Request:
     async def reply(self) -> Any:
         with self.c.story.quiet():
             await self.c.until(lambda: self.done, rule=ONCE,
-                               what="the request is answered in the end")
+                               what="the request eventually gets its reply")
         assert self._task is not None
         return self._task.result()
 
     def check_waits(self, why: str, hint: Optional[str] = None,
                     rule: str = HELD) -> None:
         """It must not have been answered yet."""
-        self.c.check(not self.done, expected=f"no answer yet: {why}",
-                     observed="the client has its answer", node=2, rule=rule,
+        self.c.check(not self.done, expected=f"the client has no reply yet: {why}",
+                     observed="the client already has its reply", node=2, rule=rule,
                      hint=hint)
 
 

@@ -14,10 +14,10 @@ from . import (log, leader, below, drawn, cluster,
 
 LAB = Lab(
     title="Elective: Membership", hours="9-13",
-    parts={"A": "who has a vote is a function of the log",
-           "B": "a leader changes it, one voter at a time",
-           "C": "newcomers and leavers, in clusters",
-           "D": "members change while everything breaks"},
+    parts={"A": "the current voters, derived from the log",
+           "B": "a leader adds or removes one voter at a time",
+           "C": "nodes join and leave running clusters",
+           "D": "membership changes under faults"},
     elective=True, replaces=("confirmed",))  # as in lab 6, whose leases its nodes have
 
 # In the order of the parts.

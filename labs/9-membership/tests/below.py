@@ -28,8 +28,8 @@ def sides(seats: Seats, who: Set[int]
 
 def told(some: Seats, who: Set[int]) -> str:
     """For a report."""
-    return (f"nodes {[1, *sorted(one.id for one in some)]} say yes, and the "
-            f"voters are {sorted(who)}")
+    return (f"nodes {[1, *sorted((one.id for one in some))]} agree, and the voters are "
+            f"{sorted(who)}")
 
 
 async def elects(c: Any, seats: Seats, who: Set[int]) -> None:
@@ -42,8 +42,9 @@ async def elects(c: Any, seats: Seats, who: Set[int]) -> None:
     await stands_in_vain(c, seats, told(few, who), COUNTS)
     term = TERM + seats[0].term
     msg = await seats[-1].ask_vote(term, 1000, term - 1)
-    c.check(msg["granted"], expected="node 1 votes for node 4, whoever has a "
-            "vote", observed="it refuses", node=1)
+    c.check(msg["granted"],
+            expected="node 1 grants its vote to node 4, regardless of who is a voter",
+            observed="it refused", node=1)
     for one in seats:
         one.votes = one in enough
     await is_elected(c, seats, told(enough, who), COUNTS)
@@ -61,8 +62,8 @@ async def is_not_done(c: Any, why: str, *words: Any) -> None:
     asked = asyncio.ensure_future(c.cmd(1, *words, timeout_s=50))
     done, _ = await asyncio.wait({asked}, timeout=0.3)
     c.check(not done or isinstance(asked.result(), RespError), node=1,
-            expected=f"{' '.join(map(str, words))} is not done: only {why}",
-            observed="it is done")
+            expected=f"{' '.join(map(str, words))} does not succeed: only {why}",
+            observed="it succeeded")
 
 
 async def is_written(c: Any) -> bool:
@@ -81,7 +82,7 @@ async def serves(c: Any, seats: Seats, who: Set[int]) -> None:
     await is_not_done(c, told(few, who), "SET", "x", "1")
     await only(c, seats, enough)
     await c.until(lambda: is_written(c), limit_s=5,
-                  what=f"a SET is done: {told(enough, who)}")
+                  what=f"a SET succeeds: {told(enough, who)}")
     await c.sleep(200)
     since, began_ms = len(seats[0].appends), c.now_ms()
     with c.story.quiet():
@@ -89,9 +90,9 @@ async def serves(c: Any, seats: Seats, who: Set[int]) -> None:
             await c.cmd(1, "GET", "x", timeout_s=5)
     sent = len(seats[0].appends) - since
     c.check(sent <= 2 + (c.now_ms() - began_ms) / c.config["heartbeat_ms"],
-            expected="the lease holds, and reads cost no message: "
+            expected="the lease holds, so reads send no messages: "
             + told(enough, who), node=1,
-            observed=f"20 reads cost {sent} AppendEntries to node 2")
+            observed=f"20 reads sent {sent} AppendEntries to node 2")
     for one in seats:
         await one.release()
 
@@ -103,8 +104,8 @@ async def spare_waits(c: Any) -> None:
     await c.kill(5)
     c.check(not any(one.frm == 5 and one.type == "REQUEST" and
                     one.method == Method.REQUEST_VOTE for one in c.frames),
-            expected="node 5, which has no vote, does not stand for election",
-            observed="it asks for votes", node=5)
+            expected="node 5, which is not a voter, starts no election",
+            observed="it requested votes", node=5)
 
 
 async def leaves(c: Any, seats: Seats) -> None:
@@ -117,17 +118,17 @@ async def leaves(c: Any, seats: Seats) -> None:
     await elects(c, seats, {2, 3})
 
 
-@test("The stages below count the voters, and nobody else", part="B", points=3,
+@test("Your earlier labs count only the voters", part="B", points=3,
       ids=sorted(ALL), peers=[2, 3, 4], spares=[5], config=EAGER,
       worlds=("sim",), rule=COUNTS,
       behind=("in_force_at_once", "own_vote", "spare_is_quiet", "new_majority",
               "removes_itself"),
-      hint="Labs 2, 3 and 6 ask members_voters() each time they count, and "
-           "count their own node only if it is one of them.")
+      hint="Labs 2, 3 and 6 must call members_voters() every time they count, and "
+      "count their own node only if it is a voter.")
 async def stages_below(c: Any) -> None:
-    """A spare runs alone. Node 1 is elected, commits and reads: among four
-    voters, among five, among three, and while it removes itself. Each time one
-    answer too few does not do, and enough do."""
+    """A spare node runs alone. Then node 1 is elected, commits and reads with four,
+    five and three voters, and while it removes itself. Each operation must fail
+    with one reply too few, and succeed with just enough."""
     seats = await voters(c, 2, 3, 4)
     await c.link(3, 1, delay_ms=5)      # its refusal comes after others' votes
     with own_stages():

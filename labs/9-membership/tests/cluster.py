@@ -14,10 +14,12 @@ from .words import (EAGER, IN_FORCE, KEPT, MAY_LEAD, ROUNDS, TERM, Change,
                     change, hold, led, members)
 
 
-@test("Three nodes become two others", part="C", points=2, ids=[1, 2, 3, 4, 15],
+@test("Three nodes are replaced by two others",
+      part="C", points=2, ids=[1, 2, 3, 4, 15],
       spares=[4, 15], config=BRISK, about="one-change", rule=IN_FORCE)
 async def grows(c):
-    """Under load two nodes join at once; then the first three are removed, and killed."""
+    """Two nodes join concurrently while clients run. Then the three original nodes
+    are removed and killed."""
     clients = Clients(c, 3)
     for node in (4, 15):
         await c.start(node)
@@ -26,20 +28,22 @@ async def grows(c):
         await change(c, "REMOVE", node)
         await c.kill(node)
     before = clients.done
-    await c.until(lambda: clients.done > before + 20, what="nodes 4 and 15 serve")
+    await c.until(lambda: clients.done > before + 20,
+                  what="nodes 4 and 15 serve clients")
     await clients.stop()
     found = await members(c, 4)
     c.check(found == [4, 15], expected="the voters are 4 and 15",
             observed=str(found), rule=IN_FORCE)
 
 
-@test("A newcomer counts when it keeps up", part="C", points=2, ids=[1, 2, 3, 4],
+@test("A new node gets a vote only after it catches up",
+      part="C", points=2, ids=[1, 2, 3, 4],
       spares=[4], config=BRISK, rule=ROUNDS,
-      hint="With four voters, one dead and one not there, nothing is committed "
-           "any more: neither a write nor the newcomer's removal.")
+      hint="Wait for the new node to catch up first. If two of four voters are down, "
+      "nothing can commit, not even the new node's removal.")
 async def keeps_up_first(c):
-    """Node 3 is dead, and node 4, which does not run, is to be added. Writes go
-    on. At last node 3 is removed, and is to be added again."""
+    """Node 3 is dead, and a client asks to add node 4, which is not running. Writes
+    must continue. Finally, node 3 is removed, and a client asks to add it again."""
     await c.kv.client().set("x", "before")
     await c.kill(3)
     kv = c.kv.client([1, 2])
@@ -56,20 +60,22 @@ async def keeps_up_first(c):
     await change(c, "REMOVE", 3, among=[1, 2, 4])       # long dead
     await kv.run("SET", "x", "at last", limit_s=10)
     reply = await kv.ask(kv.found, "MEMBER", "ADD", 3, timeout_s=50)
-    c.check(reply != b"OK", expected="node 3, which is dead, does not get its vote "
-            "back", observed="MEMBER ADD 3 is answered by OK")
+    c.check(reply != b"OK",
+            expected="node 3, which is dead, does not become a voter again",
+            observed="MEMBER ADD 3 returned OK")
 
 
-@test("A newcomer has ten rounds to keep up", part="C", points=2,
+@test("A new node gets ten rounds to catch up", part="C", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=ROUNDS,
-      hint="A round that took no longer than election_min_ms is good enough: one "
-           "of ten, and not the first that ends.")
+      hint="Run up to ten rounds, and accept the node as soon as one round takes no "
+      "longer than election_min_ms.")
 async def ten_rounds(c):
-    """Writes go on. Node 4 is two shortest election timeouts behind for a while,
-    and then half of one; removed again, two of them; and then it dies on the way. At
-    last it alone stores three writes that the next leader's log has not; it is silent,
-    then stores nothing more, and then all."""
+    """Writes run continuously. Node 4 lags by twice election_min_ms for a while,
+    and then by half of it. After it is removed, it lags by twice that time again,
+    and then dies while catching up. Finally, only node 4 stores three writes that
+    the next leader's log lacks. It is then silent, then replies without storing
+    anything, and then stores everything."""
     async def write() -> None:
         while True:
             await c.cmd(1, "SET", "x", "1")
@@ -88,9 +94,9 @@ async def ten_rounds(c):
     await c.sleep(2500)         # a few long rounds
     tasks.pop().cancel()
     tasks.append(asyncio.ensure_future(lag(0.5, 1)))
-    await joins.says(b"OK", ROUNDS, "its rounds are short by now", hint=(
-        "A round lasts until node 4 has stored all that the log held when that "
-        "round began, whatever has come since. One short round will do."))
+    await joins.says(b"OK", ROUNDS, "node 4's rounds are now short", hint=(
+        "A round ends when node 4 has stored the entries that were in the log when "
+        "that round started; ignore later ones. One short round is enough."))
     tasks.pop().cancel()
     await Change(c, "REMOVE", 4).says(b"OK")
     tasks.append(asyncio.ensure_future(lag(2, 15)))
@@ -99,28 +105,34 @@ async def ten_rounds(c):
     for task in tasks:
         task.cancel()
     joins = Change(c, "ADD", 4)
-    await joins.waits("node 4 answers, and lacks some writes", ROUNDS)
+    await joins.waits("node 4 replies but lacks some writes", ROUNDS)
     four.holding = True
-    await joins.says("-SLOW", ROUNDS, "node 4 has died on the way", hint=(
-        "It has answered this leader before. Since when is it silent?"))
+    await joins.says("-SLOW", ROUNDS, "node 4 died while catching up", hint=(
+        "A node can fall silent after it has replied to this leader. Track how long it "
+        "has been silent."))
     await four.release()
     await loses_what_four_has(c, two, three, four)
     await c.link(4, 1, delay_ms=40)     # its refusal is its last word for a while
     joins = Change(c, "ADD", 4)
-    for _ in range(2):
-        await joins.waits("node 4 has stored nothing of this leader's term", ROUNDS)
-        await four.release()
+    await asyncio.wait({joins.task}, timeout=0.6)
+    await four.release()
+    if joins.task.done():   # the assignment does not say how soon a node is silent
+        await joins.says("-SLOW", ROUNDS,
+                         "node 4 is silent, and has stored nothing in this term")
+        await c.sleep(200)
+        joins = Change(c, "ADD", 4)
+    await joins.waits("node 4 has stored nothing in this leader's term", ROUNDS)
     await c.heal()
     four.most = None
-    await joins.says(b"OK", ROUNDS, "its second round is short", hint=(
-        "Ten rounds are those of one attempt, and the one before has used up its own."))
+    await joins.says(b"OK", ROUNDS, "node 4's second round is short", hint=(
+        "Count the rounds separately for each MEMBER ADD."))
 
 
 async def loses_what_four_has(c, two, three, four):
     """Node 1 leads once more, with a shorter log than node 4, which is silent."""
     four.most = None
     await c.until(lambda: len(two.log) == len(three.log) == len(four.log),
-                  what="all hold the same")
+                  what="all followers have the same log")
     hold(two, three)
     last = len(two.log)
     for _ in range(3):
@@ -131,15 +143,16 @@ async def loses_what_four_has(c, two, three, four):
     two.most = three.most = None
     await leads(c, two, three, above_term=TERM)
     await c.until(lambda: two.told_commit() >= last + 2,
-                  what="its first entry is committed")
+                  what="node 1 commits its first entry")
 
 
-@test("Of two nodes the leader leaves, and the other serves", part="C", points=2,
+@test("If the leader of two nodes removes itself, the other node serves",
+      part="C", points=2,
       ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE,
-      hint="The one that is left may never hear that the removal is committed. It "
-           "has it in its log.")
+      hint="Use the latest configuration in the log. The remaining node may never "
+      "learn that the removal is committed.")
 async def two_and_one(c):
-    """The leader removes itself, and is killed at once."""
+    """The leader removes itself and is killed immediately afterwards."""
     kv = c.kv.client()
     await kv.set("x", "1")
     old = kv.found
@@ -147,7 +160,8 @@ async def two_and_one(c):
     await c.kill(old)
     (left,) = others(c, old, 3)
     value = await c.kv.client([left]).get("x")
-    c.check(value == b"1", expected=f"node {left} serves what both had",
+    c.check(value == b"1",
+            expected=f"node {left} returns the value that both nodes stored",
             observed=repr(value), node=left)
 
 
@@ -159,18 +173,19 @@ async def knows(c, node, wanted):
             return
         await c.sleep(100)
         found = await members(c, node)
-    c.check(False, node=node, rule=KEPT, observed=f"after 10 s it says {found}",
-            expected=f"node {node}, which was cut off, learns from a snapshot that "
-                     f"the voters are {wanted}",
-            hint="The node held other voters before. Whatever it held, those of the "
-                 "snapshot take their place, also if they are the first ones again.")
+    c.check(False, node=node, rule=KEPT, observed=f"after 10 s it reports {found}",
+            expected=f"node {node}, which was partitioned, learns from a snapshot that "
+            f"the voters are {wanted}",
+            hint="Restoring a snapshot must replace the node's voters, even if the "
+            "snapshot has the initial configuration.")
 
 
-@test("A newcomer whose log begins with a snapshot", part="C", points=1,
+@test("A new node catches up from a snapshot", part="C", points=1,
       ids=[1, 2, 3, 4], spares=[4], config=BRISK, rule=ROUNDS)
 async def by_snapshot(c):
-    """Entries that nobody holds any more are in the snapshot that it is sent. Then it
-    is cut off, loses its vote, and is sent another one, which says so."""
+    """The new node receives a snapshot, because the other nodes have compacted
+    their logs. It is then partitioned and removed, and learns of its removal from a
+    second snapshot."""
     kv = c.kv.client([1, 2, 3])
     for letter in "wx":
         for number in range(8):
@@ -192,19 +207,20 @@ async def by_snapshot(c):
     kv = c.kv.client([3, 4])
     await kv.set("x", "both have it")   # a read would do with node 3's lease
     value = await kv.get("key 7")
-    c.check(value == b"x" * 100, expected="nodes 3 and 4 serve what all had",
+    c.check(value == b"x" * 100,
+            expected="nodes 3 and 4 return the value that was written earlier",
             observed=repr(value))
 
 
-@test("Who is being removed may have to lead", part="C", points=2,
+@test("A node that is being removed can still be elected", part="C", points=2,
       ids=[1, 2, 3, 4, 5], spares=[5], config=BRISK, needs="two_and_one",
       rule=MAY_LEAD,
-      hint="Its log is longer than the others', and they need a vote more than "
-           "they have.")
+      hint="The node must keep starting elections until its removal is committed. It "
+      "has the longest log, and the others cannot win without its vote.")
 async def still_needed(c):
-    """Of four nodes one is dead. The leader removes itself, which is in its own
-    log only, and is killed. Without it, the two others never win: they need three
-    votes. Back again, it wins, and finishes its removal."""
+    """One of four nodes is dead. The leader appends its own removal to its log
+    only, and is killed. The other two nodes cannot win, because they need three
+    votes. After the old leader restarts, it must win and finish its removal."""
     kv = c.kv.client()
     await kv.set("x", "1")
     old = kv.found
@@ -223,18 +239,18 @@ async def still_needed(c):
     await c.start(old)
     served = asyncio.ensure_future(c.kv.client().get("x"))
     await c.until(served.done, limit_s=15, rule=MAY_LEAD,
-                  what=f"nodes {two[0]}, {two[1]} and {old} serve again: they are a "
-                       "majority of four")
+                  what=f"nodes {two[0]}, {two[1]} and {old}, a majority of four, serve "
+                  "clients again")
     c.check(served.result() == b"2", expected="x is 2", observed=repr(served))
 
 
-@test("Who is added may need votes of those who have not heard of it", part="C",
+@test("A new voter can get a vote from a node that does not know it", part="C",
       points=1, ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE,
-      hint="Neither the voter nor the candidate need be in the voter's "
-           "configuration.")
+      hint="A node must consider a vote request even if it or the candidate is not in "
+      "its own configuration.")
 async def not_heard_of(c):
-    """Of two nodes one is cut off while the third is added; then the leader dies.
-    The third needs the vote of one that has never heard of it."""
+    """One of two nodes is partitioned while a third is added, and then the leader
+    dies. The third node needs the vote of the node that missed the change."""
     kv = c.kv.client()
     await kv.set("x", "1")
     old = kv.found
@@ -245,5 +261,5 @@ async def not_heard_of(c):
     await c.kill(old)
     await c.heal()
     value = await c.kv.client([far, 3]).get("x")
-    c.check(value == b"1", expected="both that are left serve",
+    c.check(value == b"1", expected="the two remaining nodes return the stored value",
             observed=repr(value))

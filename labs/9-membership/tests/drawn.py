@@ -37,7 +37,7 @@ class Model:
         await self.c.until(lambda: {len(one.log) for one in self.seats} == {
             max(msg["prev_log_index"] + len(msg["entries"])
                 for one in self.seats for msg in one.sent_since(0, self.term))
-        }, what="all hold the same")
+        }, what="all followers have the same log")
 
     def another(self, now: Set[int], but: int = 0) -> Change:
         """A change that would be one, if these are the voters."""
@@ -70,14 +70,15 @@ class Model:
             await client.send(encode_command("SET", "x", fate))
         change = Change(self.c, "ADD" if is_add else "REMOVE", node)
         if after == self.voters:
-            await change.says(b"OK", why="it is so already, and committed")
+            await change.says(b"OK",
+                              why="that change is already in effect and committed")
         elif not after:
-            await change.says("-ERR", why="it is the last voter")
+            await change.says("-ERR", why="the node is the last voter")
         elif fate == "full":
             await self.no_room(change, after)
         elif 2 * len((stores | {1}) & after) > len(after):
-            await change.says(b"OK", why="nothing is under way, and of "
-                              f"{sorted(after)} a majority stores it")
+            await change.says(b"OK", why="no other change is in progress, and a "
+                              f"majority of {sorted(after)} stores this one")
             self.voters = after
         else:
             await self.under_way(change, after, node, fate)
@@ -87,31 +88,32 @@ class Model:
         await asyncio.wait({change.task}, timeout=0.6)
         is_refused = change.task.done()
         if is_refused:
-            await change.says("-BUSY", why=f"{MOST} proposals wait, and no "
-                              "more may (proposals_max): it was not proposed")
+            await change.says("-BUSY",
+                              why=f"{MOST} proposals are waiting, which is the limit "
+                              "(proposals_max), so the change was not proposed")
         await self.level()
-        await self.c.kv.client([1]).set("x", "there is room")
+        await self.c.kv.client([1]).set("x", "the proposal queue has drained")
         if not is_refused:
-            await change.says(b"OK", why="there is room")
+            await change.says(b"OK", why="the proposal queue has drained")
             self.voters = after
 
     async def under_way(self, change: Change, after: Set[int], node: int,
                         fate: str) -> None:
         """Of the new voters too few have stored it."""
-        await change.waits(f"no majority of {sorted(after)} has stored it",
+        await change.waits(f"no majority of {sorted(after)} has stored the change",
                            ANSWERS, 0.3)
         await self.another(after, node).says("-BUSY", STEPS,
-                                             "another change is under way")
+                                             "another change is in progress")
         await Change(self.c, *change.words.split()).is_not_done()
         if fate == "never":
             await self.fall()
-            await change.says("-LOST", why="another leader has cut it off")
+            await change.says("-LOST", why="another leader truncated its entry")
             change = Change(self.c, *change.words.split())
-            await change.says(b"OK", why="the change before was cut off, and "
-                              "an entry of this term is committed")
+            await change.says(b"OK", why="the previous change was truncated, and an "
+                              "entry from this term is committed")
         else:
             await self.level()
-            await change.says(b"OK", why="now all have stored it")
+            await change.says(b"OK", why="all nodes have now stored the change")
         self.voters = after
 
     async def two_newcomers(self, falls: bool) -> None:
@@ -126,16 +128,17 @@ class Model:
             changes[one] = Change(c, "ADD", one.id)
             await c.sleep(c.rng.choice((0, 10, 100)))
         if not await changes[other].is_refused():
-            await changes[other].says(b"OK", ROUNDS, "it keeps up")
+            await changes[other].says(b"OK", ROUNDS, "the node has caught up")
             self.voters |= {other.id}
         if falls:
             two = self.seats[0]
             await c.until(lambda: two.told_commit() == len(two.log),
-                          what="node 2 hears that all is committed")
+                          what="node 2 learns that all entries are committed")
             await self.fall()
         await changes[dead].says(
             "-SLOW or -BUSY" + " or -MOVED or -CLUSTERDOWN or -LOST" * falls,
-            ROUNDS, "it is silent", "Each newcomer has rounds of its own.")
+            ROUNDS, "the node is silent",
+            "Track the rounds of each new node separately.")
         await self.comes_late(dead)
         for one in (dead, other):
             await Change(c, "REMOVE", one.id).says(b"OK")
@@ -155,13 +158,14 @@ class Model:
         changes.sort(key=lambda one: one.task.done()
                      and one.task.result() != b"OK")
         await changes[0].says(
-            b"OK", why="it keeps up now, and nothing else is under way",
-            hint="What is left of a wait that has ended, however it has?")
+            b"OK", why="the node has now caught up, and no other change is in progress",
+            hint="Check that a catch-up wait leaves no state behind, however it ends.")
         for _, data in self.seats[0].log[since:]:
             c.check(seat.id in (voters_in(data) or [seat.id]), rule=ANSWERS,
-                    expected=f"node {seat.id} gets a vote, and keeps it",
-                    observed=f"an entry has the voters {list(data[2:])}",
-                    hint="Who has waited may find that it is so already.")
+                    expected=f"node {seat.id} becomes a voter and remains one",
+                    observed=f"a configuration entry has the voters {list(data[2:])}",
+                    hint="After waiting for a node to catch up, check whether another "
+                    "request has already added it.")
 
     async def fall(self) -> None:
         """Another leads, and cuts off what only node 1 has, or a newcomer.
@@ -175,23 +179,23 @@ class Model:
         await heir.append(above, kept, held[kept - 1][0], [(above, b"")])
         self.term = await leads(self.c, *self.seats, above_term=above)
         await self.another(self.voters).says(
-            "-BUSY", NO_OP_FIRST, "no entry of this term is committed")
+            "-BUSY", NO_OP_FIRST, "no entry from this term is committed")
         self.store(OTHERS)
         await self.c.until(lambda: heir.told_commit(self.term) > kept + 1,
                            what="node 1 commits its first entry of this term")
 
 
-@test("A leader answers what becomes of a change", part="B", points=2,
+@test("A leader reports the correct outcome of each change", part="B", points=2,
       ids=[1, 2, 3, 4, 5], spares=[4, 5], peers=[2, 3, 4, 5],
       config=dict(EAGER, proposals_max=MOST), worlds=("sim",), seeds=3,
       rule=ANSWERS,
       behind=("own_entry_first", "one_at_a_time"),
-      hint="What does node 1 remember of a change that was cut off, and of "
-           "one that is committed by now? Nothing else holds the next up.")
+      hint="A change that was truncated or has committed must not block the next one. "
+      "Check what node 1 still remembers of it.")
 async def change_after_change(c):
-    """Two newcomers come at once, one of them dead. Then changes and writes
-    are stored by some, by all, or cut off by the next leader; once there is no
-    room for a change."""
+    """Two nodes are added concurrently, and one of them is dead. Then changes and
+    writes are stored by some nodes, stored by all, or truncated by the next leader.
+    Once, the proposal queue is full when a change arrives."""
     model = Model(c, await led(c, 2, 3, 4, 5, spares=[4, 5]))
     for falls in (False, True):
         await model.two_newcomers(falls)
@@ -201,5 +205,5 @@ async def change_after_change(c):
         await model.level()
         found = await members(c, 1)
         c.check(found == sorted(model.voters), node=1, rule=IN_FORCE,
-                expected=f"MEMBERS is answered by {sorted(model.voters)}",
+                expected=f"MEMBERS returns {sorted(model.voters)}",
                 observed=str(found))

@@ -13,102 +13,115 @@ from .words import (ANSWERS, EAGER, LEAVES, NEW_ONES, NO_OP_FIRST, ROUNDS,
 TERM_OF_ANOTHER = 1000
 
 
-@test("A leader that has committed nothing yet changes nothing", part="B",
+@test("A leader starts no change before it commits an entry from its term", part="B",
       points=2, ids=[1, 2, 3, 4], peers=[2, 3], spares=[4],
       config=dict(EAGER, apply_ms=500), worlds=("sim",), rule=NO_OP_FIRST,
-      hint="Another leader may have changed the same voters in another way. Once "
-           "an entry of this term is committed, one of the two is gone.")
+      hint="An earlier leader may have started a conflicting change. Committing an "
+      "entry from this term ensures that only one of the two survives.")
 async def own_entry_first(c):
-    """Node 1 is elected, and nobody stores its first entry. Then that is committed, and
-    not applied yet."""
+    """Node 1 is elected, but no follower stores its first entry. Then that entry is
+    committed but not yet applied."""
     two, three = seats = await follow(c, 2, 3)
     two.most = three.most = 0
     await leads(c, *seats, limit_s=20)
     early = Change(c, "REMOVE", 3)
     await asyncio.wait({early.task}, timeout=0.6)
-    c.check(not proposed(*seats), expected="no new voters before an entry of "
-            "this term is committed", observed="the leader sends them",
+    c.check(not proposed(*seats), expected="the leader proposes no configuration "
+            "before an entry from its term is committed",
+            observed="it sent a configuration entry",
             rule=NO_OP_FIRST, node=1)
     await early.says("-BUSY", NO_OP_FIRST)
     two.most = three.most = None
-    await c.until(lambda: two.told_commit() > 0, what="its first entry is "
-                  "committed", limit_s=10)
+    await c.until(lambda: two.told_commit() > 0, what="node 1 commits its first entry",
+                  limit_s=10)
     await Change(c, "REMOVE", 3).says(b"OK")
 
 
-@test("One change at a time", part="B", points=2, ids=[1, 2, 3, 4], peers=[2, 3],
+@test("A leader makes one change at a time",
+      part="B", points=2, ids=[1, 2, 3, 4], peers=[2, 3],
       spares=[4], config=EAGER, worlds=("sim",), rule=STEPS)
 async def one_at_a_time(c):
-    """The first change is in the leader's log, and nobody else's. At last the leader
-    waits for a newcomer that is silent, and is deposed: that is not SLOW."""
+    """A second change arrives while the first is only in the leader's log. Finally,
+    the leader is deposed while it waits for a silent new node, and must not report
+    that as SLOW."""
     two, three = await led(c, 2, 3)
     hold(two, three)
     first = Change(c, "REMOVE", 3)
-    await first.waits("nobody has stored it", NEW_ONES)
+    await first.waits("no follower has stored the change", NEW_ONES)
     await Change(c, "REMOVE", 2).says("-BUSY", STEPS)
     two.most = three.most = None
     await first.says(b"OK")
     c.check(set(proposed(two, three)) == {frozenset([1, 2])},
-            expected="the voters 1, 2 are all that was proposed",
+            expected="the only proposed configuration is 1, 2",
             observed=str(sorted(map(sorted, set(proposed(two, three))))),
             rule=STEPS, node=1)
     await fall_silent(c, two, three)
     joins, is_so = Change(c, "ADD", 4), Change(c, "ADD", 2)
-    await joins.waits("nothing is heard of node 4", ROUNDS, 0.1)
-    await is_so.waits("node 1 may have been deposed", ANSWERS, 0.2)
+    await asyncio.wait({joins.task, is_so.task}, timeout=0.3)
+    # The assignment does not say how soon a node counts as silent, and a leader
+    # may refuse other requests while a node catches up.
+    gave_up, is_refused = joins.task.done(), is_so.task.done()
     await two.append(TERM_OF_ANOTHER)
-    await is_so.says("-MOVED or -LOST", why="it leads no more")
-    await joins.says("-MOVED or -LOST")
+    await is_so.says("-BUSY" if is_refused else "-MOVED or -LOST",
+                     why="node 1 cannot confirm that it is still the leader")
+    await joins.says("-SLOW" if gave_up else "-MOVED or -LOST",
+                     why="node 4 is silent" if gave_up else "node 1 was deposed")
 
 
-@test("The new voters commit a change, and they alone", part="B", points=1,
+@test("A change commits with a majority of the new voters", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=NEW_ONES,
-      hint="Task 1: what does lab 3 count? A majority of 1, 2, 3 is two, however "
-           "many nodes the configuration file names.")
+      hint="Check that lab 3 counts voters (Task 1). A majority of 1, 2, 3 is two "
+      "nodes, however many the configuration file lists.")
 async def new_majority(c):
-    """Node 2 alone stores a write, which is enough; node 4 is added, and of four
-    voters two are too few. Then nodes 3 and 4 are silent, and node 4 is removed.
-    Then node 3 leaves, and of the two that are left both have to store that."""
+    """Only node 2 stores a write, which is enough to commit it. Node 4 is added,
+    and two of four voters are not enough. Then node 4 is removed while nodes 3 and
+    4 are silent. Finally, node 3 is removed, which both remaining voters must
+    store."""
     two, three, four = await led(c, 2, 3, 4, spares=[4])
     hold(three, four)
     write = asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
     await asyncio.wait({write}, timeout=5)
     c.check(write.done() and write.result() == b"OK",
-            expected="a write that nodes 1 and 2 have stored is committed: a "
-                     "majority of 1, 2, 3 is two", observed="it is not",
+            expected="a write that nodes 1 and 2 have stored commits, because they are "
+            "a majority of 1, 2, 3", observed="it did not commit",
             rule=NEW_ONES, node=1)
     three.most = four.most = None
     await c.until(lambda: len(four.log) == len(two.log) == len(three.log),
-                  what="all hold the write")
+                  what="all followers store the write")
     hold(three, four)
     joins = Change(c, "ADD", 4)
-    await joins.waits("nodes 1 and 2 have stored it, and a majority of 1, 2, 3, "
-                      "4 is three", NEW_ONES)
+    await joins.waits("only nodes 1 and 2 have stored it, and a majority of 1, 2, 3, 4 "
+                      "is three", NEW_ONES)
     four.most = None
     await joins.says(b"OK")
     three.most = None
     await fall_silent(c, three, four)
     await Change(c, "REMOVE", 4).says(
         b"OK", why="nodes 1 and 2 are a majority of 1, 2, 3",
-        hint="Task 5: that no majority answers now holds no change up.")
+        hint="A change must start even if no majority of the old voters is replying "
+        "(Task 5).")
     await three.release()
-    await c.until(lambda: len(two.log) == len(three.log), what="both hold it")
+    await c.until(lambda: len(two.log) == len(three.log),
+                  what="nodes 2 and 3 store the change")
     await fall_silent(c, two)
     leaves = Change(c, "REMOVE", 3)
-    await leaves.waits("nodes 1 and 3 have stored it, and a majority of 1, 2 is "
-                       "both; that node 2 is silent holds no change up", NEW_ONES)
+    await leaves.waits("only nodes 1 and 3 have stored it, and the new voters 1, 2 are "
+                       "both needed; node 2's silence is no reason to reject it",
+                       NEW_ONES)
     await two.release()
     await leaves.says(b"OK")
 
 
-@test("A leader that removes itself does not count itself, and goes", part="B",
+@test("A leader that removes itself does not count itself, and steps down", part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4], spares=[5],
       config=dict(EAGER, apply_ms=300), worlds=("sim",), rule=LEAVES,
-      hint="Which change is applied just now, and which one is committed?")
+      hint="Step down only when the latest configuration excludes this node and is "
+      "committed. The entry that is being applied may be an earlier change.")
 async def removes_itself(c):
-    """Node 4 is removed; that is committed, and not yet applied, when node 1 is to
-    leave, too. Of the two that are left, one has stored it, then both."""
+    """The removal of node 4 is committed but not yet applied when node 1 is asked
+    to remove itself. First one of the two remaining voters stores that change, and
+    then both do."""
     two, three, _ = await led(c, 2, 3, 4)
     first = Change(c, "REMOVE", 4)
     await c.until(lambda: two.told_commit() == len(two.log) > 2,
@@ -121,71 +134,82 @@ async def removes_itself(c):
         await first.says(b"OK")
         leaves = Change(c, "REMOVE", 1)
     await first.says(b"OK")
-    await leaves.waits("node 2 has stored it, and a majority of 2, 3 is both",
+    await leaves.waits("only node 2 has stored it, and the new voters 2, 3 are both "
+                       "needed",
                        LEAVES)
     count = len(two.appends)
     await c.until(lambda: len(two.appends) > count + 1, limit_s=5, rule=LEAVES,
-                  what="node 1 leads on until its removal is committed")
+                  what="node 1 remains the leader until its removal is committed")
     await fall_silent(c, three)
     read = asyncio.ensure_future(c.cmd(1, "GET", "x", timeout_s=50))
     await asyncio.wait({read}, timeout=0.6)
-    c.check(not read.done(), expected="a read waits: node 2 alone says that node 1 leads, "
-            "and a majority of 2, 3 is both", observed="it is answered", rule=LEAVES,
-            hint="Task 1: await_leadership and lease_holds count voters, too.", node=1)
+    c.check(not read.done(), expected="a read waits, because only node 2 confirms the "
+            "leader, and the voters 2, 3 are both needed",
+            observed="the read returned", rule=LEAVES,
+            hint="await_leadership and lease_holds must also count only voters (Task "
+            "1).", node=1)
     await three.release()
     three.most = None
     await leaves.says(b"OK")
     await leads_no_more(c, two)
 
 
-@test("A newcomer does not bring back who has left", part="B", points=1,
+@test("Adding a node does not restore a voter that was removed meanwhile",
+      part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), needs="in_force_at_once", about="one-change", rule=STEPS,
-      hint="It took a while until the newcomer kept up. Who has a vote now?")
+      hint="The voters can change while a new node catches up. Read them again "
+      "afterwards.")
 async def meanwhile_removed(c):
-    """Two clients add node 4, which lacks a write for long. Node 3 is removed, and node 2 is
-    silent; then node 4 has all of the log, and makes a majority with node 1."""
+    """Two clients add node 4, which lacks a write for a long time. Node 3 is
+    removed, and node 2 falls silent. Then node 4 catches up and forms a majority
+    with node 1."""
     two, _, four = await led(c, 2, 3, 4, spares=[4])
     hold(four)
     await c.cmd(1, "SET", "x", "1")
     both = [Change(c, "ADD", 4), Change(c, "ADD", 4)]
-    await both[0].waits("node 4 answers, and stores nothing", ROUNDS, 5.0)
+    # Before kit 1.3, the assignment did not say how long a round may take.
+    await both[0].waits("node 4 replies but stores nothing", ROUNDS,
+                        5.0 if c.kit_at_least("1.3") else 0.6)
     leaves = Change(c, "REMOVE", 3)
     if await leaves.is_refused():
-        return "nobody leaves while node 4 catches up"
+        return "removals are refused while node 4 catches up"
     await leaves.says(b"OK")
     await fall_silent(c, two)
     four.most = len(two.log)
     asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
     await c.sleep(120)          # less than election_min_ms: this round will do
     c.check(not any(4 in voters for voters in proposed(two, four)), node=1, rule=ROUNDS,
-            expected="node 4 has no vote before it stores all that the log held",
-            observed="it has, and lacks a write that is not committed")
+            expected="node 4 becomes a voter only after it has stored the whole log as "
+            "of the start of the round",
+            observed="it became a voter while it lacked an uncommitted write")
     four.most += 1
     await c.sleep(600)
     c.check(b"OK" not in [one.task.result() for one in both if one.task.done()],
-            expected="neither of the two clients is told OK: node 1 alone has stored "
-                     "that node 4 has a vote", observed="one is", rule=ANSWERS, node=1,
-            hint="Who finds that it is so already: is that committed?")
+            expected="neither client gets OK, because only node 1 has stored the entry "
+            "that adds node 4", observed="a client got OK", rule=ANSWERS, node=1,
+            hint="If the requested change is already in the log, return OK only once "
+            "it is committed.")
     four.most = None
     await asyncio.wait({one.task for one in both}, timeout=10)
     c.check(frozenset([1, 2, 3, 4]) not in proposed(four), node=1,
-            expected="the voters 1, 2 become 1, 2, 4",
-            observed="they become 1, 2, 3, 4: two more at once")
+            expected="the voters change from 1, 2 to 1, 2, 4",
+            observed="they changed to 1, 2, 3, 4, which adds two voters at once")
     both.sort(key=lambda one: one.task.done() and one.task.result() != b"OK")
-    await both[0].says(b"OK", "labs/9-membership/README.md, Task 5: nothing else holds a "
-                     "change up, and a new voter may be what makes a majority", hint=(
-        "Node 4 had a long round, and then a short one. A write that is not committed "
-        "is no change that is under way."))
+    await both[0].says(b"OK", "labs/9-membership/README.md, Task 5: no other condition "
+                       "delays a change, and a new voter may restore a majority", hint=(
+        "Node 4 had a slow round and then a fast one. An uncommitted write is not a "
+        "change in progress, so it must not block this one."))
 
 
-@test("Who asks for a change is told the truth", part="B", points=1,
+@test("MEMBER ADD and MEMBER REMOVE return the correct result", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3], spares=[4], config=EAGER, worlds=("sim",),
       rule=ANSWERS)
 async def told_the_truth(c):
-    """A silent voter has a vote: OK. OK when a change is committed, not before; OK to
-    who asks again, if node 1 still leads; the last voter stays; and LOST if the leader
-    is deposed first."""
+    """Adding a silent node that is already a voter returns OK. A change returns OK
+    only once it is committed. A repeated change returns OK only after node 1
+    confirms that it is still the leader. The last voter cannot be removed. A change
+    returns LOST if the leader is deposed first."""
     two, three = await led(c, 2, 3)
     three.holding = True
     await c.cmd(1, "SET", "x", "2")
@@ -194,13 +218,14 @@ async def told_the_truth(c):
     await three.release()
     hold(two, three)
     first = Change(c, "REMOVE", 3)
-    await first.waits("it is in the leader's log only", ANSWERS)
+    await first.waits("the change is only in the leader's log", ANSWERS)
     await Change(c, "REMOVE", 3).is_not_done()
     two.most = three.most = None
     await first.says(b"OK")
     await fall_silent(c, two, three)
     again = Change(c, "REMOVE", 3)
-    await again.waits("node 1 may have been deposed, and node 3 be a voter again",
+    await again.waits("node 1 may have been deposed, and another leader may have added "
+                      "node 3 again",
                       ANSWERS)
     await two.release()
     await three.release()
@@ -216,7 +241,7 @@ async def told_the_truth(c):
     await Change(c, "ADD", 4).says("-SLOW")     # it does not run
     hold(two)
     lost = Change(c, "REMOVE", 1)
-    await lost.waits("node 2 has not stored it", ANSWERS)
+    await lost.waits("node 2 has not stored the change", ANSWERS)
     await two.append(TERM_OF_ANOTHER, len(two.log), two.log[-1][0],
                      [(TERM_OF_ANOTHER, b"")])      # which cuts it off
     await lost.says("-LOST")

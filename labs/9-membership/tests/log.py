@@ -13,54 +13,56 @@ from .words import (ANYBODY, EAGER, IN_FORCE, KEPT, LEAVES, MAY_LEAD, TERM,
                     WATCH, Change, entry, is_elected, is_quiet, leads_no_more,
                     members, stands_in_vain, voters, voters_in)
 
-OLD = ("What do you remember of the log, and when is it old? Entries are cut "
-       "off, and others take their place, perhaps as many.")
+OLD = ("Check when your cached configuration becomes stale. Entries can be truncated "
+       "and replaced by the same number of new ones.")
 
 
-@test("Voters are in force as soon as they are in the log", part="A", points=2,
+@test("A configuration takes effect as soon as it is in the log", part="A", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=IN_FORCE,
-      hint="Which configuration does members_voters find, if its entry is not "
-           "applied yet? Task 1: does the election stage ask it?")
+      hint="Check that members_voters finds a configuration that is not applied yet, "
+      "and that your election code calls it (Task 1).")
 async def in_force_at_once(c):
-    """Node 4 is given a vote in an entry that is not committed. Of four, a
-    candidate needs three: node 2's vote and its own are too few."""
+    """An uncommitted entry makes node 4 a voter. A candidate now needs three of
+    four votes, so its own vote and node 2's are not enough."""
     two, three, four = await voters(c, 2, 3, 4)
     await two.give(TERM, entries=[(TERM, entry(1, 2, 3, 4))])
     two.votes = True
     await stands_in_vain(c, [two, three, four], "a majority of 1, 2, 3, 4 is "
                          "three")
-    c.check(four.vote_requests, expected="node 4, which has a vote, is asked "
-            "for it", observed="it is not", rule=IN_FORCE, node=1)
+    c.check(four.vote_requests,
+            expected="node 1 requests a vote from node 4, which is now a voter",
+            observed="it did not commit", rule=IN_FORCE, node=1)
     four.votes = True
     await is_elected(c, [two, three, four], "nodes 2 and 4 vote for it")
 
 
-@test("Who has no vote does not count its own", part="A", points=2,
+@test("A candidate that is not a voter does not count its own vote", part="A", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3], spares=[4], config=EAGER, worlds=("sim",),
       rule=IN_FORCE,
-      hint="Task 1: a candidate counts itself only if it is one of the voters.")
+      hint="A candidate must count its own vote only if it is a voter (Task 1).")
 async def own_vote(c):
-    """Node 1 is being removed, and stands for election, since that is not
-    committed. It needs the votes of both others. Then it finishes that, and goes."""
+    """Node 1's removal is not committed, so it still starts elections. It needs the
+    votes of both other nodes. Once elected, it must commit its removal and step
+    down."""
     two, three = await voters(c, 2, 3)
     await two.give(TERM, entries=[(TERM, entry(2, 3))])
     two.votes = True
-    await stands_in_vain(c, [two, three], "a majority of 2, 3 is two, and it is "
-                         "neither")
+    await stands_in_vain(c, [two, three],
+                         "it needs both of the voters 2, 3, and is not a voter itself")
     three.votes = True
-    await is_elected(c, [two, three], "both vote for it", MAY_LEAD)
+    await is_elected(c, [two, three], "both voters vote for it", MAY_LEAD)
     await leads_no_more(c, two)
 
 
-@test("Everybody votes, and for anybody", part="A", points=1,
+@test("Any node can vote, and for any candidate", part="A", points=1,
       ids=[1, 2, 3, 4, 5], peers=[4], spares=[4, 5], config=WATCH,
       worlds=("sim",), needs="in_force_at_once", rule=ANYBODY,
-      hint="The voter may be the last to know of a candidate that it has a vote; "
-           "and of itself.")
+      hint="Do not check the configuration when you grant a vote. A node may not know "
+      "yet that it or the candidate is a voter.")
 async def strangers(c):
-    """Node 4 has no vote by anything that nodes 1 and 5 know, and node 5 has none
-    either. Both vote for it."""
+    """According to the logs of nodes 1 and 5, neither node 4 nor node 5 is a voter.
+    Both must still vote for node 4."""
     await c.kill(2)
     await c.kill(3)
     await c.start(5)
@@ -70,58 +72,61 @@ async def strangers(c):
     for seat in (one, five):
         msg = await seat.ask_vote(TERM)
         c.check(msg["granted"], expected=f"node {seat.node} votes for node 4",
-                observed="it refuses", rule=ANYBODY, node=seat.node)
+                observed="it refused", rule=ANYBODY, node=seat.node)
 
 
-@test("A spare does not stand for election", part="A", points=2, ids=[1, 2, 3],
+@test("A spare node starts no election", part="A", points=2, ids=[1, 2, 3],
       peers=[2, 3], spares=[1], config=EAGER, worlds=("sim",),
       needs="in_force_at_once", rule=MAY_LEAD)
 async def spare_is_quiet(c):
-    """Node 1 has no vote, and hears nobody, also while others come and go. Then it was
-    given a vote, and that is to be taken away again: nothing is known to be committed,
-    so it stands."""
+    """Node 1 is not a voter and hears from no leader, so it must stay quiet, even
+    when other voters change. Then its log adds it and removes it again. Neither
+    entry is known to be committed, so it must start elections."""
     await c.start(1)
     two, three = await sit(c, 2, 3)
-    await is_quiet(c, "it has no vote")
+    await is_quiet(c, "it is not a voter")
     await three.give(TERM, entries=[(TERM, entry(2))])
-    await is_quiet(c, "it has no vote, and never had one")
+    await is_quiet(c, "it has never been a voter")
     for words in itertools.product(("ADD", "REMOVE"), (1, 2)):
         await Change(c, *words).says("-MOVED or -CLUSTERDOWN or -BUSY",
-                                     why="node 1 does not lead, and what it knows may be old")
+                                     why="node 1 is not the leader, and its "
+                                     "configuration may be stale")
     await two.give(2 * TERM, entries=[(2 * TERM, entry(1, 2, 3)), (2 * TERM, entry(2, 3))])
     since = len(c.frames)
     await c.until(lambda: any(one.frm == 1 and one.method == Method.REQUEST_VOTE
                               for one in c.frames[since:]), limit_s=10, rule=MAY_LEAD,
-                  what="node 1 asks for votes: its log gave it one in entry 1, and takes "
-                       "it away in entry 2, which is not committed",
-                  hint="Both entries are new, and neither is applied. Did node 1 have a "
-                       "vote before the latest voters in its log?")
+                  what="node 1 requests votes, because entry 1 adds it and the "
+                  "uncommitted entry 2 removes it",
+                  hint="Neither entry is applied yet. Check whether node 1 was a voter "
+                  "in the configuration just before the latest one in its log.")
 
 
-@test("A removed node stands for election until its removal is committed",
+@test("A removed node starts elections until its removal is committed",
       part="A", points=2, ids=[1, 2, 3, 4], peers=[2, 3], spares=[4],
       config=EAGER, worlds=("sim",), rule=MAY_LEAD,
-      hint="Until then it may be the only one whose log is good enough.")
+      hint="Until its removal is committed, the node may be the only one whose log is "
+      "up to date enough to win.")
 async def removal_known(c):
-    """First its removal is only in its log, then a leader says that it is
-    committed. Then it is given a vote again, and starts anew: elected, it applies
-    its removal, and leads on."""
+    """Node 1's removal is first only in its log, and then a leader reports it as
+    committed. Next, node 1 is added again and restarts. When it is elected, it
+    applies its old removal again and must remain the leader."""
     two, three = await voters(c, 2, 3)
     await two.give(TERM, entries=[(TERM, entry(2, 3))])
-    await stands_in_vain(c, [two, three], "nobody votes for it", MAY_LEAD)
+    await stands_in_vain(c, [two, three], "no node votes for it", MAY_LEAD)
     await three.append(2 * TERM, 1, TERM, commit=1)
     await is_quiet(c, "it knows that it was removed")
     await three.give(2 * TERM, 1, TERM, [(2 * TERM, entry(1, 2, 3))])
     await power_cut(c, two, three)
     since = len(two.appends)
     two.votes = True
-    await is_elected(c, [two, three], "it has a vote again", MAY_LEAD)
+    await is_elected(c, [two, three], "it is a voter again", MAY_LEAD)
     await c.sleep(1000)
     terms = {msg["term"] for msg in two.sent_since(since)}
-    c.check(len(terms) == 1, expected="node 1, which has a vote, leads in one "
-            "term for a second", observed=f"it leads in the terms {sorted(terms)}",
-            rule=LEAVES, node=1, hint="Task 6: it steps down unless a later entry has "
-            "given it its vote back. After a restart its old removal is applied again.")
+    c.check(len(terms) == 1, expected="node 1, which is a voter, remains the leader in "
+            "one term for a second", observed=f"it led in the terms {sorted(terms)}",
+            rule=LEAVES, node=1,
+            hint="Do not step down if a later entry has made the node a voter again "
+            "(Task 6). After a restart, the old removal is applied again.")
 
 
 class Log:
@@ -178,7 +183,8 @@ class Log:
         """It goes by the latest."""
         found, wanted = await members(self.c, 1), sorted(self.voters())
         self.c.check(found == wanted, node=1, observed=str(found), hint=hint,
-                     expected=f"MEMBERS is answered by {wanted}, the latest in its log")
+                     expected=f"MEMBERS returns {wanted}, the latest configuration in "
+                     "the log")
 
     async def check_campaigns(self):
         """Who has a vote stands for election, and so does who loses it by the latest
@@ -191,26 +197,28 @@ class Log:
         before = len(asked)
         if any(1 in one for one in since[-2:]):
             await c.until(lambda: len(asked) > before, rule=MAY_LEAD, limit_s=5,
-                          what="node 1 stands for election: " + (
-                              "it has a vote" if 1 in since[-1] else
+                          what="node 1 starts an election: " + (
+                              "it is a voter" if 1 in since[-1] else
                               "its removal is not known to be committed"))
         elif not any(1 in one for one in since):
             await c.sleep(c.config["election_max_ms"] + 100)
-            c.check(len(asked) == before, rule=MAY_LEAD, node=1, observed="it does",
-                    expected="node 1 does not stand for election: it knows that the voters "
-                             f"are {sorted(since[-1])}",
-                    hint="members_may_lead is a function of the log as it is now, "
-                         "whether or not somebody has asked for the voters since.")
+            c.check(len(asked) == before, rule=MAY_LEAD, node=1,
+                    observed="it started one",
+                    expected="node 1 starts no election, because it knows that the "
+                    f"voters are {sorted(since[-1])}",
+                    hint="members_may_lead must use the current log, even if "
+                    "members_voters has not been called since the log changed.")
 
 
-@test("Whatever becomes of the log, the latest voters in it count", part="A", points=3,
+@test("A node uses the latest configuration as its log changes at random",
+      part="A", points=3,
       ids=[1, 2, 3, 4, 5], peers=[2, 3], spares=[4, 5], worlds=("sim",), seeds=4,
       config=dict(EAGER, apply_ms=150), rule=IN_FORCE)
 async def follows_the_log(c):
-    """Entries come and are cut off, some of them with voters; some are committed, and
-    applied slowly. The node takes snapshots, and loses its power. At times it is asked for
-    the voters, and at times left alone until its timeout has passed. At last only the
-    end of its log changes."""
+    """Entries, including configurations, are appended and truncated at random. Some
+    are committed and applied slowly. The node takes snapshots and loses power. The
+    test sometimes asks it for the voters, and sometimes waits for its election
+    timeout. Finally, only the last entries of its log change."""
     log = Log(c, await voters(c, 2, 3))
     for turn in range(1, 37):
         is_calm = turn > 24
@@ -224,8 +232,9 @@ async def follows_the_log(c):
         if c.rng.random() < (0.6 if is_calm else 0.15):
             await power_cut(c, *log.seats)
             log.known = log.snapshot
-            hint = ("The node has just started: the latest voters in its log count, or "
-                    "else those of its snapshot: the last that were applied, or restored.")
+            hint = ("The node has just restarted. It must use the latest configuration "
+                    "in its log, or else the one in its snapshot, which is the last "
+                    "one that was applied or restored.")
         if c.rng.random() < 0.3:
             await log.check_campaigns()
         if c.rng.random() < 0.9:
@@ -233,15 +242,15 @@ async def follows_the_log(c):
     await log.changes_its_end(TERM * (turn + 1))
 
 
-@test("Voters come back with a snapshot, as its last entry left them", part="A",
+@test("A snapshot holds the voters as of its last entry", part="A",
       points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=KEPT,
-      hint="Not the file's, and not the latest in the log: that may be cut off "
-           "yet.")
+      hint="Store the last applied configuration. Do not use the configuration file, "
+      "or the latest configuration in the log, which can still be truncated.")
 async def in_snapshots(c):
-    """Node 4 is given a vote, which is committed and goes into a snapshot; then it
-    is to be removed, which is not committed, and is cut off after a restart. Then
-    another snapshot is taken."""
+    """An entry that adds node 4 is committed and included in a snapshot. An entry
+    that removes it is not committed, and is truncated after a restart. Then the
+    node takes another snapshot."""
     two, three, four = await voters(c, 2, 3, 4)
     await two.give(TERM, entries=[(TERM, entry(1, 2, 3, 4)),
                                   (TERM, entry(1, 2, 3))], commit=1)
@@ -257,20 +266,21 @@ async def in_snapshots(c):
     await power_cut(c, three)
     found = await members(c, 1)
     c.check(found == [1, 2, 3, 4], node=1, observed=str(found),
-            expected="the next snapshot has the voters 1, 2, 3, 4, too",
-            hint="No entry with voters was applied since: they came with a snapshot.")
+            expected="the second snapshot also has the voters 1, 2, 3, 4",
+            hint="Update `applied` when you restore a snapshot. No configuration entry "
+            "was applied after the restart.")
 
 
-@test("A snapshot shows one moment, though commands go on", part="A", points=1,
+@test("A snapshot captures one instant while commands continue", part="A", points=1,
       ids=[1, 2], spares=[2], config=EAGER, worlds=("sim",),
       needs="in_force_at_once",
-      rule="handout/raft/machine.h, snapshot: the state as it was when its first piece "
-           "was made",
-      hint="The store's first piece is made in the same call as yours.")
+      rule="handout/raft/machine.h, snapshot: a snapshot holds the state as of its "
+      "first chunk",
+      hint="Produce the store's first chunk in the same call as your own first chunk.")
 async def one_moment(c):
-    """Node 1, the only voter, begins a snapshot on a full disk, and gives it up. Then it
-    counts up while it takes one, and loses its power. What the log holds behind the
-    snapshot is applied again."""
+    """Node 1, the only voter, starts a snapshot on a full disk and abandons it.
+    Then it increments a counter while it takes another snapshot, and restarts. The
+    entries after the snapshot are applied again."""
     await c.kv.client([1]).set("x", "1")
     await c.disk.set(1, sync_us=0)      # entries commit while a piece is written
     for letter in (b"x", b"y"):
@@ -287,5 +297,6 @@ async def one_moment(c):
         await c.restart(1)
         await c.kv.client([1]).set("x", "it leads")
         value = await c.cmd(1, "GET", "count")
-        c.check(value == str(count).encode(), expected=f"count is {count}, as before",
+        c.check(value == str(count).encode(),
+                expected=f"count is {count}, as it was before the restart",
                 observed=repr(value), node=1)

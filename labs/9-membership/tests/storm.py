@@ -46,14 +46,14 @@ class Changes:
         await self._task
 
 
-@test("A removed node that hears nobody deposes nobody", part="D", points=2,
+@test("A partitioned, removed node does not depose the leader", part="D", points=2,
       ids=[1, 2, 3, 4], spares=[4], config=BRISK, worlds=("sim",),
       rule="labs/6-lease/README.md, Part A (Ongaro's thesis, section 4.2.3)",
-      hint="This is lab 6's promise of voters, not this stage's. Is your lab 6 "
-           "done?")
+      hint="This test depends on lab 6, part A: voters that hear from a leader reject "
+      "vote requests. Check that your lab 6 passes.")
 async def disruptive(c):
-    """It is removed while it can speak and not hear, and campaigns for ten
-    seconds. Writes go on, in one term."""
+    """A node is removed while it can send but not receive messages, and then starts
+    elections for ten seconds. Writes must continue in the same term."""
     kv = c.kv.client()
     await kv.set("x", "1")
     gone = others(c, kv.found, 4)[0]
@@ -67,23 +67,24 @@ async def disruptive(c):
         await kv.set("x", turn)
     asked = [one for one in c.frames if one.frm == gone and one.type == "REQUEST"
              and one.method == Method.REQUEST_VOTE]
-    c.check(len(asked) > 5, expected=f"node {gone} campaigns",
-            observed=f"it asks for {len(asked)} votes")
+    c.check(len(asked) > 5, expected=f"node {gone} keeps starting elections",
+            observed=f"it sent only {len(asked)} vote requests")
     last = max(c.leaders_by_term())
-    c.check(last == term, expected=f"one leader all along, in term {term}",
-            observed=f"somebody leads in term {last}")
+    c.check(last == term, expected=f"the leader of term {term} remains the leader",
+            observed=f"a leader was elected in term {last}")
 
 
-@test("Reads under a lease while voters change", part="D", points=1,
+@test("Lease reads stay correct while the voters change", part="D", points=1,
       ids=[1, 2, 3, 4, 5], spares=[4, 5], config=BRISK, worlds=("sim",), seeds=2,
       rule="labs/6-lease/lease.h, lease_holds",
-      hint="Task 1: lab 6 counts the promises of the voters, and its own only if "
-           "it is one.")
+      hint="Lab 6 must count only the promises of voters, and its own only if it is a "
+      "voter (Task 1).")
 async def leases(c):
-    """One of three voters is dead, and two spares do not run: two promises are a
-    majority, and reads cost no message. Then voters come and go, and each time the
-    leader is cut off, with readers on its side, those who have no vote, and as many
-    who have one as a majority can spare, while the others write."""
+    """One of three voters is dead, and two spares are not running. Two promises are
+    then a majority, so reads must send no messages. Next, the voters change several
+    times. After each change, the leader is partitioned together with its readers,
+    all non-voters, and as many voters as a majority can spare, while the other side
+    writes."""
     kv = c.kv.client()
     await kv.set("x", "1")
     dead = others(c, kv.found, 4, 5)[0]
@@ -96,8 +97,8 @@ async def leases(c):
     beats = 2 + (c.now_ms() - began_ms) / c.config["heartbeat_ms"]
     (other,) = others(c, kv.found, dead, 4, 5)
     sent = [one for one in appends(c, since) if one.to == other]
-    c.check(len(sent) <= beats, expected="a hundred reads cost no AppendEntries "
-            f"beside {beats:.0f} heartbeats or fewer: the leader and node {other} "
+    c.check(len(sent) <= beats, expected="a hundred reads send no AppendEntries other "
+            f"than at most {beats:.0f} heartbeats, because the leader and node {other} "
             "are a majority of three voters", observed=f"{len(sent)} were sent",
             node=kv.found)
     for node in (dead, 4, 5):
@@ -114,11 +115,13 @@ async def leases(c):
         await overtaken(c, kv.found, f"after {turn}", *few, *set(c.ids) - voters)
 
 
-@test("Members change while leaders fall", part="D", points=3,
+@test("Histories stay linearizable while voters change and leaders crash",
+      part="D", points=3,
       ids=[1, 2, 3, 4, 5], spares=[4, 5], config=BRISK, worlds=("sim",), seeds=4,
       rule=IN_FORCE)
 async def churn(c):
-    """Voters come and go; six times whoever leads is killed, and comes back."""
+    """Voters are added and removed continuously. The current leader is killed and
+    restarted six times."""
     await c.start(4)
     await c.start(5)
     clients, changes = Clients(c, 3), Changes(c)
@@ -134,11 +137,13 @@ async def churn(c):
     return f"{changes.done} changes"
 
 
-@exploration("Whatever breaks, and members change", part="D", points=4, nodes=5,
+@exploration("Membership changes are safe under random faults",
+             part="D", points=4, nodes=5,
              seeds=150, plan="members",
              rule="labs/9-membership/README.md, Parts A and B",
-             hint="If lab 5 passes its own storm, look at what changes here: whose votes "
-                  "and copies count, and since when? What does a change wait for?")
+             hint="If lab 5 passes its randomized test, check the membership code: "
+             "which votes and copies count, from when they count, and what a change "
+             "waits for.")
 def swarm():
-    """Lab 5's storm, while whoever leads is asked to give any node a vote, or to
-    take it away."""
+    """The test injects the same random faults as in lab 5, while it asks the leader
+    to add or remove random voters."""

@@ -21,20 +21,21 @@ TERM = 100     # of leaders that the test plays: higher than the node's own
 
 IN_FORCE = ("a server uses the latest configuration in its log, whether or not "
             "it is committed (Ongaro's thesis, section 4.1)")
-MAY_LEAD = "labs/9-membership/README.md, Part A: who may lead"
+MAY_LEAD = "labs/9-membership/README.md, Task 3: which nodes may start an election"
 ANYBODY = ("servers grant votes to candidates that are not in their "
            "configuration (Ongaro's thesis, section 4.1)")
-KEPT = ("labs/9-membership/membership.h, membership_machine: a snapshot holds the "
-        "voters that were applied last")
+KEPT = ("labs/9-membership/membership.h, membership_machine: a snapshot holds the last "
+        "applied configuration")
 STEPS = ("one server is added or removed at a time (Ongaro's thesis, section "
          "4.1)")
 NO_OP_FIRST = ("a leader changes the voters only when an entry of its own term "
                "is committed (Ongaro on raft-dev, 2015; README.md, Part B)")
-NEW_ONES = ("an entry with new voters is committed by a majority of these "
+NEW_ONES = ("a configuration entry is committed by a majority of the new voters "
             "(Ongaro's thesis, section 4.1)")
 LEAVES = ("a leader that removes itself does not count itself, and steps down "
           "when that is committed (Ongaro's thesis, section 4.2.2)")
-ROUNDS = "a new server catches up before it counts (Ongaro's thesis, section 4.2.1)"
+ROUNDS = ("a new server catches up before it gets a vote (Ongaro's thesis, section "
+          "4.2.1)")
 ANSWERS = "labs/9-membership/membership.h, enum changed"
 
 
@@ -71,7 +72,8 @@ async def stands_in_vain(c: Any, seats: Sequence[Follower], why: str,
     leads_to = [one.id for one, had in zip(seats, since)
                 if len(one.appends) > had]
     c.check(not leads_to, expected=f"node 1 is not elected: {why}",
-            observed=f"it leads, and sends AppendEntries to node {leads_to[:1]}",
+            observed="it became the leader and sent AppendEntries to node "
+            f"{leads_to[:1]}",
             rule=rule, node=1)
 
 
@@ -90,8 +92,8 @@ async def is_quiet(c: Any, why: str) -> None:
     await c.sleep(25 * c.config["election_max_ms"])
     asked = [one for one in c.frames[since:] if one.frm == 1
              and one.type == "REQUEST" and one.method == Method.REQUEST_VOTE]
-    c.check(not asked, expected=f"node 1 does not stand for election: {why}",
-            observed=f"it asks for votes {len(asked)} times", rule=MAY_LEAD,
+    c.check(not asked, expected=f"node 1 starts no election: {why}",
+            observed=f"it sent {len(asked)} vote requests", rule=MAY_LEAD,
             node=1)
 
 
@@ -105,10 +107,11 @@ async def led(c: Any, *seats: int, spares: Sequence[int] = ()
         one.votes = one.id not in spares
     await leads(c, *taken, limit_s=20)
     reply = await c.cmd(1, "SET", "x", "1")
-    c.check(reply == b"OK", expected="SET is executed: a majority of the voters "
-            "answers", observed=repr(reply), rule=NEW_ONES, node=1)
+    c.check(reply == b"OK",
+            expected="SET succeeds, because a majority of the voters replies",
+            observed=repr(reply), rule=NEW_ONES, node=1)
     await c.until(lambda: len({len(one.log) for one in taken}) == 1
-                  and taken[0].log, what="all hold what the leader has")
+                  and taken[0].log, what="all followers have the leader's log")
     return taken
 
 
@@ -117,10 +120,10 @@ async def leads_no_more(c: Any, seat: Follower) -> None:
     await c.sleep(300)
     count = len(seat.appends)
     await c.sleep(1000)
-    c.check(len(seat.appends) == count, expected="node 1 leads no more",
-            observed="it sends AppendEntries a second after it was removed",
-            rule=LEAVES, node=1, hint="Task 6: it steps down when its removal is "
-            "committed, also if it was elected only to finish that.")
+    c.check(len(seat.appends) == count, expected="node 1 steps down",
+            observed="it still sent AppendEntries after its removal was committed",
+            rule=LEAVES, node=1, hint="The leader must step down once its removal is "
+            "committed, even if it was elected only to finish that removal (Task 6).")
 
 
 def hold(*seats: Follower) -> None:
@@ -149,15 +152,16 @@ class Change:
         """It has no answer for a while."""
         done, _ = await asyncio.wait({self.task}, timeout=limit_s)
         self.c.check(not done, expected=f"MEMBER {self.words} waits: {why}",
-                     observed=f"it is answered by {done and self.task.result()!r}",
+                     observed=f"it returned {done and self.task.result()!r}",
                      rule=rule, node=1)
 
     async def is_not_done(self) -> None:
         """Who asks for what is under way may wait, or be refused."""
         await asyncio.wait({self.task}, timeout=0.6)
         self.c.check(not self.task.done() or self.task.result() != b"OK",
-                     expected=f"no OK yet to who asks again for MEMBER {self.words}: "
-                     "it is not committed", observed="OK", rule=ANSWERS, node=1)
+                     expected=f"a repeated MEMBER {self.words} does not return OK "
+                     "before the change is committed",
+                     observed="OK", rule=ANSWERS, node=1)
 
     async def is_refused(self) -> bool:
         """Whether the answer is BUSY: another change is under way."""
@@ -169,11 +173,11 @@ class Change:
         """Its answer; "-BUSY" stands for an error of that kind, "-MOVED or -LOST"
         for one of two."""
         done, _ = await asyncio.wait({self.task}, timeout=10)
-        reply = self.task.result() if done else "nothing for 10 s"
+        reply = self.task.result() if done else "no reply for 10 s"
         holds = f"-{word_of(reply)}" in wanted.split(" or ") \
             if isinstance(wanted, str) else reply == wanted
         told = wanted if isinstance(wanted, str) else wanted.decode()
-        self.c.check(holds, expected=f"MEMBER {self.words} is answered by {told}"
+        self.c.check(holds, expected=f"MEMBER {self.words} returns {told}"
                      + (why and f": {why}"), observed=repr(reply), rule=rule,
                      hint=hint, node=1)
 
@@ -198,15 +202,15 @@ async def change(c: Any, *words: Any, among: Optional[Sequence[int]] = None
             reply = await kv.run("MEMBER", *words)
         except Failure as failure:
             failure.rule, failure.hint = ANSWERS, (
-                "A change begins when the voters in force are committed, and an "
-                "entry of this leader's term: nothing else holds it up.")
+                "A change must start once the current configuration and an entry from "
+                "the leader's term are committed. Do not wait for anything else.")
             raise
         if word_of(reply) != "SLOW":
             break
         await c.sleep(100)
-    c.check(reply == b"OK", expected=f"MEMBER {words[0]} {words[1]} is done",
+    c.check(reply == b"OK", expected=f"MEMBER {words[0]} {words[1]} succeeds",
             observed=repr(reply), rule=ANSWERS)
-    c.note(f"MEMBER {words[0]} {words[1]} is done, says node {kv.found}")
+    c.note(f"MEMBER {words[0]} {words[1]} succeeds at node {kv.found}")
     return int(kv.found)
 
 
@@ -214,6 +218,6 @@ async def members(c: Any, node: int) -> List[int]:
     """Who has a vote, as a node knows."""
     reply = await c.cmd(node, "MEMBERS")
     c.check(isinstance(reply, list) and not isinstance(reply, RespError),
-            expected="MEMBERS is answered by ids", observed=repr(reply),
+            expected="MEMBERS returns a list of node IDs", observed=repr(reply),
             node=node)
     return list(reply)

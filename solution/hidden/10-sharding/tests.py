@@ -7,11 +7,12 @@ from conclave_lab_10_sharding.words import (ALONE, ONES, STEPS, ask, key_in,
                                             refuses, says)
 
 
-@test("Whatever steps come again, one group has the shard, and all that was "
-      "written", points=10, groups=ONES, config=ALONE, seeds=2, rule=STEPS)
+@test("Repeated steps leave one group with the shard and all of its writes",
+      points=10, groups=ONES, config=ALONE, seeds=2, rule=STEPS)
 async def drawn_steps(c):
-    """A shard wanders fifteen times. Two controllers take the steps of each move,
-    and after each step some older one may come again. Clients write between."""
+    """A shard moves fifteen times. Up to two controllers send the steps of each
+    move, and random earlier steps are repeated after each one. Clients write in
+    between."""
     key, said = key_in(7), "0"
     holder, past = 1, []
 

@@ -8,8 +8,9 @@ from conclave_lab_11_transactions.orders import take_steps
 from conclave_lab_11_transactions.words import HELD, SHARD
 
 
-@test("Whatever steps of transactions come again, a shard holds what has committed",
+@test("A shard keeps exactly the committed writes when steps are repeated",
       points=10, groups=ONES, config=HELD, worlds=("sim",), seeds=4, rule=SHARD)
 async def drawn_promises(c):
-    """As in part A, in another shard: steps in any order, moves and new starts."""
+    """As in part A, steps arrive in random order, with moves and restarts, but in a
+    different shard."""
     await take_steps(c, breaks=True, number=c.rng.randint(4, 15))

@@ -7,12 +7,12 @@ from conclave_lab_7_register.words import (NEVER, REPLICA, Cell,
                                            check_copy, replicas)
 
 
-@test("A replica whose life is drawn keeps the newest of all it has confirmed",
+@test("A replica keeps the newest acknowledged value under random writes",
       points=5, nodes=2, peers=[2], config={"store_sync_ms": 20},
       worlds=("sim",), seeds=6, needs="late_waits", rule=REPLICA)
 async def drawn_writes(c):
-    """Writes with few different stamps come several at once, to three registers;
-    power cuts in between."""
+    """Concurrent writes with a few different timestamps go to three registers, with
+    power failures in between."""
     two, = await replicas(c, 2)
     model = {key: Cell() for key in ("x", "y", "z")}
     for _ in range(25):

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from conclave import test
-from conclave_lab_8_failover.words import (CALM, NO_VIEW, VIEWS, Member,
-                                           around, changed, restart)
+from conclave_lab_8_failover.words import (
+    CALM, NO_VIEW, VIEWS, Member, around, changed, restart, with_allowed_order)
 
 
-@test("Whoever asks for what, the monitor does as view.h says", points=10,
+@test("The monitor follows view.h for random change requests", points=10,
       nodes=4, peers=[2, 3, 4], config=CALM, seeds=4, rule=VIEWS)
 async def drawn_changes(c):
-    """Sixty changes by members, strangers and former lives, meant for the
-    present view or an older one; at times the monitor restarts."""
+    """Members, non-members and earlier incarnations request sixty changes, for the
+    current view or an older one. The monitor restarts occasionally."""
     seats = await around(c, 1, 2, 3, 4)
     view = NO_VIEW
     for _ in range(60):
@@ -26,7 +26,8 @@ async def drawn_changes(c):
             who = seat.me
         if any(one.id == who.id and one != who for one in view.members):
             continue   # another life of a member: view.h leaves that open
-        view = changed(view, expected, seat.me, adds, who)
+        wanted = changed(view, expected, seat.me, adds, who)
         seen = await seat.change(expected, adds, who)
-        c.check(seen == view, expected=f"the monitor answers {view}",
-                observed=f"it answers {seen}", node=1)
+        view = with_allowed_order(c, wanted, view, seen)
+        c.check(seen == view, expected=f"the monitor replies with {view}",
+                observed=f"it replied with {seen}", node=1)

@@ -8,12 +8,13 @@ from conclave_lab_9_membership.words import (EAGER, IN_FORCE, TERM, entry,
                                              stands_in_vain, voters)
 
 
-@test("A node goes by the last voters of a log that is drawn", points=5,
+@test("A node uses the latest configuration in a random log", points=5,
       ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], spares=[4, 5], config=EAGER,
       worlds=("sim",), seeds=6, needs="in_force_at_once", rule=IN_FORCE)
 async def drawn_logs(c):
-    """Voters come and go, some of them committed; then a part of the rest is cut
-    off. One vote less than it needs, and node 1 stays what it is."""
+    """The log adds and removes random voters, and some entries are committed. Part
+    of the rest is then truncated. Node 1 must not win with one vote too few, and
+    must win with a majority."""
     seats = await voters(c, 2, 3, 4, 5)
     log = [{1, 2, 3}]
     for _ in range(c.rng.randint(3, 6)):
@@ -41,4 +42,4 @@ async def drawn_logs(c):
         one.votes = True
     await stands_in_vain(c, [*others, *strangers], f"the voters are {sorted(final)}")
     others[need - 1].votes = True
-    await is_elected(c, seats, f"of {sorted(final)} a majority votes for it")
+    await is_elected(c, seats, f"a majority of {sorted(final)} votes for it")
