@@ -10,8 +10,9 @@ from .words import ALONE, ONES, SERVED, STEPS, ask, \
     ask_together, refuses, word_of
 
 FREEZE, INSTALL, DELETE, DONE = range(4)
-_COMPARE = ("Compare the step's number with the shard's number, and check the older, "
-            "equal and newer cases. Also check what a Delete may remove.")
+_COMPARE = ("Compare the step's number with the shard's number, and check the "
+            "older, equal and newer cases. Also check what a Delete may "
+            "remove.")
 
 
 class Controller:
@@ -39,8 +40,9 @@ class Shard(Sessions):
 
     def hint_at(self, node):
         """See Keys. What a node forgets, it shows when it has begun anew."""
-        return ("The node has just restarted. Check that its snapshot contains the "
-                "phase, number and sessions of every shard, including absent ones."
+        return ("The node has just restarted. Check that its snapshot "
+                "contains the phase, number and sessions of every shard, "
+                "including absent ones."
                 ) if node in self.anew else _COMPARE
 
     def wants_map(self, latest):
@@ -90,7 +92,8 @@ class Shard(Sessions):
                    reply, why, self.hint_at(group))
         if self.phases[group] == "frozen":
             await refuses(self.c, group, "GET", self.names[0], rule=STEPS,
-                          hint="A frozen shard must serve neither writes nor reads.")
+                          hint="A frozen shard must serve neither writes nor "
+                          "reads.")
         if act == one.next:
             one.next = DONE if wanted in ("OLD", "GONE") else act + 1
 
@@ -108,7 +111,8 @@ class Shard(Sessions):
         if phase == "absent":
             return "GONE", "this same move has already deleted the shard"
         self.numbers[group], self.phases[group] = number, "frozen"
-        return "contents", "the controller that received the contents may have died"
+        return "contents", ("the controller that received the contents may "
+                            "have died")
 
 
 async def asked(c, node, shards):
@@ -123,8 +127,9 @@ async def asked(c, node, shards):
         away = [one for one in named if one.phases[node] != "served"]
         for one in away[:1]:
             c.check(word_of(reply) in ("MOVED", "TRYAGAIN"), node=node,
-                    expected=f"shard {one.shard} is {one.phases[node]} at node {node}, "
-                    "so the reply is MOVED or TRYAGAIN", rule=STEPS,
+                    expected=f"shard {one.shard} is {one.phases[node]} at "
+                    f"node {node}, so the reply is MOVED or TRYAGAIN",
+                    rule=STEPS,
                     observed=f"{' '.join(map(str, words))} returned {reply!r}",
                     hint=one.hint_at(node))
         if len(named) == 1 and not away:
@@ -185,9 +190,9 @@ def latest(shards):
       worlds=("sim",), seeds=5, needs="moves", rule=STEPS)
 async def any_order(c):
     """Two shards move between groups. Two controllers carry out each map, and
-    repeat their steps long after later moves. Clients send commands to all groups,
-    which take snapshots and restart."""
-    # Kit 1.1 allowed SHARD_OLD after any later map, even one for another shard.
+    repeat their steps long after later moves. Clients send commands to all
+    groups, which take snapshots and restart."""
+    # Kit 1.1 allowed SHARD_OLD after a later map for any shard.
     numbers = (3, 4) if c.kit_at_least("1.2") else (3,)
     shards = [Shard(c, number) for number in numbers]
     for one in 3 * shards:      # so that there are steps that can come late

@@ -14,9 +14,10 @@ Command = Tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
 _LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
 _LEEWAY_MS = 500                       # a command takes less
-BESIDE = "this group serves its keys, regardless of the other commands sent with it"
-EACH = ("Check each command separately, including all of its keys, and give each one "
-        "its own reply.")
+BESIDE = ("this group serves its keys, regardless of the other commands sent "
+          "with it")
+EACH = ("Check each command separately, including all of its keys, and give "
+        "each one its own reply.")
 
 
 def keys_of(command: Command) -> Tuple[Any, ...]:
@@ -101,8 +102,9 @@ class Keys:
             why, hint = self.why(key)
             check_same(self.c, self.rule, f"GETM {key}",
                        pair and [pair.value, version],
-                       reply, why or "an unchanged value keeps its version, and a new "
-                       "value gets a higher one", hint or self.hint_at(node))
+                       reply, why or "an unchanged value keeps its version, "
+                       "and a new value gets a higher one",
+                       hint or self.hint_at(node))
             self.check_life(key, left_ms, why, hint)
 
     def check_life(self, key: str, left_ms: Any, why: str,
@@ -110,7 +112,8 @@ class Keys:
         """PTTL was answered so. While a shard moves, or its node is down, its
         keys may grow no older: that is stood_ms."""
         pair = self.store.keys.get(key)
-        wanted, is_so = "a negative number", isinstance(left_ms, int) and left_ms < 0
+        wanted, is_so = ("a negative "
+                         "number"), isinstance(left_ms, int) and left_ms < 0
         if pair and pair.goes_ms is not None:
             least_ms = pair.goes_ms - self.c.now_ms()
             wanted = f"about {least_ms:.0f}"
@@ -120,8 +123,8 @@ class Keys:
             is_so, rule=self.rule, observed=f"it returned {left_ms}",
             expected=f"PTTL {key} returns {wanted}: "
             f"{why or 'a key keeps its time to live'}", hint=hint or
-            "Each key has its own TTL, or none. The remaining time in milliseconds can "
-            "need 64 bits.")
+            "Each key has its own TTL, or none. The remaining time in "
+            "milliseconds can need 64 bits.")
 
     def why(self, key: str) -> Tuple[str, Optional[str]]:
         """Why a key is what it is; and a hint, if any."""
@@ -146,10 +149,11 @@ class Sessions(Keys):
             if words[0] not in READS:
                 return ("REQ", session, number,
                         *self.asked.setdefault((session, number), words))
-            # A read may or may not use up a new number, so it gets an old one.
-            done = self.store.sessions.get(session, (number,))[0]
-            if done and is_served:
-                return ("REQ", session, min(number, done), *words)
+            # A group may ignore a read's session or treat it like a write.
+            # Send a read only where neither choice changes the session.
+            if session not in self.store.sessions \
+                    or number < self.store.sessions[session][0]:
+                return ("REQ", session, number, *words)
             return words
         one, other = self.rng.sample(self.names, 2)
         return self.rng.choice((
@@ -165,26 +169,26 @@ class Sessions(Keys):
         if words[0] != "REQ":
             check_same(self.c, SERVED, told, wanted, reply, BESIDE, EACH)
             return
-        if words[3] in READS:
-            # A group may also treat the read like a write. Its number is not
-            # new, so that changes nothing in the session.
-            as_write = self.store.answer((*words[:3], "DEL", *words[4:]))
-            if is_same(as_write, reply):
+        if words[3] in READS:   # treated like a write, it is rejected
+            is_known = words[1] in self.store.sessions
+            if is_same("OLDSEQUENCE" if is_known else "NOSESSION", reply):
                 return
         check_same(
             self.c, SERVED, told, wanted, reply,
-            "a write in a session executes once", "A session belongs to its shard. "
-            "Check that the table also remembers rejections, and that it is in every "
-            "snapshot and in the contents that Freeze returns.")
+            "a write in a session executes once",
+            "A session belongs to its shard. Check that the table also "
+            "remembers rejections, and that it is in every snapshot and in "
+            "the contents that Freeze returns.")
 
     async def look(self, node: int, without: Iterable[str] = ()) -> None:
         """The keys; and each session's last request once more, and a read with
-        the number of one of them."""
+        an older number."""
         await super().look(node, without)
         again = [("REQ", session, done, *self.asked[session, done])
                  for session, (done, _) in self.store.sessions.items()
                  if done > 0]
-        again += [(*words[:3], "GET", self.names[0]) for words in again[:1]]
+        again += [("REQ", session, done - 1, "GET", self.names[0])
+                  for _, session, done, *_ in again[:1] if done > 1]
         if again:
             for words, reply in zip(again, await ask_together(
                     self.c, node, again)):
@@ -194,10 +198,10 @@ class Sessions(Keys):
         """SESSION was answered so."""
         self.c.check(
             isinstance(session, int) and session not in self.given,
-            expected="SESSION returns a number that this shard has not used yet (used: "
-            f"{self.given})", observed=f"it returned {session!r}",
+            expected="SESSION returns a number that this shard has not used "
+            f"yet (used: {self.given})", observed=f"it returned {session!r}",
             rule=SERVED,
-            hint="Use a new version as the session's number, so that it is never "
-            "reused.")
+            hint="Use a new version as the session's number, so that it is "
+            "never reused.")
         self.given.append(session)
         self.store.begin(session)

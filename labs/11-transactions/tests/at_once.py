@@ -60,8 +60,8 @@ async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
     for key, wanted, task in reads:
         await gets(c, task, f"a read of {key}", wanted, ENDS, hint=(
             "Send the lock's shard the home shard's decision for exactly that "
-            "transaction ID. A node can resolve several locks concurrently, so check "
-            "that the calls share no variables."))
+            "transaction ID. A node can resolve several locks concurrently, "
+            "so check that the calls share no variables."))
 
 
 async def one_home_is_lost(c: Any, first: int) -> None:
@@ -83,8 +83,9 @@ async def one_home_is_lost(c: Any, first: int) -> None:
     await c.heal()
     for wanted, task in waits:
         await gets(c, task, f"a read of {keys[0]}", wanted, ENDS, hint=(
-            "The home shard committed the transaction and was then unreachable for a "
-            "while. Do not treat a missing reply as an abort."))
+            "The home shard committed the transaction and was then "
+            "unreachable for a while. Do not treat a missing reply as an "
+            "abort."))
 
 
 async def commits_just_before(c: Any, counter: int) -> None:
@@ -100,8 +101,8 @@ async def commits_just_before(c: Any, counter: int) -> None:
     await commit(c, SPREAD[0], counter)
     await gets(c, read, f"a read of {keys[0]}", [b"new"], ENDS)
     await gets(c, asked(c, 2, "GET", keys[1]), f"a read of {keys[1]}", b"new",
-               ENDS, hint="Only the coordinator may send Forget, because only it knows "
-               "that all other shards have applied their End.")
+               ENDS, hint="Only the coordinator may send Forget, because only "
+               "it knows that all other shards have applied their End.")
 
 
 async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
@@ -120,11 +121,12 @@ async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
                 and (step.act, step.shard) == (PREPARE, home)]
     c.check(not attempts or attempts[-1].get((END, home), UNTOLD) != UNTOLD
             or refuses and len(keys) == 1, rule=TASK_7,
-            expected="the client gets its reply only after the home shard has decided",
-            observed=f"EXEC returned {reply!r}, but shard {home} has not replied to an "
-            "End",
-            hint="This also applies to a refused transaction, unless the home shard "
-            "itself refused it.")
+            expected="the client gets its reply only after the home shard has "
+            "decided",
+            observed=f"EXEC returned {reply!r}, but shard {home} has not "
+            "replied to an End",
+            hint="This also applies to a refused transaction, unless the home "
+            "shard itself refused it.")
 
 
 async def outlast_a_cut(c: Any, node: int) -> None:
@@ -144,8 +146,8 @@ async def outlast_a_cut(c: Any, node: int) -> None:
         for shard, key in keys:
             await gets(c, asked(c, AT[shard], "GET", key), f"a read of {key}",
                        None if refuses else b"1", ENDS, hint=(
-                           "Send Forget only after all other shards have applied their "
-                           "End, however long that takes."))
+                           "Send Forget only after all other shards have "
+                           "applied their End, however long that takes."))
 
 
 @test("Concurrent transactions are each atomic despite failures",
@@ -154,8 +156,8 @@ async def outlast_a_cut(c: Any, node: int) -> None:
       behind=("dies_anywhere", "asked_again"), rule=ENDS)
 async def many_at_once(c):
     """Clients find the locks of several dead coordinators, some of which had
-    committed. Then a live coordinator is partitioned from each group in turn for
-    eleven seconds, while it has transactions at every step."""
+    committed. Then a live coordinator is partitioned from each group in turn
+    for eleven seconds, while it has transactions at every step."""
     await spread(c)
     await move(c, 4, 2, SPREAD[1] + 1)
     await c.link("*", "*", delay_ms=5, jitter_ms=10)

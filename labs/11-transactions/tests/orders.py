@@ -16,21 +16,22 @@ WRITERS = (1, 2**32 + 1, 2**63 + 2)
 PREPARED = "it is already prepared and has not ended", \
     "Keep the reply to a Prepare until the transaction's End."
 OVER = "a transaction with an equal or higher ID has ended in this shard", \
-    ("Every End raises the highest ended ID, even an abort or the End of a transaction "
-     "that this shard does not know.")
+    ("Every End raises the highest ended ID, even an abort or the End of a "
+     "transaction that this shard does not know.")
 LOCKED = "another transaction has locked one of its keys", \
-    "Lock every key that a command names, even if it is only read or does not exist."
+    ("Lock every key that a command names, even if it is only read or does "
+     "not exist.")
 REFUSED = "one of its commands is refused", \
     "Check the reply to every command with is_refusal."
 FREE = "none of its keys is locked", \
-    ("An ended or refused transaction must hold no locks. A Yes vote must include a "
-     "reply for each command.")
+    ("An ended or refused transaction must hold no locks. A Yes vote must "
+     "include a reply for each command.")
 FIRST = "the first End decides the outcome", None
-MOVED = ("Check that locks_put writes the locks, the undo records, the remembered "
-         "commits and the highest ended ID.")
+MOVED = ("Check that locks_put writes the locks, the undo records, the "
+         "remembered commits and the highest ended ID.")
 ENDED = "it has already ended, or was never prepared", \
-    ("The home shard must remember committed transactions, and only those, until their "
-     "Forget.")
+    ("The home shard must remember committed transactions, and only those, "
+     "until their Forget.")
 
 
 class Shard(Keys):
@@ -81,10 +82,12 @@ class Shard(Keys):
     def why(self, key):
         stamp = self.undone.pop(key, None)
         return ("", self.hint(None)) if stamp is None else (
-            "transaction %d %d was undone, so its keys have their previous state"
+            "transaction %d %d was undone, so its keys have their previous "
+            "state"
             % stamp, self.hint(
-                "Restore the value, version and TTL that each key had before the "
-                "transaction's first command, or delete the key if it did not exist."))
+                "Restore the value, version and TTL that each key had before "
+                "the transaction's first command, or delete the key if it did "
+                "not exist."))
 
     def hint(self, text):
         """Of steps alone any_order has found nothing wrong."""
@@ -222,8 +225,8 @@ class Shard(Keys):
             check_same(self.c, SHARD, "a Prepare of the same keys",
                        self.holders([wants])[0],
                        await prepare(self.c, self.number, HIGH, wants),
-                       "the vote gives the lock's counter, writer, shard and home "
-                       "shard")
+                       "the vote gives the lock's counter, writer, shard and "
+                       "home shard")
         if self.held:
             await self.ends(self.rng.choice(list(self.held)))
 
@@ -256,9 +259,9 @@ async def take_steps(c, breaks, number=3):
       points=4, groups=ONES, config=HELD, worlds=("sim",), seeds=9,
       needs="done", rule=SHARD)
 async def any_order(c):
-    """Transactions on three keys are prepared, ended and forgotten in random order,
-    with repeated steps. Clients write the unlocked keys. After each step, the
-    unlocked keys must have the correct values, versions and TTLs."""
+    """Transactions on three keys are prepared, ended and forgotten in random
+    order, with repeated steps. Clients write the unlocked keys. After each
+    step, the unlocked keys must have the correct values, versions and TTLs."""
     await take_steps(c, breaks=False)
 
 
@@ -266,6 +269,6 @@ async def any_order(c):
       part="A", points=3, groups=ONES, config=HELD, worlds=("sim",), seeds=6,
       needs="any_order", rule=SHARD, hint=MOVED)
 async def any_place(c):
-    """The test sends the same steps as any_order while the node takes snapshots and
-    restarts, and the shard moves."""
+    """The test sends the same steps as any_order while the node takes
+    snapshots and restarts, and the shard moves."""
     await take_steps(c, breaks=True)

@@ -60,17 +60,19 @@ def one_stamp(c: Any) -> Optional[Breach]:
                 != (size, rest):
             return Breach(
                 f"only one transaction has the ID {stamp[0]}.{stamp[1]}",
-                f"shard {shard} received two Prepares with that ID and different "
-                "commands", node=node)
+                f"shard {shard} received two Prepares with that ID and "
+                "different commands", node=node)
     return None
 
 
 @rule(source="labs/11-transactions/README.md, Task 7",
-      hint="Check that the coordinator has a reply to each step before it sends the "
-      "next one. A call that it abandoned may still have been executed.")
+      hint="Check that the coordinator has a reply to each step before it "
+      "sends the next one. A call that it abandoned may still have been "
+      "executed.")
 def one_by_one(c: Any) -> Optional[Breach]:
-    """A coordinator prepares shards one at a time, sends the home shard's decision
-    to the others, and sends Forget only after all of them have applied it."""
+    """A coordinator prepares shards one at a time, sends the home shard's
+    decision to the others, and sends Forget only after all of them have
+    applied it."""
     homes: Dict[Stamp, int] = {}
     here = set()      # what a node has asked itself is in no frame
     for node, (act, shard, stamp, rest), _ in applied(c):
@@ -87,25 +89,27 @@ def one_by_one(c: Any) -> Optional[Breach]:
         elif act == PREPARE and any(
                 at > shard or at < shard and told[PREPARE, at]
                 and (frame.frm, stamp, at) not in here for at in asked):
-            wanted = ("shards are prepared from lowest to highest, each after the "
-                      "previous one has voted Yes")
+            wanted = ("shards are prepared from lowest to highest, each after "
+                      "the previous one has voted Yes")
         elif act == END and shard != home \
                 and decided != rest[0] \
                 and (frame.frm, stamp, home) not in here:
             wanted = f"the home shard, {home}, decides first: " + (
                 "it receives an End before any other shard does"
-                if decided is None else "no other shard receives an End before the "
-                "home shard has replied" if decided == UNTOLD else "it decided to "
-                f"{'commit' if decided else 'abort'}, so the other shards receive that "
-                "outcome")
+                if decided is None else "no other shard receives an End "
+                "before the home shard has replied"
+                if decided == UNTOLD else "it decided to "
+                f"{'commit' if decided else 'abort'}, so the other shards "
+                "receive that outcome")
         elif act == FORGET and decided == 1 and any(
                 told.get((END, at), UNTOLD) == UNTOLD
                 and (frame.frm, stamp, at) not in here for at in asked):
-            wanted = ("Forget is sent only after all other shards have replied to "
-                      "their End")
+            wanted = ("Forget is sent only after all other shards have "
+                      "replied to their End")
         if wanted:
             words = PROPOSE.in_words["entry"](frame.msg["entry"])
             return Breach(
-                wanted, f"node {frame.frm} sent \"{words}\" in frame {frame.n}",
+                wanted,
+                f"node {frame.frm} sent \"{words}\" in frame {frame.n}",
                 [frame.n], frame.frm)
     return None

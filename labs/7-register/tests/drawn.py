@@ -21,12 +21,12 @@ from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
       part="A", points=2, nodes=2, peers=[2], config={"store_sync_ms": 100},
       worlds=("sim",), seeds=4, needs="survives", rule=REPLICA,
       about=("replica_keeps", "one_stamp"),
-      hint="Handlers run concurrently. Check what happens if a request arrives while "
-      "another one is waiting for the disk.")
+      hint="Handlers run concurrently. Check what happens if a request "
+      "arrives while another one is waiting for the disk.")
 async def requests_at_any_time(c):
-    """Random reads and writes of two registers arrive while a slow disk is busy.
-    Some are duplicates, and one register has an empty name. In some rounds, the
-    power fails before all requests have a reply."""
+    """Random reads and writes of two registers arrive while a slow disk is
+    busy. Some are duplicates, and one register has an empty name. In some
+    rounds, the power fails before all requests have a reply."""
     two, = await replicas(c, 2)
     sent = {key: {NEVER: b""} for key in ("x", "")}
     least = dict.fromkeys(sent, NEVER)   # what it has told of,
@@ -173,8 +173,8 @@ class Round:
                 len(stamps) == 1, rule=UNIQUE, node=1,
                 expected=f"SET {key} sends its value with one timestamp",
                 observed=f"it was sent with the timestamps {sorted(stamps)}",
-                hint="A Set must use one timestamp for all of its attempts. Also check "
-                "that concurrent Sets do not share variables.")
+                hint="A Set must use one timestamp for all of its attempts. "
+                "Also check that concurrent Sets do not share variables.")
             self.done(f"SET {key}", value.encode(), copies, self.floor[key],
                       stamps)
 
@@ -183,17 +183,18 @@ class Round:
         """Nothing was done: there was no majority, and the words are right."""
         self.c.check(
             len(self.lasting) == 2, rule=TRIES, node=1,
-            expected=f"{what} succeeds, because after 300 ms three of four nodes work, "
-            "even if one of them replies slowly",
+            expected=f"{what} succeeds, because after 300 ms three of four "
+            "nodes work, even if one of them replies slowly",
             observed=f"node 1 returned {reply}",
-            hint="Keep retrying every replica that has not replied, and allow 200 ms "
-            "for a reply.")
+            hint="Keep retrying every replica that has not replied, and allow "
+            "200 ms for a reply.")
         was_sent = is_set and value in {one for one, _ in new}
         self.c.check(
             reply == "CLUSTERDOWN" if not is_set else
             reply == "LOST" or not was_sent, rule=TOLD, node=1,
             expected=f"{what} returns "
-            + ("LOST, because its value was sent" if is_set else "CLUSTERDOWN"),
+            + ("LOST, because its value was sent"
+               if is_set else "CLUSTERDOWN"),
             observed=f"node 1 returned {reply}")
 
     def done(self, what: str, value: bytes, copies: List[Cell], floor: Cell,
@@ -202,30 +203,32 @@ class Round:
         what a majority had before."""
         self.c.check(
             stamps and max(stamps) >= floor.stamp, node=1,
-            expected=f"{what} is ordered after {shown(floor)}, which a majority "
-            "already had", observed=f"its value is {value[:20]!r}, with "
-            + (f"the timestamp {max(stamps)}" if stamps else "a timestamp that no Set "
-               "used"),
-            hint=None if stamps else "Values can be long. Copy the bytes from cell_get "
-            "or a decoder before you wait, because other coroutines can invalidate "
-            "them." if value else
-            "Use the newest timestamp of phase 1 to decide whether a register was ever "
-            "written. Do not use its value or this node's own copy.")
+            expected=f"{what} is ordered after {shown(floor)}, which a "
+            "majority already had",
+            observed=f"its value is {value[:20]!r}, with "
+            + (f"the timestamp {max(stamps)}"
+               if stamps else "a timestamp that no Set used"),
+            hint=None if stamps else "Values can be long. Copy the bytes from "
+            "cell_get or a decoder before you wait, because other coroutines "
+            "can invalidate them." if value else
+            "Use the newest timestamp of phase 1 to decide whether a register "
+            "was ever written. Do not use its value or this node's own copy.")
         self.c.check(
             sum(one.stamp >= min(stamps) for one in copies) >= _NEED, node=1,
-            rule=MAJORITY, expected=f"when {what} returns, three of four nodes have "
-            f"{shown(Cell(min(stamps), value))} or a newer value",
+            rule=MAJORITY, expected=f"when {what} returns, three of four "
+            f"nodes have {shown(Cell(min(stamps), value))} or a newer value",
             observed=", ".join(map(shown, copies)))
 
 
-@test("Clients get correct replies when replicas misbehave at random", part="B",
+@test("Clients get correct replies when replicas misbehave at random",
+      part="B",
       points=2, ids=(0, 1, 9, 15), peers=[0, 9, 15], worlds=("sim",), seeds=4,
       config={"store_sync_ms": 5}, rule=ATOMIC)
 async def among_odd_replicas(c):
-    """For a random time, each of three scripted replicas is silent, refuses, fails,
-    sends malformed replies, replies late or slowly, is unreachable, or works
-    normally. Meanwhile, clients set and get two registers at node 1, whose wall
-    clock jumps."""
+    """For a random time, each of three scripted replicas is silent, refuses,
+    fails, sends malformed replies, replies late or slowly, is unreachable, or
+    works normally. Meanwhile, clients set and get two registers at node 1,
+    whose wall clock jumps."""
     seats = await replicas(c, 0, 9, 15)
     own = {key: Cell() for key in _KEYS}
     for turn in range(8):
@@ -248,6 +251,6 @@ async def among_odd_replicas(c):
         before = [len(seat.asked_for) for seat in seats]
         await c.sleep(1000)
         c.check(before == [len(seat.asked_for) for seat in seats], rule=TRIES,
-                expected="node 1 sends no more requests once the clients have their "
-                "replies",
+                expected="node 1 sends no more requests once the clients have "
+                "their replies",
                 observed="the replicas received more requests", node=1)

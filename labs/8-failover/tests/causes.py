@@ -39,10 +39,11 @@ def not_accused(c: Any) -> Cause:
         if gone and one not in gone and not any(
                 not frame.msg["adds"]
                 for frame in lately(c, one.id, Method.CHANGE)):
-            return (f"member {gone[0]} of {view} is dead, but {one} does not ask the "
-                    "monitor to remove it",
-                    "Every member must ask to remove any other member that it suspects "
-                    "or that has restarted. It may be the only one left to do so.")
+            return (f"member {gone[0]} of {view} is dead, but {one} does not "
+                    "ask the monitor to remove it",
+                    "Every member must ask to remove any other member that it "
+                    "suspects or that has restarted. It may be the only one "
+                    "left to do so.")
     return None
 
 
@@ -53,12 +54,13 @@ def not_joining(c: Any) -> Cause:
         if node in dict(view.members) or not c.alive(node):
             continue
         if not lately(c, node, Method.JOIN, Method.CHANGE):
-            return (f"node {node} is not a member of {view} and does not ask to join",
-                    "A server must keep asking to join while it is not a member, even "
-                    "if it was one before.")
+            return (f"node {node} is not a member of {view} and does not ask "
+                    "to join",
+                    "A server must keep asking to join while it is not a "
+                    "member, even if it was one before.")
         return (f"node {node} asks to join, but is not a member of {view}",
-                "The primary must send the state to a joining server, and ask the "
-                "monitor to add it once it has the latest update.")
+                "The primary must send the state to a joining server, and ask "
+                "the monitor to add it once it has the latest update.")
     return None
 
 
@@ -69,8 +71,9 @@ def not_beating(c: Any) -> Cause:
         for to in c.ids:
             if to not in (frm, *told) and c.alive(frm) and c.alive(to):
                 return (f"node {frm} sends no heartbeats to node {to}",
-                        "Send heartbeats to every other node, including suspected "
-                        "ones. Otherwise they can never be trusted again.")
+                        "Send heartbeats to every other node, including "
+                        "suspected ones. Otherwise they can never be trusted "
+                        "again.")
     return None
 
 

@@ -221,14 +221,17 @@ class Group:
         is_new = one not in self.known.members
         self.c.check(
             False, node=2, rule=JOINING if is_new else HELD,
-            expected=f"client {asked.client} gets its reply only when all members of "
-            f"{view} have an update that covers its request",
-            observed=f"the client has its reply, but {one} has accepted no such update",
-            hint="Once you ask the monitor to add a server, treat it as a member until "
-            "a view says otherwise. This holds even if the call fails, more Joins "
-            "arrive, or another joining server dies." if is_new
-            else "A reply confirms one update for one incarnation, and only if `taken` "
-            "is set. Keep waiting for a member until a view excludes it.")
+            expected=f"client {asked.client} gets its reply only when all "
+            f"members of {view} have an update that covers its request",
+            observed=f"the client has its reply, but {one} has accepted no "
+            "such update",
+            hint="Once you ask the monitor to add a server, treat it as a "
+            "member until a view says otherwise. This holds even if the call "
+            "fails, more Joins arrive, or another joining server dies."
+            if is_new
+            else "A reply confirms one update for one incarnation, and only "
+            "if `taken` is set. Keep waiting for a member until a view "
+            "excludes it.")
 
     async def ask(self, asked: Optional[Asked] = None) -> None:
         """A new request, or one that was made before."""
@@ -331,9 +334,9 @@ class Group:
                 expected=lacks[1],
                 observed="that has not happened after 20 s; the view is "
                 f"{self.monitor.view}",
-                hint="Ask the monitor to remove a dead member, and stop waiting for a "
-                "dead joining server that you have not proposed. Retry every call that "
-                "gets no reply.")
+                hint="Ask the monitor to remove a dead member, and stop "
+                "waiting for a dead joining server that you have not "
+                "proposed. Retry every call that gets no reply.")
         for one in self.servers.values():
             one.joins = False
             if one.is_mute:
@@ -368,16 +371,18 @@ async def draws(c: Any) -> None:
     hears.cancel()
     wanted = {b":%d\r\n" % (n + 1) for n in range(len(group.sums))}
     c.check(set(group.sums) == wanted, node=2, rule=ONCE,
-            expected=f"{len(wanted)} INCRs return the numbers 1 to {len(wanted)}",
+            expected=f"{len(wanted)} INCRs return the numbers 1 to "
+            f"{len(wanted)}",
             observed=b"".join(group.sums).decode(errors="replace"))
 
 
-@test("All members have every answered request as servers join and leave", part="C",
+@test("All members have every answered request as servers join and leave",
+      part="C",
       points=2, nodes=5, peers=[1, 3, 4, 5], worlds=("sim",), seeds=2,
       config={"detect_ms": DETECT_MS}, needs="held_back", rule=HELD,
       behind=("state_first", "removal_last"))
 async def comes_and_goes(c):
     """Three servers ask to join, are slow, reject updates, are partitioned and
-    restart. The monitor receives changes late, or its replies are lost. Clients
-    read and write throughout."""
+    restart. The monitor receives changes late, or its replies are lost.
+    Clients read and write throughout."""
     await draws(c)

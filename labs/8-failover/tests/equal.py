@@ -15,8 +15,8 @@ from .primary import LONG_MS, places
 from .words import CALM, HELD, ONCE, Monitor, Place, lead, restart, says
 
 TWO, THREE = Member(2, 1), Member(3, 1)
-EQUAL = ("labs/8-failover/README.md, Part D: a backup executes exactly the requests in "
-         "the updates, in their order")
+EQUAL = ("labs/8-failover/README.md, Part D: a backup executes exactly the "
+         "requests in the updates, in their order")
 LONG_BYTES = 300_000    # of an answer, for which the table forgets all others
 # Requests that share an update: client, sequence, words. The second client
 # gives up each request, and makes the next.
@@ -77,10 +77,11 @@ async def is_deposed(c: Any, monitor: Monitor, three: Place) -> None:
     c.check(not any(one.method == Method.EXECUTE and one.type == "REPLY"
                     and one.call_id == call and one.msg["outcome"] == 0
                     for one in c.frames[since:]), rule=HELD, node=2,
-            expected="the request gets no reply, because no other server has it",
+            expected="the request gets no reply, because no other server has "
+            "it",
             observed="node 2 replied although it is no longer a member",
-            hint="The reply is in node 2's table, but no update has covered it. A "
-            "server that is not a member must not reply.")
+            hint="The reply is in node 2's table, but no update has covered "
+            "it. A server that is not a member must not reply.")
     three.holding, three.held = False, []
     await leads_after(monitor, three, TWO, updates)
 
@@ -89,10 +90,10 @@ async def is_deposed(c: Any, monitor: Monitor, three: Place) -> None:
       points=1, nodes=3, peers=[1, 3], worlds=("sim",), needs="first_answer",
       config=dict(CALM, active=1, checkpoint_ms=50), rule=EQUAL)
 async def equal_again(c):
-    """Node 2 is deposed with a request in progress, and becomes the primary again.
-    Several requests share an update, including duplicates, late requests and
-    errors. Node 2 then restarts and receives these updates as a backup, while one
-    of the requests is waiting there."""
+    """Node 2 is deposed with a request in progress, and becomes the primary
+    again. Several requests share an update, including duplicates, late
+    requests and errors. Node 2 then restarts and receives these updates as a
+    backup, while one of the requests is waiting there."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     await says(c, 2, b"OK", "SET", "long", "x" * LONG_BYTES)
@@ -106,13 +107,15 @@ async def equal_again(c):
     await monitor.set(THREE)
     await leads_after(monitor, three, Member(2, 2), updates, ALONE[:1])
     await says(c, 2, value, "GET", "n", rule=EQUAL, hint=(
-        "Node 2 had this value when it made the updates. Check that they carry exactly "
-        "the requests executed since the last state. A backup must only look up "
-        "replies and never execute a request itself, even if the table has evicted "
-        "it."))
+        "Node 2 had this value when it made the updates. Check that they "
+        "carry exactly the requests executed since the last state. A backup "
+        "must only look up replies and never execute a request itself, even "
+        "if the table has evicted it."))
     for request, first in list(zip(ALONE, told))[2:]:
         again = await three.answer_to(await execute(three, *request))
         c.check(again == first, node=2, observed=repr(again["answer"]),
-                expected=f"the retry gets the original reply, {first['answer']!r}",
+                expected="the retry gets the original reply, "
+                f"{first['answer']!r}",
                 rule=ONCE,
-                hint="Every member must also remember the replies to reads and errors.")
+                hint="Every member must also remember the replies to reads "
+                "and errors.")

@@ -12,10 +12,10 @@ from .messages import Method, View, command
 from .drawn import DETECT_MS
 from .words import REFUSED, Place, around
 
-AGAIN = ("labs/8-failover/README.md, Task 14: the front end retries with the same "
-         "client ID and sequence number until it gets a reply")
-LIMIT = ("labs/8-failover/server.h, await_group_execute: returns RPC_TIMEOUT after "
-         "GROUP_LIMIT_MS")
+AGAIN = ("labs/8-failover/README.md, Task 14: the front end retries with the "
+         "same client ID and sequence number until it gets a reply")
+LIMIT = ("labs/8-failover/server.h, await_group_execute: returns RPC_TIMEOUT "
+         "after GROUP_LIMIT_MS")
 # What becomes of a command's first attempt. A right design may wait so long
 # for each, that only one of them can be lost within five seconds.
 TROUBLES = ("goes to a member that no longer serves", "is refused", "is lost",
@@ -96,8 +96,8 @@ class Group:
         """Some clients ask at once, and each has its own answer."""
         c = self.c
         self.serves, self.delay_ms = 0, delay_ms
-        c.note(f"the first attempt of each following command {trouble}; a reply takes "
-               f"{delay_ms} ms; a member that is not serving "
+        c.note(f"the first attempt of each following command {trouble}; a "
+               f"reply takes {delay_ms} ms; a member that is not serving "
                + ", or ".join(self.others))
         if trouble != TROUBLES[0]:
             self.first = {command("GET", key): trouble for key in keys}
@@ -110,13 +110,14 @@ class Group:
             c.check(reply == key.encode(), node=2, rule=AGAIN,
                     expected=f"GET {key} returns {key}, the reply of node "
                     f"{self.serves}", observed=repr(reply),
-                    hint="Read view_now() again for each attempt, and allow more time "
-                    "after a timeout. Check that concurrent commands share no "
-                    "variables, and do not skip a suspected member.")
+                    hint="Read view_now() again for each attempt, and allow "
+                    "more time after a timeout. Check that concurrent "
+                    "commands share no variables, and do not skip a suspected "
+                    "member.")
             ids = sorted(self.ids[command("GET", key)])
             c.check(len(ids) == 1, node=2, rule=AGAIN, observed=str(ids),
-                    expected=f"all attempts of GET {key} use the same client ID and "
-                    "sequence number")
+                    expected=f"all attempts of GET {key} use the same client "
+                    "ID and sequence number")
 
     async def serve_nobody(self) -> None:
         """No member answers. Views come and go, once there is a first one."""
@@ -130,10 +131,10 @@ class Group:
                 await self.next_view()
         reply = asked.result() if asked.done() else "still waiting after 10 s"
         c.check(str(reply).startswith("LOST"), node=2, rule=LIMIT,
-                expected="GET returns LOST after five seconds, because no member "
-                "replies",
-                observed=str(reply), hint="Use one deadline for all attempts, whether "
-                "the view changes or no view is known yet.")
+                expected="GET returns LOST after five seconds, because no "
+                "member replies",
+                observed=str(reply), hint="Use one deadline for all attempts, "
+                "whether the view changes or no view is known yet.")
 
 
 async def asks(c: Any) -> None:
@@ -155,12 +156,13 @@ async def asks(c: Any) -> None:
     await group.serve(["zz"], TROUBLES[0], 0)
 
 
-@test("The front end retries a command at the current primary until it replies",
+@test("The front end retries a command at the current primary until it "
+      "replies",
       part="C",
       points=1, nodes=4, peers=[1, 3, 4], config={"detect_ms": DETECT_MS},
       worlds=("sim",), rule=AGAIN, about="patient")
 async def brought(c):
     """Three clients send commands concurrently. Attempts are refused or lost,
-    connections break, replies are slow, and the primary changes. Twice, no member
-    replies. Finally, the members are suspected but still serve."""
+    connections break, replies are slow, and the primary changes. Twice, no
+    member replies. Finally, the members are suspected but still serve."""
     await asks(c)

@@ -28,8 +28,8 @@ def sides(seats: Seats, who: Set[int]
 
 def told(some: Seats, who: Set[int]) -> str:
     """For a report."""
-    return (f"nodes {[1, *sorted((one.id for one in some))]} agree, and the voters are "
-            f"{sorted(who)}")
+    return (f"nodes {[1, *sorted((one.id for one in some))]} agree, and the "
+            f"voters are {sorted(who)}")
 
 
 async def elects(c: Any, seats: Seats, who: Set[int]) -> None:
@@ -43,7 +43,8 @@ async def elects(c: Any, seats: Seats, who: Set[int]) -> None:
     term = TERM + seats[0].term
     msg = await seats[-1].ask_vote(term, 1000, term - 1)
     c.check(msg["granted"],
-            expected="node 1 grants its vote to node 4, regardless of who is a voter",
+            expected="node 1 grants its vote to node 4, whatever the voters "
+            "are",
             observed="it refused", node=1)
     for one in seats:
         one.votes = one in enough
@@ -62,7 +63,8 @@ async def is_not_done(c: Any, why: str, *words: Any) -> None:
     asked = asyncio.ensure_future(c.cmd(1, *words, timeout_s=50))
     done, _ = await asyncio.wait({asked}, timeout=0.3)
     c.check(not done or isinstance(asked.result(), RespError), node=1,
-            expected=f"{' '.join(map(str, words))} does not succeed: only {why}",
+            expected=f"{' '.join(map(str, words))} does not succeed: only "
+            f"{why}",
             observed="it succeeded")
 
 
@@ -123,12 +125,12 @@ async def leaves(c: Any, seats: Seats) -> None:
       worlds=("sim",), rule=COUNTS,
       behind=("in_force_at_once", "own_vote", "spare_is_quiet", "new_majority",
               "removes_itself"),
-      hint="Labs 2, 3 and 6 must call members_voters() every time they count, and "
-      "count their own node only if it is a voter.")
+      hint="Labs 2, 3 and 6 must call members_voters() every time they count, "
+      "and count their own node only if it is a voter.")
 async def stages_below(c: Any) -> None:
-    """A spare node runs alone. Then node 1 is elected, commits and reads with four,
-    five and three voters, and while it removes itself. Each operation must fail
-    with one reply too few, and succeed with just enough."""
+    """A spare node runs alone. Then node 1 is elected, commits and reads with
+    four, five and three voters, and while it removes itself. Each operation
+    must fail with one reply too few, and succeed with just enough."""
     seats = await voters(c, 2, 3, 4)
     await c.link(3, 1, delay_ms=5)      # its refusal comes after others' votes
     with own_stages():

@@ -71,14 +71,15 @@ class Model:
         change = Change(self.c, "ADD" if is_add else "REMOVE", node)
         if after == self.voters:
             await change.says(b"OK",
-                              why="that change is already in effect and committed")
+                              why="that change is already in effect and "
+                              "committed")
         elif not after:
             await change.says("-ERR", why="the node is the last voter")
         elif fate == "full":
             await self.no_room(change, after)
         elif 2 * len((stores | {1}) & after) > len(after):
-            await change.says(b"OK", why="no other change is in progress, and a "
-                              f"majority of {sorted(after)} stores this one")
+            await change.says(b"OK", why="no other change is in progress, and "
+                              f"a majority of {sorted(after)} stores this one")
             self.voters = after
         else:
             await self.under_way(change, after, node, fate)
@@ -89,8 +90,9 @@ class Model:
         is_refused = change.task.done()
         if is_refused:
             await change.says("-BUSY",
-                              why=f"{MOST} proposals are waiting, which is the limit "
-                              "(proposals_max), so the change was not proposed")
+                              why=f"{MOST} proposals are waiting, which is "
+                              "the limit (proposals_max), so the change was "
+                              "not proposed")
         await self.level()
         await self.c.kv.client([1]).set("x", "the proposal queue has drained")
         if not is_refused:
@@ -100,20 +102,23 @@ class Model:
     async def under_way(self, change: Change, after: Set[int], node: int,
                         fate: str) -> None:
         """Of the new voters too few have stored it."""
-        await change.waits(f"no majority of {sorted(after)} has stored the change",
+        await change.waits(f"no majority of {sorted(after)} has stored the "
+                           "change",
                            ANSWERS, 0.3)
         await self.another(after, node).says("-BUSY", STEPS,
                                              "another change is in progress")
         await Change(self.c, *change.words.split()).is_not_done()
         if fate == "never":
             await self.fall()
-            await change.says("-LOST", why="another leader truncated its entry")
+            await change.says("-LOST",
+                              why="another leader truncated its entry")
             change = Change(self.c, *change.words.split())
-            await change.says(b"OK", why="the previous change was truncated, and an "
-                              "entry from this term is committed")
+            await change.says(b"OK", why="the previous change was truncated, "
+                              "and an entry from this term is committed")
         else:
             await self.level()
-            await change.says(b"OK", why="all nodes have now stored the change")
+            await change.says(b"OK",
+                              why="all nodes have now stored the change")
         self.voters = after
 
     async def two_newcomers(self, falls: bool) -> None:
@@ -158,14 +163,17 @@ class Model:
         changes.sort(key=lambda one: one.task.done()
                      and one.task.result() != b"OK")
         await changes[0].says(
-            b"OK", why="the node has now caught up, and no other change is in progress",
-            hint="Check that a catch-up wait leaves no state behind, however it ends.")
+            b"OK", why="the node has now caught up, and no other change is in "
+            "progress",
+            hint="Check that a catch-up wait leaves no state behind, however "
+            "it ends.")
         for _, data in self.seats[0].log[since:]:
             c.check(seat.id in (voters_in(data) or [seat.id]), rule=ANSWERS,
                     expected=f"node {seat.id} becomes a voter and remains one",
-                    observed=f"a configuration entry has the voters {list(data[2:])}",
-                    hint="After waiting for a node to catch up, check whether another "
-                    "request has already added it.")
+                    observed="a configuration entry has the voters "
+                    f"{list(data[2:])}",
+                    hint="After waiting for a node to catch up, check whether "
+                    "another request has already added it.")
 
     async def fall(self) -> None:
         """Another leads, and cuts off what only node 1 has, or a newcomer.
@@ -185,17 +193,18 @@ class Model:
                            what="node 1 commits its first entry of this term")
 
 
-@test("A leader reports the correct outcome of each change", part="B", points=2,
+@test("A leader reports the correct outcome of each change",
+      part="B", points=2,
       ids=[1, 2, 3, 4, 5], spares=[4, 5], peers=[2, 3, 4, 5],
       config=dict(EAGER, proposals_max=MOST), worlds=("sim",), seeds=3,
       rule=ANSWERS,
       behind=("own_entry_first", "one_at_a_time"),
-      hint="A change that was truncated or has committed must not block the next one. "
-      "Check what node 1 still remembers of it.")
+      hint="A change that was truncated or has committed must not block the "
+      "next one. Check what node 1 still remembers of it.")
 async def change_after_change(c):
-    """Two nodes are added concurrently, and one of them is dead. Then changes and
-    writes are stored by some nodes, stored by all, or truncated by the next leader.
-    Once, the proposal queue is full when a change arrives."""
+    """Two nodes are added concurrently, and one of them is dead. Then changes
+    and writes are stored by some nodes, stored by all, or truncated by the
+    next leader. Once, the proposal queue is full when a change arrives."""
     model = Model(c, await led(c, 2, 3, 4, 5, spares=[4, 5]))
     for falls in (False, True):
         await model.two_newcomers(falls)

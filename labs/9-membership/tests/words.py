@@ -28,7 +28,7 @@ KEPT = ("labs/9-membership/membership.h, membership_machine: a snapshot holds th
         "applied configuration")
 STEPS = ("one server is added or removed at a time (Ongaro's thesis, section "
          "4.1)")
-NO_OP_FIRST = ("a leader changes the voters only when an entry of its own term "
+NO_OP_FIRST = ("a leader changes the voters only when an entry from its term "
                "is committed (Ongaro on raft-dev, 2015; README.md, Part B)")
 NEW_ONES = ("a configuration entry is committed by a majority of the new voters "
             "(Ongaro's thesis, section 4.1)")
