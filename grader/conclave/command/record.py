@@ -23,7 +23,7 @@ from ..course.official import BadOfficial
 from ..course.spec import SIM
 from ..debug import ROOT, Debugged
 from ..engine.verdict import EXIT_GRADER, EXIT_NOT_BUILT, EXIT_USAGE
-from ..submissions.build import NotBuilt
+from ..submissions.build import NotBuilt, build_word
 from ..submissions.submission import BadSubmission, Submission
 from . import names
 from .options import UsageError
@@ -53,8 +53,16 @@ def record(what: str) -> str:
         "set breakpoint pending on\n"
         "handle SIGPROF nostop noprint pass\n"
         f"set args {shlex.join(args)} >/dev/null\n"
-        "source handout/runtime/co_gdb.py\n")
+        "source handout/runtime/co_gdb.py\n" + _source_paths())
     return f"{test.name}, seed {seed}: {test.result.status}"
+
+
+def _source_paths() -> str:
+    """The grader compiles copies, but breakpoints are set in the originals."""
+    copies = (ROOT / build_word()).glob("debug/submissions/*/labs")
+    return "".join(f'set substitute-path "{path}" "{ROOT / "labs"}"\n'
+                   for copy in copies
+                   for path in (copy, os.path.relpath(copy, ROOT)))
 
 
 def main(args: Sequence[str]) -> int:

@@ -19,7 +19,7 @@ from typing import List, Optional, Tuple
 
 _START = re.compile(r"^(?:\*\*Task |## )", re.MULTILINE)
 _TASK = re.compile(r"\*\*(Task [^*]+?)\.?\*\*")
-_PART = re.compile(r"## (Part (\w+)\b[^\n(]*)")
+_PART = re.compile(r"## (Parts? (\w(?:(?:, | and )\w)*)\b[^\n(]*)")
 _COMMAND = re.compile(r"`grader/grade\s([^`]*)`")
 _CODE = re.compile(r"`([\w.]+)(?:\(\))?`")
 _MAX_PLACES = 4
@@ -53,26 +53,33 @@ def sections(readme: pathlib.Path) -> Tuple[Section, ...]:
     starts = [found.start() for found in _START.finditer(text)]
     tasks: List[Section] = []
     parts: List[Section] = []
+    lab = readme.parent.name.partition("-")[2]
+    current: Tuple[str, ...] = ("*",)  # selects the part that we are in
     for start, end in zip(starts, [*starts[1:], len(text)]):
         body, line = text[start:end], text.count("\n", 0, start) + 1
         task, part = _TASK.match(body), _PART.match(body)
         if task:
             description, _, check = body[task.end():].partition("Check:")
             tasks.append(Section(" ".join(task[1].split()), line, description,
-                                 _patterns(check)))
+                                 _patterns(check, lab, current)))
         elif part:
-            parts.append(Section(part[1].strip(), line, "", (f"*/{part[2]}",)))
+            current = tuple(f"{lab}/{letter}"
+                            for letter in re.findall(r"\b\w\b", part[2]))
+            parts.append(Section(part[1].strip(), line, "", current))
     return (*tasks, *parts)
 
 
-def _patterns(check: str) -> Tuple[str, ...]:
-    """The patterns of the first command in a check."""
+def _patterns(check: str, lab: str, part: Tuple[str, ...]) -> Tuple[str, ...]:
+    """The tests of a lab that the first command in a check runs.
+
+    A command that runs the whole lab stands for the task's own part.
+    """
     command = _COMMAND.search(check)
-    if command is None:
+    args = [arg.strip("'\"") for arg in command[1].split()] if command else []
+    if not any(arg.partition("/")[0] == lab for arg in args):
         return ()
-    args = [arg.strip("'\"") for arg in command[1].split()]
     return tuple(arg for before, arg in zip(["", *args], args)
-                 if before == "--only" or "/" in arg) or ("*",)
+                 if before == "--only" or "/" in arg) or part
 
 
 def section_of(readme: pathlib.Path, name: str,
@@ -94,14 +101,14 @@ def places(task: Section, directory: pathlib.Path) -> List[str]:
             sources[path.name] = path.read_text(errors="replace")
     first_sentence = re.split(r"(?<=[`\w)])\.\s", task.text.strip())[0]
     for text in (first_sentence, task.text):
-        found = [f"{file}:{line}  {name}"
-                 for name in dict.fromkeys(_CODE.findall(text))
-                 for file, source in sources.items()
-                 for line in _definitions(name, source)]
-        if found:
-            return found[:_MAX_PLACES]
-    return [name for name in dict.fromkeys(_CODE.findall(task.text))
-            if name in sources][:_MAX_PLACES]
+        names = list(dict.fromkeys(_CODE.findall(text)))
+        files = [name for name in names if name in sources]
+        found = [f"{file}:{line}  {name}" for name in names
+                 for file in files or sources
+                 for line in _definitions(name, sources[file])]
+        if found or files:
+            return (found or files)[:_MAX_PLACES]
+    return []
 
 
 def _definitions(function: str, source: str) -> List[int]:

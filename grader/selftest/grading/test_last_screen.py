@@ -1,0 +1,207 @@
+"""A report ends with the one problem to work on, and that fits the screen."""
+
+import io
+import os
+import pathlib
+import tempfile
+import unittest
+from dataclasses import replace
+from unittest import mock
+from xml.etree import ElementTree
+
+from conclave.course import discover, results, tasks
+from conclave.course.results import Grade, LabResult, Run, TestResult
+from conclave.course.spec import Lab
+from conclave.reports import explanation, telling
+from conclave.reports.explanation import Workspace
+from conclave.reports.report import Report
+from paths import ROOT
+
+README = """# Lab 0
+
+**Task 0: Prepare.** Change an earlier lab.
+
+Check: `grader/grade rpc`
+
+## Part A: votes (4 points)
+
+**Task 1: Grant votes.** Implement `grant` in `vote.c`. It may call `helper`.
+
+Check: `grader/grade fake --only first
+--only second`
+
+**Task 2: Count votes.** Implement the rest of `vote.c`.
+
+Check: `grader/grade fake`
+
+## Parts B and C: the rest (2 points)
+"""
+SOURCE = """static bool grant(int node);
+static void helper(void)
+{
+    grant(1);
+}
+
+static bool grant(int node)
+{
+}
+"""
+ERROR = ["labs/0-fake/vote.c:7:3: error: 'x' undeclared", "    7 |   x = 1;"]
+
+
+class Terminal(io.StringIO):
+    def isatty(self):
+        return True
+
+
+def result(name, **more):
+    return TestResult(**{**dict(
+        name=f"fake/{name}", title=f"{name} holds", part="A", kind="scenario",
+        stack="own", max_score=2, seed=7, status="failed", world="sim",
+        expected="one vote", observed="two votes",
+        replay=f"grader/grade --replay fake/{name}:7"), **more})
+
+
+def grade_of(*tests, errors=(), **more):
+    run = Run("own", list(tests), compile_errors=list(errors))
+    return Grade([LabResult("fake", "Lab 0", {"A": "votes"}, [run],
+                            folder="0-fake")], 1, "labs", **more)
+
+
+def last_screen(text, rows=38):
+    """What remains of 100 x 40 after make's last line and a prompt."""
+    lines = text.splitlines()
+    while explanation.rows(lines, 100) > rows:
+        del lines[0]
+    return "\n".join(lines)
+
+
+class LastScreen(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-test-")
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+        self.lab = self.root / "labs" / "0-fake"
+        self.lab.mkdir(parents=True)
+        (self.lab / "README.md").write_text(README)
+        (self.lab / "vote.c").write_text(SOURCE)
+        for patch in (mock.patch.object(telling, "ROOT", self.root),
+                      mock.patch.dict(os.environ, TERM="xterm", NO_COLOR="1",
+                                      COLUMNS="100", LINES="40")):
+            patch.start()
+            self.addCleanup(patch.stop)
+        self.workspace = Workspace(self.root / "labs", self.root / "pages")
+
+    def shown(self, grade, kind=io.StringIO):
+        stream = kind()
+        report = Report(stream)
+        report.workspace = self.workspace
+        for test in grade.all_tests():
+            report.test_ended(test)
+        report.results(grade)
+        return stream.getvalue()
+
+    def test_a_long_failure_fits_together_with_warnings(self):
+        long = result(
+            "first", page="first.html", location="labs/0-fake/vote.c:8",
+            rule="rule " * 200, hint="hint " * 200, observed="two " * 300,
+            diagnosis=["use after free", *["frame"] * 11],
+            story=[f"{number}. step" for number in range(1, 26)],
+            frames=["frame"] * 40, logs={"1": ["log"] * 20})
+        others = [result(f"t{n}", observed=f"{n} votes") for n in range(50)]
+        grade = grade_of(long, *others, warnings=["leak", *["at"] * 7])
+        for kind in io.StringIO, Terminal:
+            text = self.shown(grade, kind)
+            for part in ("leak", "FAILED fake/first (0/2)", "one vote", "two",
+                         "use after free", "vote.c:8", "Task 1: Grant votes",
+                         "--replay fake/first:7", "pages/first.html",
+                         "make debug TEST=fake/first SEED=7"):
+                self.assertIn(part, last_screen(text))
+            self.assertIn("     1. step", text)
+            self.assertGreaterEqual(text.count("hint"), 200)
+
+    def test_only_a_pipe_gets_a_line_for_each_passing_test(self):
+        grade = grade_of(result("fine", status="passed"), result("first"))
+        self.assertRegex(self.shown(grade), r"(?m)^passed +2/2  fake/fine ")
+        self.assertNotIn("fake/fine", self.shown(grade, Terminal))
+
+    def test_a_summary_keeps_the_expected_value_and_the_nodes(self):
+        seen = "it voted for node {} and for node 3"
+        text = self.shown(grade_of(
+            result("first"), result("room", expected="2 slots", observed="0"),
+            result("a", observed=seen.format(2)),
+            result("b", observed=seen.format(1))))
+        self.assertRegex(text, r"fake/room\s+expected: 2 slots\s+actual: +0")
+        self.assertRegex(text, r"fake/a \(similar: fake/b\)\n.*\n.*"
+                         + seen.format(2))
+
+    def test_a_large_initial_term_is_explained_even_in_a_summary(self):
+        self.assertEqual(explanation.initial_term_note(["1,2", "3"]), [])
+        note = explanation.initial_term_note(["1", "4294967291,4294967292"])
+        text = self.shown(grade_of(
+            result("first", story=note + ["step"] * 99),
+            result("other", observed="no leader", story=note)))
+        said = "The test chose to start at term 4294967292"
+        self.assertEqual(text.count(said), 2)
+        self.assertIn(said, last_screen(text))
+
+    def test_a_compile_error_replaces_the_failures(self):
+        grade = grade_of(result("first"), result("second"), errors=ERROR)
+        text = self.shown(grade)
+        self.assertIn("\n".join(ERROR), last_screen(text, 5))
+        self.assertNotIn("two votes", text)
+        results.write_junit(grade, self.root / "junit.xml")
+        failure = ElementTree.parse(self.root / "junit.xml").find(".//failure")
+        self.assertEqual(failure.get("message"), ERROR[0])
+        self.assertIn(ERROR[1], failure.text)
+
+    def test_warnings_end_a_grade_with_full_points(self):
+        grade = grade_of(result("first", status="passed"), warnings=["leak"])
+        self.assertTrue(self.shown(grade).endswith("\nleak\n"))
+
+    def test_an_unwritten_earlier_lab_is_named_instead_of_a_failure(self):
+        self.workspace.unwritten = {
+            "fake": [Lab("Lab 1: RPC", "", {}, folder="1-rpc")]}
+        text = self.shown(grade_of(result("first")))
+        self.assertIn("Lab 1: RPC, which is not written yet", text)
+        self.assertIn("labs/1-rpc/README.md", text.splitlines()[-1])
+        self.assertNotIn("two votes", text)
+
+    def test_debugging_is_offered_only_where_it_can_replay_the_failure(self):
+        test = result("first")
+        self.assertIn("SEED=7:reference", self.shown(grade_of(
+            replace(test, stack="reference"))))
+        for change in {"world": "real"}, {"hidden": True}:
+            self.assertNotIn("make debug",
+                             self.shown(grade_of(replace(test, **change))))
+
+    def test_a_test_belongs_to_the_first_check_that_selects_it(self):
+        for name, part, title in (("second", "A", "Task 1: Grant votes"),
+                                  ("third", "A", "Task 2: Count votes"),
+                                  ("third", "C", "Parts B and C: the rest")):
+            self.assertEqual(tasks.section_of(
+                self.lab / "README.md", f"fake/{name}", part).title, title)
+
+    def test_the_code_of_a_task_is_its_function_or_its_file(self):
+        first, second = tasks.sections(self.lab / "README.md")[1:3]
+        self.assertEqual(tasks.places(first, self.lab), ["vote.c:7  grant"])
+        self.assertEqual(tasks.places(second, self.lab), ["vote.c"])
+
+    def test_a_task_without_a_passing_test_comes_before_later_tasks(self):
+        waits = result("first", observed="no progress")
+        for tests, name in (
+                ((waits, result("third")), "first"),
+                ((waits, result("second", status="passed"), result("third")),
+                 "third")):
+            self.assertEqual(
+                telling.most_telling(grade_of(*tests).labs[0]).name,
+                f"fake/{name}")
+
+
+class Assignments(unittest.TestCase):
+    def test_every_test_has_a_task_or_a_part(self):
+        for course in discover.load_all(ROOT / "labs"):
+            readme = ROOT / "labs" / course.lab.folder / "README.md"
+            self.assertEqual([test.name for test in course.tests
+                              if not tasks.section_of(readme, discover.test_id(
+                                  course.lab, test), test.part)], [])
