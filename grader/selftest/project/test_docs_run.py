@@ -29,6 +29,10 @@ ONLY = os.environ.get("DOCS", "").split()
 NOT_RUN = (
     (r"^make (test(-all)?|help)\b", "runs this test, or is read below"),
     (r"^CONCLAVE_ATTACKS=all", "test_attacks.py, for an hour"),
+    (r"^grader/container", "needs a container engine; test_other_systems.py "
+     "and test_demo_container.py use a stand-in"),
+    (r"--node \"python3 my_node", "needs the reader's node; "
+     "test_node_command.py grades ours"),
     (r"^make bench", "measures: it needs a quiet machine, and minutes"),
     (r"^git clone \.\.\.", "the address is each course's own"),
     (r"^ssh |--sshlogin", "needs other machines"),

@@ -1,0 +1,96 @@
+"""A stand-in for the docker and podman commands. It logs each call as a line
+of JSON in $ENGINE_LOG, and $ENGINE_KIND says which engine it imitates.
+
+With $ENGINE_RUNS, `run` also runs the command, in a new network namespace.
+Like a real engine, it forwards published ports to an address of that namespace
+other than 127.0.0.1.
+"""
+
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import threading
+
+CONTAINER_ADDRESS = "127.0.0.2"
+
+
+def values(args, option):
+    return [value for name, value in zip(args, args[1:]) if name == option]
+
+
+def copy(source, target):
+    try:
+        for data in iter(lambda: source.recv(65536), b""):
+            target.sendall(data)
+        target.shutdown(socket.SHUT_WR)
+    except OSError:
+        pass
+
+
+def start(function, *args):
+    threading.Thread(target=function, args=args, daemon=True).start()
+
+
+def forward(listener):
+    while True:
+        outer, (_, port) = listener.accept()[0], listener.getsockname()
+        try:
+            inner = socket.create_connection((CONTAINER_ADDRESS, port))
+        except OSError:
+            outer.close()
+            continue
+        start(copy, outer, inner)
+        start(copy, inner, outer)
+
+
+def run(args):
+    from conclave.processes import sandbox_net
+    listeners = []
+    for published in values(args, "--publish"):
+        address, outer, inner = published.split(":")
+        assert outer == inner
+        first, last = map(int, outer.split("-"))
+        listeners += [socket.create_server((address, port))
+                      for port in range(first, last + 1)]
+    if not sandbox_net.enter():
+        sys.exit("no network namespace")
+    for listener in listeners:
+        start(forward, listener)
+    env = dict(one.split("=") for one in values(args, "--env") if "=" in one)
+    return subprocess.call(args[args.index("make"):],
+                           cwd=values(args, "--workdir")[0],
+                           env={**os.environ, **env})
+
+
+def install(directory, name):
+    """Writes the command `name` into a directory."""
+    path = directory / name
+    here = pathlib.Path(__file__).resolve()
+    path.write_text(f"#!/bin/sh\nPYTHONPATH='{here.parents[2]}' "
+                    f"exec '{sys.executable}' -BS '{here}' \"$@\"\n")
+    path.chmod(0o755)
+
+
+def main(args):
+    log = pathlib.Path(os.environ["ENGINE_LOG"])
+    kind = os.environ["ENGINE_KIND"]
+    earlier = log.read_text() if log.exists() else ""
+    log.write_text(earlier + json.dumps(args) + "\n")
+    if args[0] == "--version":
+        print("podman version 5" if "podman" in kind else "Docker version 28")
+    elif args[0] == "info":
+        print({"podman": "rootless: true", "rootless": "rootless"}.get(kind))
+        return int(kind == "stopped")
+    elif args[1] == "inspect":
+        return int(('"build"' if args[0] == "image" else '"create"')
+                   not in earlier)
+    elif args[0] == "run" and os.environ.get("ENGINE_RUNS"):
+        return run(args)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
