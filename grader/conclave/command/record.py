@@ -48,7 +48,8 @@ def record(what: str) -> str:
                                    [one.lab for one in courses],
                                    [course.lab.name]), stack)
     test.run()
-    args = test.command(f"copies={os.path.relpath(copies, ROOT)}")[1:]
+    # Without at=, the replay runs in a child process that gdb does not follow.
+    args = test.command("at=1", f"copies={copies}")[1:]
     (DIRECTORY / "setup.gdb").write_text(
         "set breakpoint pending on\n"
         "handle SIGPROF nostop noprint pass\n"

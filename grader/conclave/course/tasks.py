@@ -108,7 +108,7 @@ def places(task: Section, directory: pathlib.Path) -> List[str]:
                  for line in _definitions(name, sources[file])]
         if found or files:
             return (found or files)[:_MAX_PLACES]
-    return []
+    return list(sources) if len(sources) == 1 else []
 
 
 def _definitions(function: str, source: str) -> List[int]:
