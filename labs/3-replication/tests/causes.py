@@ -28,22 +28,27 @@ def _appends_by_term(c: Any) -> Dict[int, List[Frame]]:
     return found
 
 
-def _lacks_no_op(requests: List[Dict[str, Any]], term: int, peers: int
-                 ) -> bool:
+def _lacks_no_op(c: Any, requests: List[Dict[str, Any]], term: int) -> bool:
     """Whether the term starts with a command, or has long had no entry."""
     for request in requests:
         own = [data for made_in, data in request["entries"] if made_in == term]
         if own and request["prev_log_term"] != term:
             return bool(own[0])
-    return len(requests) >= MISSED_HEARTBEATS * peers and not any(
-        request["entries"] or request["prev_log_term"] == term
-        for request in requests)
+    if len(requests) < MISSED_HEARTBEATS * len(c.spec.peers) or any(
+            request["prev_log_term"] == term for request in requests):
+        return False
+    # A leader that is still sending older entries may send its no-op later.
+    end = max(request["prev_log_index"] + len(request["entries"])
+              for request in requests)
+    return not any(request["entries"] for request in requests) or any(
+        frame.msg.get("term") == term and frame.msg.get("match_index") == end
+        for frame in c.frames if frame.type == "REPLY" and frame.msg)
 
 
 def _missing_no_op(c: Any) -> Optional[str]:
     for term, frames in _appends_by_term(c).items():
         requests = [frame.msg for frame in frames if frame.msg]
-        if _lacks_no_op(requests, term, len(c.spec.peers)):
+        if _lacks_no_op(c, requests, term):
             return (f"Node {LEADER} became leader in term {term}, but did not "
                     "send a no-op as the first entry of that term. This test "
                     "depends on it. Append an empty entry in replication_lead "

@@ -191,6 +191,11 @@ async def slow_disks(c):
     # each peer once, as lab 2 allows, cannot win while votes outlast its calls.
     good = turn = lost_term = 0
     while good < 3:
+        c.check(turn < 20, expected="a leader commits while the disks are slow",
+                observed="the leader changed in almost every one of 20 rounds",
+                hint="Check that the leader keeps sending heartbeats during a "
+                     "sync, and that followers restart their timers before "
+                     "they wait for the disk.")
         made = await c.log.commit(b"turn %d" % turn)
         c.check(made.term > lost_term, expected="commands are committed",
                 observed="none of six commands was committed, although node "
