@@ -63,7 +63,7 @@ def make_skeleton(text: str, name: str) -> str:
         if begin and begun_at:
             raise SkeletonError(
                 f"{name}:{number}: BEGIN SOLUTION inside the region that "
-                f"begins on line {begun_at}; end that one first")
+                f"begins on line {begun_at}; close that region first")
         if begin:
             count += 1
             begun_at = number
@@ -79,14 +79,14 @@ def make_skeleton(text: str, name: str) -> str:
             begun_at = 0
         elif MARK.search(line):
             raise SkeletonError(
-                f"{name}:{number}: not the form of a mark; write "
-                "'// BEGIN SOLUTION: stub' or '// END SOLUTION' on a line of "
-                "its own")
+                f"{name}:{number}: malformed solution marker; write "
+                "'// BEGIN SOLUTION: stub' or '// END SOLUTION' on a separate "
+                "line")
         elif bar:
             if not begun_at or not takes_bars:
                 raise SkeletonError(
-                    f"{name}:{number}: a stub's line stands apart; put it "
-                    "right below a '// BEGIN SOLUTION:' without a stub")
+                    f"{name}:{number}: misplaced '// |' stub line; put it "
+                    "directly below a '// BEGIN SOLUTION:' that has no stub")
             stub = bar.group(2) or ""
             lines.append((indent + stub).rstrip())
         elif begun_at:
@@ -176,9 +176,10 @@ class Skeletons:
             elif present != text:
                 found.append(f"labs/{name} is stale; run make skeletons")
             elif self.record.get(name) != digest(text):
-                found.append(f"labs/{RECORD} does not know labs/{name}; run "
+                found.append(f"labs/{RECORD} does not list labs/{name}; run "
                              "make skeletons")
-        found += [f"labs/{name} has no master any more; run make skeletons"
+        found += [f"labs/{name} has no master file in solution/; run make "
+                  "skeletons"
                   for name in self.without_master()]
         return found
 
@@ -189,8 +190,8 @@ class Skeletons:
         if edited and not force:
             names = ", ".join(f"labs/{name}" for name in edited)
             raise SkeletonError(
-                f"{names}: edited since it was made; move your work away, or "
-                "write over it with: make skeletons ARGS=--force")
+                f"{names}: edited since it was generated; move your work "
+                "elsewhere, or overwrite it with: make skeletons ARGS=--force")
         changed = [name for name, text in self.made.items()
                    if self.present(name) != text]
         for name in changed:
@@ -212,17 +213,17 @@ class Skeletons:
 def main(words: Optional[Sequence[str]] = None,
          root: pathlib.Path = ROOT) -> int:
     parser = argparse.ArgumentParser(
-        description="Makes labs/*/*.c from solution/*/*.c.")
+        description="Generate labs/*/*.c from solution/*/*.c.")
     parser.add_argument("--check", action="store_true",
                         help="write nothing; fail if a skeleton is stale")
     parser.add_argument("--force", action="store_true",
-                        help="write over skeletons that were edited")
+                        help="overwrite skeletons that were edited")
     parser.add_argument("--into", metavar="DIR", type=pathlib.Path,
-                        help="write there instead, and record nothing")
+                        help="write into DIR, without updating labs/.skeletons")
     args = parser.parse_args(words)
 
     if not (root / "solution").is_dir():
-        print("there is no solution/ here to make skeletons from")
+        print("cannot generate skeletons: this copy has no solution/ directory")
         return 0
     try:
         skeletons = Skeletons(root)
