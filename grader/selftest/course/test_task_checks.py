@@ -67,6 +67,8 @@ class TaskChecks(unittest.TestCase):
                     self.failures(lab, tasks.after(task), command), [])
 
     def test_core_labs(self):
-        for path in sorted(ROOT.glob("solution/[1-5]-*/tasks")):
-            if os.environ.get("ONLY_LAB", "") in path.parent.name:
-                self.check_lab(path.parent.name)
+        labs = sorted(path.name for path in ROOT.glob("solution/[1-5]-*")
+                      if os.environ.get("ONLY_LAB", "") in path.name)
+        self.assertTrue(labs, "ONLY_LAB matches no core lab")
+        for lab in labs:
+            self.check_lab(lab)
