@@ -5,7 +5,9 @@ a paragraph such as
 
     Check: `grader/grade election --only grants_a_vote --only election/B`
 
-A test belongs to the first task whose check selects it.
+A test belongs to the first task whose check selects it. The rest of that
+paragraph may name, in backticks, tests of this task's code that pass only
+after a later task.
 """
 
 from __future__ import annotations
@@ -60,8 +62,10 @@ def sections(readme: pathlib.Path) -> Tuple[Section, ...]:
         task, part = _TASK.match(body), _PART.match(body)
         if task:
             description, _, check = body[task.end():].partition("Check:")
+            later = _CODE.findall(check.partition("\n\n")[0])
             tasks.append(Section(" ".join(task[1].split()), line, description,
-                                 _patterns(check, lab, current)))
+                                 _patterns(check, lab, current)
+                                 + tuple(f"{lab}/{name}" for name in later)))
         elif part:
             current = tuple(f"{lab}/{letter}"
                             for letter in re.findall(r"\b\w\b", part[2]))
@@ -100,15 +104,17 @@ def places(task: Section, directory: pathlib.Path) -> List[str]:
         if path.is_file() and not path.is_symlink():
             sources[path.name] = path.read_text(errors="replace")
     first_sentence = re.split(r"(?<=[`\w)])\.\s", task.text.strip())[0]
-    for text in (first_sentence, task.text):
-        names = list(dict.fromkeys(_CODE.findall(text)))
-        files = [name for name in names if name in sources]
+    first, every = (list(dict.fromkeys(_CODE.findall(text)))
+                    for text in (first_sentence, task.text))
+    files = [name for name in first if name in sources] or \
+        [name for name in every if name in sources]
+    for names, candidates in (first, sources), (every, files or sources):
         found = [f"{file}:{line}  {name}" for name in names
-                 for file in files or sources
+                 for file in candidates
                  for line in _definitions(name, sources[file])]
-        if found or files:
-            return (found or files)[:_MAX_PLACES]
-    return list(sources) if len(sources) == 1 else []
+        if found:
+            return found[:_MAX_PLACES]
+    return files[:_MAX_PLACES] or list(sources) * (len(sources) == 1)
 
 
 def _definitions(function: str, source: str) -> List[int]:

@@ -51,7 +51,8 @@ def initial_term_note(logs: Iterable[str]) -> List[str]:
     if term < _LARGE_TERM:
         return []
     return [f"{_NOTE}The test chose to start at term {term}, to check that "
-            "terms have 64 bits."]
+            "terms have 64 bits. If things go wrong from term 4294967296 on, "
+            "a term is being truncated to 32 bits: use uint64_t."]
 
 
 def notes_of(test: TestResult) -> List[str]:
@@ -89,7 +90,7 @@ def failed_seeds(test: TestResult) -> str:
 
 def evidence(test: TestResult) -> Fields:
     """The last frames and log lines. A replay's trace already has them."""
-    if test.trace:
+    if test.trace or not (test.frames or any(test.logs.values())):
         return {}
     return {"frames": test.frames,
             **{f"node {node}": lines or ["(no output)"]
