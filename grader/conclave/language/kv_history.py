@@ -42,9 +42,9 @@ _HINT = ("Check that a node with stale state, such as a deposed leader or a "
 _CPU_LIMIT_S = 60
 # An operation in the checker's explanation: its client, and when it was asked.
 _SUSPECT = re.compile(r"  client \d+ +(\d+\.\d+) s ")
-_ANSWERED = re.compile("The history is linearizable until .*, which returned at "
-                       "(\d+\.\d+) s")
-_NEVER_GIVEN = re.compile(":(\d+): this request cannot have this reply")
+_ANSWERED = re.compile(r"The history is linearizable until .*, which returned at "
+                       r"(\d+\.\d+) s")
+_NEVER_GIVEN = re.compile(r":(\d+): this request cannot have this reply")
 # How the bytes are written that do not stand for themselves between quotes.
 _ESCAPES = {byte: f"\\x{byte:02x}" for byte in range(256)
             if not 32 <= byte < 127}
