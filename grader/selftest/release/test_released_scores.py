@@ -1,0 +1,87 @@
+"""The reference solution of every released kit keeps its points under `--kit`,
+except where it violates a sentence of its own assignment.
+
+All labs of a kit run on that kit's own earlier labs, in the simulator.
+
+    ONLY_KIT=1.1 make test ARGS=released_scores     checks one kit
+"""
+
+import io
+import os
+import pathlib
+import tarfile
+import tempfile
+import unittest
+
+from conclave.course import discover
+from conclave.course.results import OWN
+from conclave.course.spec import SIM
+from conclave.engine.grading import Grading, Order
+from conclave.engine.runner import default_jobs
+from conclave.engine.verdict import settled
+from conclave.reports.report import Report
+from paths import ROOT
+
+SLOW = ("labs/", "grader/rules/", "grader/sim/", "handout/",
+        "solution/released/")
+ARCHIVES = sorted(ROOT.glob("solution/released/*/stages.tar.gz"))
+SEED = 424242
+
+# Kit -> test -> the bug, and the sentence of that kit that it violates.
+EXPECTED_LOSSES = {
+    "1.1": {
+        "membership/swarm": (
+            "After a restart, a node caches the voters while its snapshot is "
+            "being restored, and starts an election although the snapshot "
+            "holds its removal.",
+            "labs/9-membership/README.md, Task 3: So a node that its own log "
+            "removes stands for election as long as it does not know that to "
+            "be committed, and no longer."),
+        "transactions/any_order": (
+            "An End for an unknown transaction does not raise the highest "
+            "ended timestamp, so the transaction's late Prepare locks keys.",
+            "labs/11-transactions/README.md, Task 5: A Prepare that comes "
+            "after its transaction has ended must not lock anything."),
+        "transactions/any_place": (
+            "Not run, because it needs transactions/any_order.",
+            "The same sentence as transactions/any_order."),
+    },
+}
+
+
+def grade(archive, work):
+    """The result of every test that the archive's kit had."""
+    submission, run = work / "submission", work / "run"
+    run.mkdir()
+    with tarfile.open(archive) as tar:
+        tar.extractall(submission)
+    courses = discover.load_all(ROOT / "labs")
+    chosen = [one for one in courses if (submission / one.lab.folder).is_dir()]
+    grading = Grading(Order(
+        root=ROOT, all_labs=[one.lab for one in courses], courses=chosen,
+        asked=[one.lab.name for one in chosen], folder=submission, flag="",
+        reference=False, seed=SEED, jobs=default_jobs(), replay=False,
+        stack=OWN, json=None, junit=None, world=SIM, kit=archive.parent.name,
+        memory_checks=False), Report(io.StringIO()), run)
+    grading.build()
+    grading.run()
+    return [test for lab in grading.grade.labs
+            for test in settled(lab.counted.tests)]
+
+
+@unittest.skipUnless(ARCHIVES, "there is no solution/ here")
+class ReleasedScores(unittest.TestCase):
+    def test_only_the_listed_tests_lose_points(self):
+        for archive in ARCHIVES:
+            kit = archive.parent.name
+            if os.environ.get("ONLY_KIT", kit) != kit:
+                continue
+            with self.subTest(kit=kit), tempfile.TemporaryDirectory() as work:
+                tests = grade(archive, pathlib.Path(work))
+                self.assertGreater(sum(one.score for one in tests), 500)
+                failed = [one for one in tests if not one.passed]
+                self.assertEqual(
+                    sorted(one.name for one in failed),
+                    sorted(EXPECTED_LOSSES.get(kit, {})),
+                    "".join(f"\n{one.name}: expected {one.expected}; actual "
+                            f"{one.observed}" for one in failed))
