@@ -2,7 +2,8 @@
 
 # Every variable that the Makefile and what it includes take from a person; no other
 # variable of theirs may have one of these names.
-GIVEN := ARGS BUG BUILD CFLAGS DATA FLAVOUR FORM GUESTS HUNT KEEP KIT LAB LABS LDFLAGS \
+GIVEN := ARGS BASE BUG BUILD CFLAGS COURSE DATA FLAVOUR FORM GUESTS HUNT KEEP KIT LAB LABS \
+         LDFLAGS MEMCHECK \
          NODES OUT PART PORT SEALED SECRET SEED SINCE SPARES STAGES SUBMISSION TEST V WERROR WITH \
          $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
          $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
@@ -24,7 +25,12 @@ nearest := $(shell python3 -c 'import difflib, sys; \
     names = {name.upper(): name for name in sys.argv[2:]}; \
     print(names[difflib.get_close_matches(sys.argv[1].upper(), names, 1, 0)[0]])' \
     $(call q,$(firstword $(unknown))) $(GIVEN))
-$(error make knows no variable $(firstword $(unknown)): the nearest one is $(nearest))
+$(error unknown variable $(firstword $(unknown)); did you mean $(nearest)?)
+endif
+
+# The course file (docs/configuration.md), if it is named on the command line.
+ifeq ($(origin COURSE),command line)
+export CONCLAVE_COURSE := $(abspath $(COURSE))
 endif
 
 # These words are common names: where a machine's environment has them, they mean

@@ -7,8 +7,6 @@
  * these to all copies; it knows which node is running.
  *
  *     lab code --malloc()--> shim.o in the copy --sim_alloc()--> simulator
- *
- * `caller` is an address in the code that made the call, for reports.
  */
 #ifndef CONCLAVE_SIM_SHIM_H
 #define CONCLAVE_SIM_SHIM_H
@@ -17,10 +15,10 @@
 #include <stdint.h>
 
 /* Heap memory that goes when the node does. Fresh bytes hold a pattern. */
-void *sim_alloc(size_t size_bytes, const void *caller);
-void *sim_alloc_zeroed(size_t count, size_t size_bytes, const void *caller);
-void *sim_resize(void *block, size_t size_bytes, const void *caller);
-void sim_free(void *block, const void *caller);
+void *sim_alloc(size_t size_bytes);
+void *sim_alloc_zeroed(size_t count, size_t size_bytes);
+void *sim_resize(void *block, size_t size_bytes);
+void sim_free(void *block);
 
 /* Whole pages, for stacks; they go when the node does, too. */
 void *sim_map(size_t size_bytes);
@@ -28,11 +26,11 @@ int sim_guard(void *base, size_t size_bytes);
 int sim_unmap(void *base, size_t size_bytes);
 
 /* Chance and time of the world, in place of the machine's. */
-uint64_t sim_random(const char *called, const void *caller);
-int64_t sim_wall_us(const char *called, const void *caller);
-uint64_t sim_monotonic_us(const char *called, const void *caller);
+uint64_t sim_random(const char *called);
+int64_t sim_wall_us(const char *called);
+uint64_t sim_monotonic_us(const char *called);
 
 /* The node ends itself. `how` says it: "called exit(0)". */
-_Noreturn void sim_end(const char *how, const void *caller);
+_Noreturn void sim_end(const char *how);
 
 #endif

@@ -23,8 +23,10 @@ void cancel_init(struct cancel *token, struct cancel *parent)
 
 void cancel_release(struct cancel *token)
 {
-    assert(list_empty(&token->waiting));
-    assert(list_empty(&token->children) || token->reason != 0);
+    assert(list_empty(&token->waiting) &&
+           "a token was released while a coroutine waits under it");
+    assert((list_empty(&token->children) || token->reason != 0) &&
+           "a token with children must fire before it is released");
 
     /* What is below has fired too and needs its parent no more. */
     while (!list_empty(&token->children)) {
@@ -137,7 +139,8 @@ void cancel_open(struct cancel *scope)
 
 void cancel_close(struct cancel *scope)
 {
-    assert(co_token() == scope); /* scopes close in reverse order */
+    assert(co_token() == scope &&
+           "scopes must be closed in the reverse order of opening");
     co_use(scope->parent);
     cancel_fire(scope, CANCELLED);
     cancel_release(scope);

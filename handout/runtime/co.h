@@ -78,6 +78,21 @@ struct co *co_self(void);
 void co_run(void);
 void co_describe(char *text, size_t size_bytes);
 
+/*
+ * For the simulator's reports; call these outside of any coroutine. Both go
+ * through the coroutines in the order of co_describe.
+ *
+ * co_visit calls fn once per coroutine until it returns false. For a waiting
+ * coroutine, fn runs on that coroutine's stack, so it can take a backtrace.
+ *
+ * co_each_stack passes the used part of each stack, and the frames that
+ * AddressSanitizer keeps for it (or NULL).
+ */
+void co_visit(bool (*fn)(void *arg), void *arg);
+void co_each_stack(void (*fn)(void *arg, const char *from, const char *to,
+                              void *asan_frames),
+                   void *arg);
+
 /* Whether an address lies in the guard page below a stack: then a fault there
  * is a stack overflow. Signal-safe. */
 bool co_is_guard(const void *address);

@@ -58,7 +58,7 @@ static struct co_stack *stack_map(void)
                       MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
     if (base == MAP_FAILED || mprotect(base, guard, PROT_NONE) != 0) {
-        fprintf(stderr, "out of memory: no room for one more stack\n");
+        fprintf(stderr, "out of memory: cannot allocate a coroutine stack\n");
         abort();
     }
 
@@ -67,6 +67,7 @@ static struct co_stack *stack_map(void)
     _Static_assert(sizeof *stack <= 128, "the struct fits below the top");
 
     stack->base = base;
+    stack->asan_frames = NULL;
     stack->memory = base + guard;
     stack->size_bytes = (size_t)((char *)stack - stack->memory);
 #ifdef WITH_VALGRIND
@@ -75,9 +76,42 @@ static struct co_stack *stack_map(void)
     return stack;
 }
 
+#ifdef WITH_ASAN
+
+/* The sanitizer frees a stack's frames only when that stack is left for good,
+ * so pretend to switch to it and to leave it. */
+static void free_asan_frames(struct co_stack *stack)
+{
+    void *ours;
+    const void *bottom;
+    size_t size;
+
+    if (stack->asan_frames == NULL)
+        return;
+    __sanitizer_start_switch_fiber(&ours, stack->memory, stack->size_bytes);
+    __sanitizer_finish_switch_fiber(stack->asan_frames, &bottom, &size);
+    __sanitizer_start_switch_fiber(NULL, bottom, size);
+    __sanitizer_finish_switch_fiber(ours, NULL, NULL);
+    stack->asan_frames = NULL;
+}
+
+/* The simulator unloads a node each time that it crashes it. */
+__attribute__((destructor)) static void free_all_asan_frames(void)
+{
+    if (co_self() != NULL)
+        return; /* one of them is in use, or was freed by a longjmp */
+    for (struct co_stack *stack = in_use; stack; stack = stack->next)
+        free_asan_frames(stack);
+    for (struct co_stack *stack = pool; stack; stack = stack->next)
+        free_asan_frames(stack);
+}
+
+#endif
+
 static void stack_unmap(struct co_stack *stack)
 {
 #ifdef WITH_ASAN
+    free_asan_frames(stack);
     /* The frames that never returned left their red zones behind. */
     __asan_unpoison_memory_region(stack->memory, stack->size_bytes);
 #endif
@@ -170,8 +204,8 @@ void co_stack_arrive(void *kept)
     size_t size;
 
     __sanitizer_finish_switch_fiber(kept, &bottom, &size);
-    if (kept == NULL && co_self()) {
-        main_bottom = bottom; /* a coroutine's first arrival is from main */
+    if (co_self()) {
+        main_bottom = bottom; /* a coroutine is always entered from main */
         main_size = size;
     }
 }

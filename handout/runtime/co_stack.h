@@ -24,6 +24,7 @@ struct co_stack {
     char *base;            /* the guard page */
     char *memory;          /* the lowest usable byte */
     size_t size_bytes;     /* usable bytes, from memory to this struct */
+    void *asan_frames;     /* where AddressSanitizer keeps its locals; reused */
     unsigned valgrind_id;  /* what valgrind calls it */
 };
 
@@ -38,8 +39,8 @@ bool co_stack_guards(const void *address);
 
 /*
  * AddressSanitizer has to be told of every switch. Before one: where we go
- * (NULL, 0: the main stack), and a place to keep what it needs when we return,
- * or NULL if we never do. After one: that place.
+ * (NULL, 0: the main stack), and a place to keep what it needs when we return.
+ * After one: what was kept there.
  */
 void co_stack_leave(void **keep, const struct co_stack *to);
 void co_stack_arrive(void *kept);

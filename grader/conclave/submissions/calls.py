@@ -1,7 +1,7 @@
 """Calls that a node cannot make, or that C11 does not declare.
 
     calls = Calls()
-    calls.before("1-rpc", "rpc.c", content)   the file as it is compiled
+    calls.prelude("1-rpc", "rpc.c", content)  what is compiled before the file
     calls.undeclared(...), calls.bar(...)     make has failed: for a call?
 
 A forgotten usleep() should cost what hangs on it, not the lab. Such a call is
@@ -12,11 +12,13 @@ it would cut a pointer in half.
 
 from __future__ import annotations
 
-import codecs
 import re
 from typing import Dict, Iterable, List, Set, Tuple
 
+from . import missing
+
 File = Tuple[str, str]  # ("1-rpc", "retry.c")
+PRELUDE = ".prelude"    # added to a file's name; the Makefile includes it first
 _PREFIX = "kits_no_"
 _HEADERS = ("ctype", "stdio", "stdlib", "string", "strings", "time", "unistd")
 _UNDECLARED = re.compile(
@@ -24,6 +26,7 @@ _UNDECLARED = re.compile(
     r"declaration of function|call to undeclared (?:library )?function) "
     r"\W(?P<name>\w+)", re.MULTILINE)
 _CALLS = re.compile(r"calls (?P<name>[A-Za-z]\w*)\(\): (?P<why>.*)")
+_STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 # What C11 has; who calls it without its header hears which one that is.
 _C11 = {
     "stdlib": "malloc calloc realloc free abs atoi strtol strtoul strtoull "
@@ -35,11 +38,11 @@ _C11 = {
 }
 # What to use instead, where `sim check` does not say it.
 _INSTEAD = {
-    "node_config() has what a node may know": "getenv setenv putenv",
+    "use node_config() for settings": "getenv setenv putenv",
     "use disk.h to keep data": "open openat creat read write pread pwrite "
                                "unlink "
     "remove rename mkdir stat fstat lseek ftruncate fsync fread fgets getline",
-    "use the calls of rpc.h": "socket connect bind listen accept send sendto "
+    "use the functions in rpc.h": "socket connect bind listen accept send sendto "
                               "recv "
     "recvfrom poll select epoll_wait gethostbyname getaddrinfo",
 }
@@ -61,6 +64,8 @@ class Calls:
         self._lenient: Set[File] = set()   # calls what nothing declares
         self._plain: Set[File] = set()     # compiled as it is
         self._notes: Dict[Tuple[str, str], str] = {}  # (stage, function)
+        self._contents: Dict[File, bytes] = {}
+        self.forbidden: List[str] = []     # one line about each barred call
 
     @property
     def notes(self) -> List[str]:
@@ -71,9 +76,11 @@ class Calls:
         for name in names:
             self._notes.pop((stage, name), None)
 
-    def before(self, stage: str, name: str, content: bytes) -> bytes:
-        """A C file with what it needs above its first line."""
+    def prelude(self, stage: str, name: str, content: bytes) -> bytes:
+        """What a C file needs before its first line. The file itself must stay
+        as it is, or compilers and debuggers quote the wrong line."""
         one = (stage, name)
+        self._contents[one] = content
         lines = [f"#define {call} {_PREFIX}{call}"
                  for call in sorted(self._barred.get(one, ()))]
         if one in self._declared:
@@ -82,9 +89,7 @@ class Calls:
         how = "warning" if one in self._lenient | self._plain else "error"
         lines.append(f"#pragma GCC diagnostic {how} "
                      '"-Wimplicit-function-declaration"')
-        if content.startswith(codecs.BOM_UTF8):
-            content = content[len(codecs.BOM_UTF8):]
-        return "\n".join([*lines, "#line 1\n"]).encode() + content
+        return "".join(f"{line}\n" for line in lines).encode()
 
     def ends(self, stage: str) -> str:
         """C code of the functions that end a node."""
@@ -109,18 +114,19 @@ class Calls:
             self._plain.add(one)
             return True
         for each in found:
-            where = f"{path}, line {each['line']}, calls {each['name']}()"
+            where = f"{path}:{each['line']} calls {each['name']}()"
             header = next((header for header, names in _C11.items()
                            if each["name"] in names.split()), "")
             self._notes[one[0], each["name"]] = (
-                f"{where} without #include <{header}.h>. Here that was added"
+                f"{where} without #include <{header}.h>. The grader added the "
+                "header; add it yourself"
                 if header else
-                f"{where}, which nothing declares, so it is taken to return "
-                "int: include the header that declares it"
+                f"{where}, which is not declared, so the compiler assumes that "
+                "it returns int: include the header that declares it"
                 if one in self._declared else
                 f"{where}, which C11 does not declare: write #define "
-                "_GNU_SOURCE above its first #include, and include the header "
-                "that has it. Here that was done")
+                "_GNU_SOURCE above the first #include, and include the "
+                "function's header. The grader did both for this run")
         (self._lenient if one in self._declared else self._declared).add(one)
         return True
 
@@ -135,6 +141,17 @@ class Calls:
                        if found["name"] in calls.split())
         names[found["name"]] = found["why"].replace('"', "'") + more
         self._declared.add((stage, file))
+        place = f"{stage}/{file}{self._line_of((stage, file), found['name'])}"
+        self.forbidden.append(f"{place} {text}{more}")
         self._notes[stage, found["name"]] = (
-            f"{stage}/{file} {text}{more}. Here that call ends the node")
+            f"{place} {text}{more}. The node stops if it reaches this call")
         return True
+
+    def _line_of(self, file: File, function: str) -> str:
+        """":12" for the first line that calls a function, if there is one."""
+        code = missing.without_comments(
+            self._contents.get(file, b"").decode(errors="replace"))
+        code = _STRING.sub('""', code)
+        found = re.search(rf"(?<![\w.>]){function}\s*\(", code) or \
+            re.search(rf"\b{function}\b", code)
+        return f":{1 + code.count(chr(10), 0, found.start())}" if found else ""

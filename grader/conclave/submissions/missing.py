@@ -118,7 +118,7 @@ class _Kit:
 
 
 def without_comments(code: str) -> str:
-    return _COMMENT.sub(" ", code)
+    return _COMMENT.sub(lambda found: "\n" * found[0].count("\n") or " ", code)
 
 
 def defines(code: str, name: str) -> bool:

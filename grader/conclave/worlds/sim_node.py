@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, Callable, Dict, List
 from ..common.failure import CRASHED, FAILED, Failure
 from ..common.patience import PROGRESS_LIMIT_S, within
 from ..common.resp import Connection
-from ..language.node import (CRASH_HINT, GAVE_UP, HOUSE_RULE, START_RULE, Node,
-                              at_its_start)
+from ..language.node import GAVE_UP, HOUSE_RULE, START_RULE, Node, at_its_start
 from ..processes.process import LogLine
 from . import sim_end
 from .real_node import no_end_after_sigterm
@@ -134,7 +133,7 @@ class SimNode(Node):
         life.end(status)
         self.ends.append((asyncio.get_running_loop().time(), status))
         if end == "fatal" and self.may_give_up:
-            self.last_words = how
+            self.last_words = sim_end.lines_of(how)[0]
             return
         if end in _ENDS and (life.ending or end == "killed"):
             return
@@ -156,26 +155,11 @@ class SimNode(Node):
 
     def _obituary(self, how: str) -> Failure:
         """The Failure for an end that nobody asked for."""
-        for place in how.split(" /")[1:]:  # a backtrace
-            self.log.add(LogLine(self._world.now_us / 1e6, place.rstrip()))
+        for place in sim_end.backtrace_of(how):
+            self.log.add(LogLine(self._world.now_us / 1e6, place))
         fatal = how.startswith(GAVE_UP)
-        crashed = not fatal and bool(_CRASHES.search(how))
-        hint = None  # the test's own
-        if "endless loop" in how:
-            hint = ("Every loop needs an await_... that really waits: nothing "
-                    "else runs until then.")
-        elif "failed an assertion" in how:
-            hint = ("What the assertion takes for granted is not so: read it, "
-                    "and follow the values in it back to where they come from.")
-        elif "asked for more than" in how:
-            hint = "What grows without end, and what should have bounded it?"
-        elif "the sanitizer found" in how:
-            hint = ("Whose memory is it, how long is it, and until when does it "
-                    "live? What other coroutines do during an await_... counts.")
-        elif crashed:
-            hint = CRASH_HINT
-        elif not fatal:
-            hint = "Lab code never ends the process; only the host does."
+        crashed = not fatal and bool(_CRASHES.search(sim_end.lines_of(how)[0]))
+        hint = sim_end.hint_for(how) or None  # None: the test's own
         observed = sim_end.in_words(how)
         return Failure(
             "a node runs until it is stopped" if self.serves else

@@ -102,18 +102,18 @@ class Make(unittest.TestCase):
         shutil.rmtree(self.mine / "1-rpc")
         text = self.make("node-rpc")
         self.assertNotEqual(self.status, 0)
-        self.assertIn("1-rpc holds no .c file", text)
+        self.assertIn("1-rpc contains no .c file", text)
 
     def test_an_unknown_flavour_is_said(self):
         text = self.make("tools", "FLAVOUR=vanilla")
         self.assertNotEqual(self.status, 0)
-        self.assertIn("FLAVOUR=vanilla is unknown: take release, debug or asan",
+        self.assertIn("FLAVOUR=vanilla is unknown: use release, debug or asan",
                       text)
 
     def test_a_build_folder_with_a_blank_is_refused(self):
         text = self.make("tools", "BUILD=my build")
         self.assertNotEqual(self.status, 0)
-        self.assertIn("BUILD='my build' is no folder's name without blanks",
+        self.assertIn("BUILD='my build' must be one directory name without spaces",
                       text)
 
     def test_what_is_empty_is_not_given(self):
@@ -131,8 +131,8 @@ class Make(unittest.TestCase):
             with self.subTest(word):
                 text = self.make("help", word)
                 self.assertNotEqual(self.status, 0)
-                self.assertIn(f"make knows no variable {word.split('=')[0]}: "
-                              f"the nearest one is {nearest}.", text)
+                self.assertIn(f"unknown variable {word.split('=')[0]}; "
+                              f"did you mean {nearest}?", text)
 
     def test_variables_of_tools_and_of_the_environment_pass(self):
         with mock.patch.dict(os.environ, SUBMISION="labs", LABS="rpc"):
@@ -143,7 +143,7 @@ class Make(unittest.TestCase):
     def test_a_stage_may_be_named_in_capitals(self):
         text = self.make("-n", "node-lease", "STAGES=solution",
                          f"STAGE_LEASE={self.folder}")
-        self.assertIn(f"{self.folder} holds no .c file", text)
+        self.assertIn(f"{self.folder} contains no .c file", text)
 
     def test_the_labs_that_an_instructor_names_arrive(self):
         tool = self.folder / "python3"

@@ -24,32 +24,33 @@ class Endings(Base):
 
     def test_exit_is_named_with_its_line(self):
         how = self.ending("EXIT", survives=True)
-        self.assertRegex(how, r"^1 wrong called exit\(3\) at .*rogue/app\.c:"
-                              r"\d+ \(do_exit\)$")
+        self.assertRegex(how, r"^1 wrong called exit\(3\) / +at \S*rogue/app\.c:"
+                              r"\d+ \(do_exit\) /")
 
     def test_abort_is_named(self):
         self.assertRegex(self.ending("ABORT", survives=True),
-                         r"^1 wrong called abort\(\) at .*app\.c")
+                         r"^1 wrong called abort\(\) / +at \S*app\.c")
 
     def test_a_failed_assertion_is_named_with_its_text(self):
         self.assertRegex(self.ending("ASSERT", survives=True),
                          r"failed an assertion in do_assert .*argc == 77")
 
     def test_a_fatal_sentence_is_passed_on(self):
-        self.assertEqual(self.ending("FATAL", survives=True),
-                         "1 fatal this node cannot go on")
+        self.assertRegex(self.ending("FATAL", survives=True),
+                         r"^1 fatal this node cannot go on / .*\(do_fatal\)")
 
     def test_a_free_of_nothing_it_holds_is_named(self):
         self.assertRegex(self.ending("FREE", survives=True),
-                         r"freed memory that it does not hold.* at .*app\.c")
+                         r"malloc did not return .* at .*app\.c")
 
     def test_a_byte_behind_a_block_is_noticed_when_it_is_freed(self):
         self.assertRegex(self.ending("OVERRUN", survives=True),
-                         r"wrote outside of it at .*app\.c.*\(do_overrun\)")
+                         r"wrote outside the bounds .* at .*app\.c.*\(do_overrun\)")
 
     def test_a_fault_is_named_with_coroutine_and_line(self):
         how = self.ending("FAULT", survives=False)
-        self.assertRegex(how, r"^1 crashed crashed: SIGSEGV in coroutine '")
+        self.assertRegex(how, r"^1 crashed crashed: SIGSEGV: NULL pointer "
+                              r"dereference in coroutine '")
         self.assertIn("(do_fault)", how)
 
     def test_a_stack_overflow_is_called_so(self):

@@ -10,7 +10,7 @@
 #include "../../net/alloc.h"
 #include "apart.h"
 #include "cell.h"
-#include "report.h"
+#include "places.h"
 
 /* The bytes of a call, after its texts are taken off. */
 struct rest {
@@ -72,9 +72,9 @@ static bool obey_text(struct host *host, const struct cell_call *call,
 
     if (more == NULL)
         return false;
-    if (call->kind == CALL_ADVICE || call->kind == CALL_DOOM) {
+    if (call->kind != CALL_TRACE) {
         snprintf(told, sizeof(told), "%s", text);
-        report_resolve(host, told, sizeof(told));
+        places_resolve(host->code, told, sizeof(told));
         text = told;
     }
     switch (call->kind) {

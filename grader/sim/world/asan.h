@@ -5,6 +5,7 @@
 #ifndef CONCLAVE_SIM_ASAN_H
 #define CONCLAVE_SIM_ASAN_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -29,16 +30,32 @@ static inline void asan_forget(void *base, size_t size_bytes)
 #endif
 }
 
+/* Any access to this memory is a finding, until it is freed or forgotten. */
+static inline void asan_forbid(void *base, size_t size_bytes)
+{
+#ifdef WITH_ASAN
+    __asan_poison_memory_region(base, size_bytes);
+#endif
+}
+
 #define ASAN_MAX_FRAMES 32
+#define ASAN_MAX_STACKS 2
+
+/* An earlier event in the life of some memory. */
+struct asan_stack {
+    const char *label;             /* "freed", "allocated" or "declared" */
+    void *frames[ASAN_MAX_FRAMES]; /* who did that, innermost first */
+    int count;                     /* of the frames; 0: not known */
+};
 
 /* What a sanitizer has found. */
 struct asan_finding {
-    char what[256];                /* "heap-use-after-free" */
-    const char *before;            /* what became of the memory earlier:
-                                      "freed", "allocated"; NULL: not known */
-    void *frames[ASAN_MAX_FRAMES]; /* who did that, innermost first */
-    int count;                     /* of the frames */
+    char what[256];                            /* "heap-use-after-free" */
+    struct asan_stack stacks[ASAN_MAX_STACKS]; /* how the memory got there */
 };
+
+/* The node is inside free or realloc, where a freed block is a double free. */
+extern bool asan_is_freeing;
 
 /* From now on a finding is told to fn, which ends the program. */
 void asan_start(void (*fn)(const struct asan_finding *finding));

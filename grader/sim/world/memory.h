@@ -45,6 +45,11 @@ struct memory {
     size_t heap_blocks;       /* how many blocks */
 };
 
+#define MEMORY_NO_FILL (-1) /* as a fill: leave the bytes undefined */
+
+/* What malloc fills with: MEMORY_FRESH, unless a memory check wants otherwise. */
+extern int memory_fresh_fill;
+
 /* An empty table. */
 void memory_init(struct memory *memory);
 
@@ -57,6 +62,9 @@ void *memory_resize(struct memory *memory, void *data, size_t size_bytes);
 
 /* Whether it is a block that is held, and the bytes around it are whole. */
 bool memory_holds(const struct memory *memory, void *data);
+
+/* Whether it is a block that is held, whatever the bytes around it are. */
+bool memory_owns(const struct memory *memory, void *data);
 
 /* As free. False: the memory does not hold this block, or bytes around it were
  * written. */

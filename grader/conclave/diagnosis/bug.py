@@ -1,0 +1,135 @@
+"""A C bug in lab code: its kind, its lines, and how a report shows it."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from dataclasses import dataclass, field
+from typing import Dict, List, Optional
+
+from ..worlds import sim_end
+from .sources import Place, Sources
+
+WIDTH = 86
+MAX_CALLERS = 2
+LEAK = "memory leak"
+UNINITIALIZED = "use of uninitialized memory"
+
+# What the simulator and the sanitizer say, and what a report calls it.
+_KINDS = (
+    ("heap-use-after-free", "use after free"),
+    ("double-free", "double free"),
+    ("bad-free", "free of a pointer that malloc did not return"),
+    ("heap-buffer-overflow", "heap buffer overflow"),
+    ("global-buffer-overflow", "buffer overflow in a global variable"),
+    (r"stack-buffer-\w+flow", "buffer overflow in a local variable"),
+    ("stack-use-after-return|the stack of a coroutine that has ended",
+     "use of a local variable after its function returned"),
+    ("stack-use-after-scope", "use of a local variable after its scope ended"),
+    (r"index -?\d+ out of bounds for type '[^']*'", r"array \g<0>"),
+    (r"(\w+)-param-overlap", r"\1 with overlapping source and destination"),
+    ("negative-size-param", "negative size passed to a memory function"),
+    ("unknown-crash", "access out of bounds"),
+    ("stack overflow", "stack overflow"),
+    ("NULL pointer dereference", "NULL pointer dereference"),
+    ("division by zero", "division by zero"),
+    ("SIGSEGV|SIGBUS", "access through an invalid pointer"),
+    ("^leak ", LEAK),
+    ("failed an assertion", "failed assertion"),
+    ("endless loop", "endless loop"),
+)
+_RECURSION_FRAMES = 5
+_OFFSET = re.compile(r"at offset -?\d+ of a block of \d+ bytes")
+_VARIABLE = re.compile(r"of variable '(?P<name>[^':]*)(?::(?P<line>\d+))?'")
+_LEAKED = re.compile(r"^leak blocks=(\d+) bytes=(\d+)")
+
+
+@dataclass
+class Bug:
+    """One bug. Only lines in the student's files are kept."""
+
+    kind: str            # "use after free"; "": the failure's text says it
+    stack: List[Place]   # where it happened, innermost first
+    history: Dict[str, Place] = field(default_factory=dict)  # "freed": ...
+    detail: str = ""     # "at offset 8 of a block of 8 bytes"
+    test: str = ""       # in which it was found
+
+    @classmethod
+    def parse(cls, text: str, sources: Sources) -> "Bug":
+        """From the simulator's description of a crash or a leak."""
+        head, *lines = sim_end.lines_of(text)
+        kind = next((found.expand(name) for pattern, name in _KINDS
+                     for found in [re.search(pattern, head)] if found), "")
+        variable = _VARIABLE.search(head)
+        bug = cls(kind, [], detail=_detail(head))
+        for line in lines:
+            label = line.partition("at ")[0].strip()
+            if label == "declared" and variable and variable["line"]:
+                line = re.sub(r":\d+ ", f":{variable['line']} ", line)
+            for place in sources.places(line):
+                if label:
+                    bug.history.setdefault(label, place)
+                elif not bug.stack or place.function != bug.stack[-1].function:
+                    # The optimizer splits functions; recursion repeats them.
+                    bug.stack.append(place)
+        if kind == "stack overflow" and bug.stack:
+            bug._explain_overflow(sources.places(" ".join(lines)), sources)
+        return bug
+
+    def _explain_overflow(self, frames: List[Place], sources: Sources) -> None:
+        """The faulting line says little: the cause is recursion or an array."""
+        repeated = max(frames, key=frames.count)
+        if frames.count(repeated) >= _RECURSION_FRAMES:
+            self.detail, self.stack = "recursion", [repeated]
+            return
+        array = sources.local_array(self.stack[0])
+        if array is not None:
+            self.history["local array"] = array
+
+    @property
+    def place(self) -> Optional[Place]:
+        """The line to look at first."""
+        return next(iter([*self.stack, *self.history.values()]), None)
+
+    @property
+    def title(self) -> str:
+        return f"{self.kind} ({self.detail})" if self.detail else self.kind
+
+    @property
+    def hint(self) -> str:
+        return sim_end.hint_for(self.kind)
+
+    def lines(self, most: int) -> List[str]:
+        """Its lines, in at most so many rows. Callers are dropped first, then
+        the quoted code."""
+        history = [(f"{label} at", place)
+                   for label, place in self.history.items()]
+        callers = [("called from", place)
+                   for place in self.stack[1:1 + MAX_CALLERS]]
+        first = [("at", place) for place in self.stack[:1]]
+        while callers and 2 * len(first + callers + history) > most:
+            callers.pop()
+        rows = first + callers + history
+        lines = []
+        for number, (label, place) in enumerate(rows):
+            lines += show(label, place, number < most - len(rows))
+        return lines[:most]
+
+
+def _detail(head: str) -> str:
+    offset, variable = _OFFSET.search(head), _VARIABLE.search(head)
+    leaked = _LEAKED.match(head)
+    if leaked:
+        return (f"{leaked[1]} block{'s' * (leaked[1] != '1')} never freed, "
+                f"{leaked[2]} bytes")
+    if variable and variable["name"] != "<unknown>":
+        return f"'{variable['name']}'"
+    return offset[0] if offset else ""
+
+
+def show(label: str, place: Place, quotes: bool = True) -> List[str]:
+    """A labelled line number, and the code on that line."""
+    function = f" in {place.function}()" if place.function else ""
+    code = textwrap.shorten(place.code, WIDTH - 4, placeholder=" ...")
+    return [f"{label} {place}{function}",
+            *[f"    {code}"] * bool(quotes and code)]

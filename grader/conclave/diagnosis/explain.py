@@ -1,0 +1,118 @@
+"""Fills in what a report shows about C bugs: the line and the cause of each
+failure, and the warnings that end a run."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from typing import Dict, List, Optional, Sequence, Tuple
+
+from ..common.failure import TIMEOUT
+from ..course.results import TestResult
+from ..course.spec import REAL
+from ..worlds import sim_end
+from . import compiler
+from .bug import LEAK, UNINITIALIZED, WIDTH, Bug, show
+from .sources import Place, Sources
+
+MAX_DIAGNOSIS_ROWS = 9
+MAX_WAITS = 3
+WARNING_ROWS = 14            # if the warnings end the report
+WARNING_ROWS_BEFORE_FAILURE = 8
+
+_WAITED = re.compile(r"no progress|no answer|not answer|no reply|within \d|"
+                     r"still (wait|run)|never ", re.IGNORECASE)
+_WAIT = re.compile(r"waits: (?P<name>.*?) waits for (?P<what>.*?) since "
+                   r"(?P<ms>\d+) ms at ")
+_IS_FRAME = re.compile(r"\s+(\w+ )?at ")
+
+
+def explain(test: TestResult, sources: Sources) -> None:
+    """From what the graded run itself showed."""
+    observed = sources.places(test.observed)
+    if not observed:
+        if test.status == TIMEOUT or _WAITED.search(test.observed):
+            test.diagnosis = _waits(test, sources)
+        return
+    # The log of a node that crashed ends with its backtrace.
+    frames = [line for lines in test.logs.values() for line in lines
+              if _IS_FRAME.match(line)]
+    bug = Bug.parse(" /".join([test.observed, *frames]), sources)
+    if observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
+        bug.stack = observed[:1]
+    test.location = str(bug.stack[0])
+    test.diagnosis = bug.lines(MAX_DIAGNOSIS_ROWS)
+    if test.world == REAL:  # the simulator has chosen its hint already
+        test.hint = bug.hint or test.hint
+
+
+def blame(test: TestResult, bug: Bug) -> None:
+    """Explains a failure by a memory bug that its rerun showed."""
+    if test.location and bug.kind in test.observed:
+        return  # the graded run has shown the same crash
+    test.location = str(bug.place)
+    test.diagnosis = textwrap.wrap(bug.title, WIDTH)
+    test.diagnosis += bug.lines(MAX_DIAGNOSIS_ROWS - len(test.diagnosis))
+    test.hint = bug.hint or test.hint
+
+
+def _waits(test: TestResult, sources: Sources) -> List[str]:
+    """The lines of lab code at which coroutines have waited longest."""
+    waits: Dict[Place, Tuple[int, str]] = {}
+    for node, lines in test.logs.items():
+        for line in lines:
+            found = _WAIT.match(line)
+            for place in sources.places(line) if found else ():
+                assert found is not None
+                waits[place] = max(waits.get(place, (-1, "")), (
+                    int(found["ms"]), f"'{found['name']}' on node {node} has "
+                    f"waited {found['ms']} ms for {found['what']}"))
+    longest = sorted(waits, key=lambda place: -waits[place][0])[:MAX_WAITS]
+    return [line for place in longest
+            for line in (waits[place][1], *show("at", place))]
+
+
+def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:
+    """Each bug that is not explained yet, once. Leaks come last, and not at
+    all if the block's uninitialized contents already have a warning."""
+    seen = {(bug.kind, bug.place) for bug in explained} | {
+        (LEAK, bug.history.get("allocated")) for bug in bugs
+        if bug.kind == UNINITIALIZED}
+    found: Dict[Tuple[str, Optional[Place]], Bug] = {}
+    for bug in bugs:
+        if (bug.kind, bug.place) not in seen:
+            found.setdefault((bug.kind, bug.place), bug)
+    return sorted(found.values(), key=lambda bug: bug.kind == LEAK)
+
+
+def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
+             notices: Sequence[str], most: int) -> List[str]:
+    """The warnings of a grade, in about so many rows."""
+    last = [line for text in notices for line in _wrap(text)]
+    memory = _memory_warnings(bugs, most - 4 * bool(compiled) - len(last))
+    if not compiled:
+        return memory + last
+    room = max(3, most - len(memory) - len(last) - 1)
+    return [*memory, "Compiler warnings (they cost no points, but are often "
+            "bugs):", *compiler.first_that_fit(compiled, room, "warning"), *last]
+
+
+def _memory_warnings(bugs: Sequence[Bug], most: int) -> List[str]:
+    """The first bug in full, and one line for each of the next three."""
+    if not bugs:
+        return []
+    first, *others = bugs
+    test = f", in {first.test}" if first.test else ""
+    head = _wrap(f"Memory warning (it costs no points): {first.title}{test}")
+    more = [f"  also: {bug.kind} at {bug.place}" for bug in others[:3]]
+    more += [f"  ... and {len(others) - 3} more"] * (len(others) > 3)
+    lines = [f"  {line}" for line in first.lines(max(3, most - len(head + more)))]
+    hint = _wrap(sim_end.hint_for(first.kind), "  ")
+    fits = len(head + lines + hint + more) <= most
+    return head + lines + hint * fits + more
+
+
+def _wrap(text: str, indent: str = "") -> List[str]:
+    return textwrap.wrap(text, compiler.COLUMNS - 2, initial_indent=indent,
+                         subsequent_indent="  ", break_on_hyphens=False,
+                         break_long_words=False)

@@ -1,0 +1,46 @@
+"""Finds invalid accesses and leaks with AddressSanitizer."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from dataclasses import dataclass
+from typing import List
+
+from .bug import Bug
+from .rerun import Rerun
+from .sources import Sources
+
+# The simulator looks for leaks and names source lines itself.
+_OPTIONS = {
+    "ASAN_OPTIONS": "detect_leaks=0:symbolize=0:detect_odr_violation=0:"
+                    "detect_stack_use_after_return=1:max_uar_stack_size_log=16:"
+                    "quarantine_size_mb=16:allocator_may_return_null=1:"
+                    "verify_asan_link_order=0",
+    "UBSAN_OPTIONS": "symbolize=0"}
+_FINDING = re.compile(r"^finding (\d+) (.*)$", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Sanitizer:
+    """The instrumented simulator and node."""
+
+    simulator: pathlib.Path
+    node: pathlib.Path
+
+    def run(self, rerun: Rerun, zero_fill: bool = False) -> str:
+        """Stops at the first invalid access. Returns the output."""
+        return rerun.run([str(self.simulator), "--findings",
+                          *["--zero-fill"] * zero_fill], self.node, _OPTIONS)
+
+
+def bugs_in(output: str, rerun: Rerun, sources: Sources) -> List[Bug]:
+    """The memory bugs in the output that lead to a line of the student's."""
+    bugs = []
+    for seed, text in _FINDING.findall(output):
+        bug = Bug.parse(text, sources)
+        bug.test = rerun.test_of(seed)
+        # Instrumented code is slower, so it may only look like an endless loop.
+        if bug.kind not in ("", "endless loop") and bug.place is not None:
+            bugs.append(bug)
+    return bugs

@@ -1,0 +1,87 @@
+"""Finds lines of the student's own files in messages, and quotes them."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
+
+# "labs/2-election/election.c:12 (ask)" from the simulator, or
+# "ask, 2-election/election.c:12" from a real process.
+_PLACE = re.compile(
+    r"(?:(?P<before>\w+), )?(?:[^\s(]*/)?(?P<stage>\d+-[\w-]+)/"
+    r"(?P<file>[^/\s:]+):(?P<line>\d+)(?: \((?P<after>[\w.]+)\))?")
+_ARRAY = re.compile(r"\s+(?!static\b|return\b|else\b)(?:\w+[ \t*]+)+\w+"
+                    r"\[(?P<size>[^\]]+)\]")
+
+
+class Place(NamedTuple):
+    """A line in one of the student's files."""
+
+    path: str      # as the student would type it
+    line: int
+    function: str  # "" if it is not known
+    code: str      # the text of the line
+
+    def __str__(self) -> str:
+        return f"{self.path}:{self.line}"
+
+
+class Sources:
+    """The student's files, as they were when they were compiled."""
+
+    def __init__(self, stages: Mapping[
+            str, Tuple[pathlib.Path, Mapping[str, bytes]]]):
+        """stages maps "1-rpc" to the student's directory and its files."""
+        self._files: Dict[Tuple[str, str], Tuple[str, bytes]] = {
+            (stage, name): (short_path(folder / name), content)
+            for stage, (folder, files) in stages.items()
+            for name, content in files.items()}
+
+    def places(self, text: str) -> List[Place]:
+        """The student's lines that a text names, in order."""
+        found = []
+        for one in _PLACE.finditer(text):
+            if (one["stage"], one["file"]) not in self._files:
+                continue
+            path, content = self._files[one["stage"], one["file"]]
+            number = int(one["line"])
+            # The compiler names a specialized copy "ask.part.0".
+            function = (one["after"] or one["before"] or "").partition(".")[0]
+            found.append(Place(path, number, function, _line(content, number)))
+        return found
+
+    def local_array(self, place: Place) -> Optional[Place]:
+        """The array that looks largest in the function around a line."""
+        content = next(content for path, content in self._files.values()
+                       if path == place.path)
+        lines = content.decode(errors="replace").split("\n")
+        ends = [number for number, line in enumerate(lines, 1)
+                if line.startswith("}")]
+        first = max((one for one in ends if one < place.line), default=0)
+        last = min((one for one in ends if one >= place.line), default=len(lines))
+        sizes = {number: _size_rank(found["size"])
+                 for number in range(first + 1, last + 1)
+                 for found in [_ARRAY.match(lines[number - 1])] if found}
+        if not sizes:
+            return None
+        number = max(sizes, key=sizes.__getitem__)
+        return place._replace(line=number, code=_line(content, number))
+
+
+def _line(content: bytes, number: int) -> str:
+    code = b"".join(content.split(b"\n")[number - 1:number])
+    return " ".join(code.decode(errors="replace").split())
+
+
+def _size_rank(size: str) -> int:
+    """A guess at an array's length, without running the preprocessor."""
+    if size.isdigit():
+        return int(size)
+    return 1 << 20 if re.search(r"BYTES|SIZE|<<|\*", size) else 1 << 10
+
+
+def short_path(path: pathlib.Path) -> str:
+    """Relative to the current directory, if the path is inside it."""
+    return str(path).removeprefix(os.getcwd() + os.sep)

@@ -1,0 +1,122 @@
+"""The step between the last test and the report: explains C bugs.
+
+It changes no status and no score. See the package diagnosis.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import Dict, List, Optional, Sequence
+
+from ..course.results import OWN, Grade, LabResult, Run, TestResult
+from ..course.spec import EXPLORATION, SIM
+from ..diagnosis import compiler, explain
+from ..diagnosis.bug import Bug
+from ..diagnosis.memory import Job, MemoryChecks
+from ..diagnosis.rerun import Rerun
+from ..diagnosis.sources import Sources
+from ..reports.report import Report
+from ..reports.telling import did_fail, most_telling
+from ..submissions.build import Builder
+from ..submissions.memcheck import MemcheckBuild
+from ..worlds import sim_script
+from . import explore, sim_replay
+from .trial import Trial
+
+SWITCH = "CONCLAVE_MEMORY_CHECKS"  # 0 in the environment turns them off
+RANDOM_SEEDS = 2                   # of each randomized test that passed
+
+
+def is_enabled() -> bool:
+    return os.environ.get(SWITCH) != "0"
+
+
+def diagnose(grade: Grade, builder: Builder, trials: Sequence[Trial],
+             report: Report) -> None:
+    """Sets the location and diagnosis of failures, and the grade's warnings."""
+    sources = Sources(builder.sources)
+    failed = [test for test in grade.all_tests()
+              if test.was_run and did_fail(test)]
+    for test in failed:
+        explain.explain(test, sources)
+    checks = MemoryChecks(sources, report.live)
+    explained: List[Bug] = []
+    try:
+        for lab in () if grade.interrupted else grade.labs:
+            job = _job(lab, builder, trials)
+            bug = checks.check(job) if job else None
+            if job and job.failure and bug:
+                explain.blame(job.failure, bug)
+                # Only the first failure is certain to be on the last screen.
+                if all(map(_has_passed, grade.labs[:grade.labs.index(lab)])):
+                    explained.append(bug)
+    except KeyboardInterrupt:
+        checks.notices.append("The memory checks were interrupted.")
+
+    text = "".join(builder.messages)
+    compiled = compiler.messages(text, "warning")
+    # After a failure, the list of changed files may have left the screen.
+    calls = [one for one in builder.salvage.forbidden_calls if failed and not any(
+        test.location.endswith(one.partition(" ")[0]) for test in failed)][:2]
+    grade.warnings = explain.warnings(
+        explain.distinct(checks.bugs, explained), compiled,
+        [*calls, *checks.notices], explain.WARNING_ROWS_BEFORE_FAILURE
+        if failed else explain.WARNING_ROWS)
+    if text.strip() and (not compiled or any(
+            line not in grade.warnings for one in compiled for line in one)):
+        report.line(text.rstrip())
+
+
+def _has_passed(lab: LabResult) -> bool:
+    return not any(map(did_fail, lab.counted.tests))
+
+
+def _job(lab: LabResult, builder: Builder, trials: Sequence[Trial]
+         ) -> Optional[Job]:
+    """The memory checks for a lab, or None if it gets none."""
+    run = lab.counted if not _has_passed(lab) else lab.run(OWN) or lab.counted
+    simulated = {one.name: one for one in trials if one.scripts
+                 and one.world == SIM and one.stack == run.stack}
+    tests = [one for one in run.tests if one.name in simulated
+             and one.was_run and one.counts and not simulated[one.name].guests
+             and "endless loop" not in one.observed]
+    if not tests or not lab.is_begun or run.compile_errors or \
+            (lab.name, run.stack) not in builder.recipes:
+        return None
+    failure = _failure(lab, run)
+    reruns: Dict[str, Rerun] = {}
+    for test in tests:
+        rerun = _rerun(test, simulated[test.name])
+        if rerun is not None:
+            reruns[test.name] = rerun
+    return Job(
+        MemcheckBuild(builder, builder.recipes[lab.name, run.stack],
+                      simulated[tests[0].name].proxy),
+        [script for one in reruns.values() for script in one.scripts],
+        [one for one in reruns.values()
+         if one.test and not (failure and one.test == failure.name)],
+        failure, reruns.get(failure.name) if failure else None)
+
+
+def _failure(lab: LabResult, run: Run) -> Optional[TestResult]:
+    """The failure that the report will explain."""
+    if run is lab.counted:
+        return most_telling(lab)
+    return next((one for one in run.tests if one.was_run and did_fail(one)),
+                None)
+
+
+def _rerun(test: TestResult, trial: Trial) -> Optional[Rerun]:
+    assert trial.scripts is not None
+    if trial.spec.kind != EXPLORATION:
+        # A test with several seeds saves its first one and those that fail.
+        scripts = (sim_script.load(sim_script.path_of(
+            trial.scripts, test.name, test.stack, seed), test.name)
+            for seed in (test.seed, trial.seed))
+        script = next(filter(None, scripts), None)
+        return Rerun([script]) if script else None
+    if test.passed and trial.spec.plan in explore.CRASHES:
+        return None  # scripted tests crash nodes too, at less cost
+    return Rerun(test=test.name, arguments=[
+        *sim_replay.plan_words(trial), f"seed={test.seed}",
+        f"seeds={min(RANDOM_SEEDS, trial.seeds) if test.passed else 1}"])

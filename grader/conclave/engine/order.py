@@ -1,0 +1,49 @@
+"""What one call of grader/grade is asked to do."""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import dataclass
+from typing import Optional, Sequence
+
+from ..course.discover import Course
+from ..course.official import FirstSeeds
+from ..course.results import BOTH
+from ..course.spec import Lab
+from ..processes.sandbox import NONE
+
+
+@dataclass(frozen=True)
+class Order:
+    """What was asked for on the command line."""
+
+    root: pathlib.Path
+    all_labs: Sequence[Lab]
+    courses: Sequence[Course]      # with the tests chosen
+    asked: Sequence[str]           # labs named; none: all
+    folder: pathlib.Path           # the submission
+    flag: str                      # how a replay line names it
+    reference: bool                # the submission is the reference
+    seed: int
+    jobs: int
+    replay: bool
+    stack: Optional[str]           # --replay: which stack
+    json: Optional[pathlib.Path]
+    junit: Optional[pathlib.Path]
+    html: Optional[pathlib.Path] = None  # the folder of timeline pages
+    world: str = BOTH              # SIM, REAL or BOTH
+    seeds: Optional[float] = None  # of each exploration; None: its own number;
+                                   # below 1: that share of it
+    trace_hash: bool = False       # the JSON holds hashes
+    processes: bool = False          # simulated nodes in processes of their own
+    official: bool = False         # --official
+    first_seeds: Optional[FirstSeeds] = None  # of each test; None: seed
+    sandbox: str = NONE            # a level, or AUTO
+    allow_weak: bool = False       # --official takes any sandbox
+    hidden: str = ""               # how a replay line names the hidden tests
+    kit: Optional[str] = None      # the stages were made for; None: see older.py
+    repeat: int = 1                # runs of each test, each with other seeds
+    fail_fast: bool = False        # stop at the first failure
+    pages: Optional[pathlib.Path] = None  # for timeline pages without --html
+    history: Optional[pathlib.Path] = None  # see Trial
+    memory_checks: bool = True     # see diagnosis/memory.py

@@ -1,0 +1,48 @@
+# Builds for the grader's memory checks (grader/conclave/diagnosis/memory.py).
+# Included by the Makefile. Points never come from these builds.
+#
+#   make MEMCHECK=asan memcheck-rpc OUT=DIR       DIR/memcheck-rpc.so, and sim-asan
+#   make MEMCHECK=valgrind memcheck-rpc OUT=DIR   DIR/memcheck-rpc.so
+#
+# Lab code is compiled without optimization, so that reports name exact lines.
+# Only the few kit files that touch lab code's memory are instrumented; all other
+# objects come from the plain build.
+
+ASAN := -fsanitize=address,bounds -fno-sanitize-recover=bounds \
+        -fno-omit-frame-pointer -U_FORTIFY_SOURCE
+memcheck_flags_asan := -O0 -g1 -w $(ASAN) -fstack-clash-protection
+memcheck_flags_valgrind := -O0 -g1 -gdwarf-4 -w
+MEMCHECK_FLAGS := $(memcheck_flags_$(MEMCHECK))
+ifeq ($(MEMCHECK_FLAGS),)
+$(error MEMCHECK=$(MEMCHECK) is unknown: use asan or valgrind)
+endif
+
+is_asan := $(filter asan,$(MEMCHECK))
+INSTRUMENTED := $(if $(is_asan),$(addsuffix .c.o,\
+    $(addprefix handout/runtime/,cancel co co_stack event timer wire) \
+    handout/tables/map $(addprefix grader/sim/world/,asan guest leaks memory)))
+instrumented = $(filter-out $(INSTRUMENTED:%=$(O)/%),$1) \
+               $(patsubst $(O)/%,$(O)/asan/%,$(filter $(INSTRUMENTED:%=$(O)/%),$1))
+
+$(O)/asan/%: STAGE_FLAGS = -O1 -g1 $(ASAN)
+$(O)/asan/handout/%: INCLUDES = $(KIT_INCLUDES)
+$(O)/asan/handout/%: PIC = $(NODE_FLAGS)
+$(O)/asan/grader/%: INCLUDES = $(TOOL_INCLUDES)
+
+$(O)/asan/%.c.o: %.c Makefile grader/sim/memcheck.mk $(O)/commands
+	$(compile)
+
+$(O)/sim-asan: $(call instrumented,$(SIM))
+	$(call say,LD,$@)
+	$(Q)$(LINK) $(ASAN) -rdynamic $^ -ldl -lpthread -Wl,--no-as-needed -lm -o $@
+
+$(foreach name,$(NAMES),$(eval $(OUT)/memcheck-$(name).so: $(call holds,$(name))))
+
+# The sanitizer's functions come from sim-asan, so its library is not linked here.
+$(NAMES:%=$(OUT)/memcheck-%.so): $(call instrumented,$(NODE)) $(SHIM) grader/sim/node.map
+	$(link_shared)
+	$(Q)$(O)/sim check $@
+
+$(NAMES:%=memcheck-%): memcheck-%: $(OUT)/memcheck-%.so $(if $(is_asan),$(O)/sim-asan)
+
+-include $(wildcard $(O)/asan/*/*/*.d $(O)/asan/*/*/*/*.d)
