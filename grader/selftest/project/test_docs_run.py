@@ -31,7 +31,7 @@ NOT_RUN = (
     (r"^CONCLAVE_ATTACKS=all", "test_attacks.py, for an hour"),
     (r"^grader/container", "needs a container engine; test_other_systems.py "
      "and test_demo_container.py use a stand-in"),
-    (r"--node \"python3 my_node", "needs the reader's node; "
+    (r"--node .*my-node", "needs the reader's node; "
      "test_node_command.py grades ours"),
     (r"^make bench", "measures: it needs a quiet machine, and minutes"),
     (r"^git clone \.\.\.", "the address is each course's own"),
