@@ -35,11 +35,12 @@ class Section:
     line: int                  # in README.md
     text: str
     patterns: Tuple[str, ...]  # select its tests, as --only does
+    later: Tuple[str, ...] = ()  # its tests that also need a later task
 
     def selects(self, name: str, part: str) -> bool:
         """Whether its check runs the test with this full name ("rpc/echo")."""
         lab, _, short = name.partition("/")
-        return any(pattern in short or any(
+        return name in self.later or any(pattern in short or any(
             fnmatch.fnmatchcase(one, pattern)
             for one in (name, short, f"{lab}/{part}"))
             for pattern in self.patterns)
@@ -64,8 +65,8 @@ def sections(readme: pathlib.Path) -> Tuple[Section, ...]:
             description, _, check = body[task.end():].partition("Check:")
             later = _CODE.findall(check.partition("\n\n")[0])
             tasks.append(Section(" ".join(task[1].split()), line, description,
-                                 _patterns(check, lab, current)
-                                 + tuple(f"{lab}/{name}" for name in later)))
+                                 _patterns(check, lab, current),
+                                 tuple(f"{lab}/{name}" for name in later)))
         elif part:
             current = tuple(f"{lab}/{letter}"
                             for letter in re.findall(r"\b\w\b", part[2]))

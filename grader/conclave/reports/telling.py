@@ -37,8 +37,12 @@ def most_telling(lab: LabResult) -> Optional[TestResult]:
     passed = {ranks[one.name] for one in lab.counted.tests if one.passed}
     current = min({ranks[one.name] for one in tests} - passed,
                   default=max(ranks.values()))
+    # These may fail only because a later task is not done.
+    later = {name for task in tasks.sections(assignment(lab))
+             for name in task.later}
     return min(tests, key=lambda one: (
         not one.counts, one.status != CRASHED, ranks[one.name] > current,
+        one.name in later,
         *_says_little(one, lab.untouched), not failed.isdisjoint(one.behind)))
 
 

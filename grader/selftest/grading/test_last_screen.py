@@ -28,7 +28,7 @@ Check: `grader/grade rpc`
 **Task 1: Grant votes.** Implement `grant` in `vote.c`. It may call `helper`.
 
 Check: `grader/grade fake --only first
---only second`
+--only second`. After Task 2, `late` also tests this code.
 
 **Task 2: Count votes.** Implement the rest of `vote.c`.
 
@@ -177,6 +177,7 @@ class LastScreen(unittest.TestCase):
 
     def test_a_test_belongs_to_the_first_check_that_selects_it(self):
         for name, part, title in (("second", "A", "Task 1: Grant votes"),
+                                  ("late", "A", "Task 1: Grant votes"),
                                   ("third", "A", "Task 2: Count votes"),
                                   ("third", "C", "Parts B and C: the rest")):
             self.assertEqual(tasks.section_of(
@@ -191,6 +192,8 @@ class LastScreen(unittest.TestCase):
         waits = result("first", observed="no progress")
         for tests, name in (
                 ((waits, result("third")), "first"),
+                ((result("late"), result("second", status="passed"),
+                  result("third")), "third"),
                 ((waits, result("second", status="passed"), result("third")),
                  "third")):
             self.assertEqual(
