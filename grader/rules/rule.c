@@ -49,6 +49,7 @@ static const struct rule elections[] = {
      "a node starts an election if it does not hear from the current leader "
      "for the maximum election timeout",
      FIGURE_2 "Followers, and section 5.2",
+     "If the node was the leader, check that it keeps sending heartbeats. "
      "Reset the election timer only when you hear from the leader of the "
      "current term, grant a vote or start an election. A refused vote or a "
      "message from an old term must not reset it."},
