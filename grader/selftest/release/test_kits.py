@@ -97,6 +97,18 @@ class Begun(unittest.TestCase):
         today = self.kits().asked(course.lab, course.tests)[0]
         self.assertTrue(today.kit_at_least(kit.number(ROOT)))
 
+    def test_a_merged_test_is_no_prerequisite_for_an_older_kit(self):
+        course = COURSES["transactions"]
+        for kits, wanted in (self.kits(), True), (self.kits("1.1"), False):
+            self.assertEqual(any("any_order" in one.needs for one in
+                                 kits.asked(course.lab, course.tests)), wanted)
+
+    def test_a_rule_is_checked_from_the_kit_that_states_it(self):
+        course = COURSES["lease"]
+        for number, rules in ("1.1", ("released",)), ("1.2", ()):
+            test = self.kits(number).asked(course.lab, course.tests)[0]
+            self.assertEqual(test.later_rules, rules)
+
     def test_a_header_that_came_later_is_a_name_like_any_other(self):
         lab = LABS["replication"]
         self.assertIn("progress.h", self.kits().headers(lab, self.folder))

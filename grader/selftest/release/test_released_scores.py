@@ -42,9 +42,6 @@ EXPECTED_LOSSES = {
             "ended timestamp, so the transaction's late Prepare locks keys.",
             "labs/11-transactions/README.md, Task 5: A Prepare that comes "
             "after its transaction has ended must not lock anything."),
-        "transactions/any_place": (
-            "Not run, because it needs transactions/any_order.",
-            "The same sentence as transactions/any_order."),
     },
 }
 

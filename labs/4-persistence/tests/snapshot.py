@@ -17,6 +17,10 @@ from .words import (ALONE, BRISK, COMPACT, DAMAGE, KEPT, SLOW_US, SOON_S,
                     write)
 
 SMALL = {**BRISK, "snapshot_chunk_bytes": 200}
+# For tests that delay messages: a round trip takes up to 16 ms longer.
+DELAYED = {**BRISK, "heartbeat_ms": 60, "rpc_timeout_ms": 55,
+           "election_min_ms": 240, "election_max_ms": 480,
+           "snapshot_chunk_bytes": 40}
 BOUND = 65536       # of a log, in the test of bounds
 STATE = 600 << 10   # the ledger's snapshot is never larger
 TIGHT = {**BRISK, "snapshot_log_bytes": BOUND}
@@ -330,7 +334,7 @@ async def new_node(c):
 
 @test("A snapshot transfer survives crashes of the follower and the leader",
       part="B", points=1,
-      nodes=3, config={**SMALL, "snapshot_chunk_bytes": 40}, rule=COMPACT,
+      nodes=3, config=DELAYED, rule=COMPACT,
       needs="serves")
 async def death_in_transfer(c):
     """All messages are delayed. The follower restarts in the middle of a
@@ -353,7 +357,7 @@ async def death_in_transfer(c):
 
 
 @test("Commands and snapshots continue during a transfer", part="B", points=1,
-      nodes=3, config={**SMALL, "snapshot_chunk_bytes": 40}, rule=COMPACT,
+      nodes=3, config=DELAYED, rule=COMPACT,
       needs="serves",
       hint="A transfer belongs to one snapshot. If you take a newer one, "
            "either finish with the old snapshot's bytes or restart the "

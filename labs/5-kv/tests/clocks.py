@@ -7,10 +7,14 @@ from conclave import test
 from .words import (BRISK, EXPIRY, HOUR_MS, STATE, Lead, equal_states,
                     lead_of, leader, others, same_place, says)
 
+# A node whose clock is three times too fast still waits as long as in BRISK.
+TRIPLED = {**BRISK, **{name: 3 * BRISK[name] for name in (
+    "heartbeat_ms", "election_min_ms", "election_max_ms", "rpc_timeout_ms")}}
+
 
 @test("An expired key never comes back after a change of leader",
       part="B", points=1,
-      nodes=3, config=BRISK, worlds=("sim",), clocks={1: 3.0},
+      nodes=3, config=TRIPLED, worlds=("sim",), clocks={1: 3.0},
       needs="sets_and_gets", rule=EXPIRY,
       hint="Do not read a clock when you apply an entry or read the state. "
            "The state's time is the timestamp of the latest entry.")
@@ -20,8 +24,8 @@ async def never_comes_back(c):
     by whose clock the key would still exist. Later, node 1 is down for 20 s,
     receives a snapshot, and immediately becomes the leader."""
     first = await leader(c)
-    await says(c, first, b"OK", "SET", "mortal", "x", "PX", 1800)
-    await c.sleep(700)
+    await says(c, first, b"OK", "SET", "mortal", "x", "PX", 5400)
+    await c.sleep(2100)
     await says(c, first, None, "GET", "mortal", rule=EXPIRY)
     await c.kill(first)
     second = await lead_of(c)
@@ -31,7 +35,7 @@ async def never_comes_back(c):
     await equal_states(c)
     await c.kill(first)
     await c.sleep(20_000)
-    await says(c, second, b"OK", "SET", "mortal", "x", "PX", 3000)
+    await says(c, second, b"OK", "SET", "mortal", "x", "PX", 9000)
     rest = others(c, first)
     await same_place(c, rest)
     for node in rest:
@@ -40,7 +44,7 @@ async def never_comes_back(c):
     await same_place(c)
     for node in rest:
         await c.restart(node)
-    await c.sleep(4000)
+    await c.sleep(12_000)
     await says(c, second, None, "GET", "mortal", rule=EXPIRY)
 
 
