@@ -144,6 +144,7 @@ function paintBase(ctx) {
   paintBars(ctx);
   paintClients(ctx);
   const count = paintArrows(ctx);
+  paintBarTexts(ctx);
   paintLives(ctx);
   paintWrong(ctx);
   ctx.restore();

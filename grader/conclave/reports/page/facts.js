@@ -13,18 +13,20 @@ let curve = [];            /* {time, writes, took, median, slowest} */
 /* ---- Logs --------------------------------------------------------------- */
 
 /* DATA.tails: for each node its id, how far it is committed, and its last
- * entries: [index, term, in words]. An index is in the same column everywhere. */
+ * entries: [index, term, in words]. Within a group, an index keeps its column. */
 function showLogs() {
   const parent = document.getElementById("logs");
-  const last = Math.max(0, ...DATA.tails.map(({ entries }) =>
-    entries.length ? entries[entries.length - 1][0] : 0));
-  const first = Math.max(1, last - LOG_ROOM + 1);
+  const endOf = ({ entries }) =>
+    entries.length ? entries[entries.length - 1][0] : 0;
   parent.replaceChildren(make("p", "", "latest log entries, by term"),
     make("p", "", "solid: committed"));
-  for (const { id, commit, entries } of DATA.tails) {
+  for (const { id, group, commit, entries } of DATA.tails) {
     const row = make("div", "");
     row.dataset.node = id;
-    const end = entries.length ? entries[entries.length - 1][0] : 0;
+    const end = endOf({ entries });
+    const last = Math.max(...DATA.tails.filter((one) => one.group === group)
+      .map(endOf));
+    const first = Math.max(1, last - LOG_ROOM + 1);
     if (end < first) row.append(make("em", "", end ? `ends at entry ${end}, `
       + `${(last - end).toLocaleString("en")} behind` : "empty"));
     for (let index = first; index < first + LOG_ROOM && end >= first; index++) {

@@ -10,7 +10,7 @@ const IS_BIG = document.body.dataset.chart === "big";
 const GUTTER = IS_BIG ? 10 : 104;          /* names of the nodes, at the left */
 const AXIS_H = IS_BIG ? 28 : 24, STEPS_H = IS_BIG ? 28 : 22;
 const BAND_H = IS_BIG ? 24 : 18, BAR_H = IS_BIG ? 24 : 16;
-const LANE_MIN = IS_BIG ? 58 : 72, LANE_MAX = 230;
+const LANE_MIN = IS_BIG ? 44 : 72, LANE_MAX = 230;
 const MANY = 900;                          /* arrows, drawn thinner from here */
 const MANY_STEPS = 60;                     /* marked without a line from here */
 const LINES_A_PATH = 24;
@@ -22,7 +22,7 @@ const overview = document.getElementById("overview");
 const view = { from: 0, to: 1, width: 0, height: 0, laneTop: 0,
   laneH: LANE_MIN, cursor: null };
 let hits = [];        /* [x1, y1, x2, y2, event] of what was drawn: lines */
-let barTexts = [];    /* [x, y, width] of words at the bars */
+let barTexts = [];    /* [x, y, width, text, ink, background] of labels */
 let boxes = [];       /* [x, y, width, height, event or text] : areas */
 let selected = null;  /* an event */
 let colour = {};      /* CSS variables by name */

@@ -116,10 +116,8 @@ function paintSides(ctx) {
       ctx.fillStyle = colour[`side${side % 4}`];
       ctx.fillRect(x1, y, Math.max(1, x2 - x1), 4);
       if (x2 - x1 > 60) {
-        ctx.font = SMALL;
-        ctx.fillText(`side ${"ABCDEFGHIJ"[side] || side + 1}`,
-          Math.max(x1, GUTTER) + 4, y + 12);
-        barTexts.push([Math.max(x1, GUTTER) + 4, y + 12, 36]);
+        addBarText(ctx, `side ${"ABCDEFGHIJ"[side] || side + 1}`,
+          Math.max(x1, GUTTER) + 4, y + 12, colour[`side${side % 4}`]);
       }
     }));
   });
@@ -179,17 +177,28 @@ function barText(ctx, one, x, y, width) {
     : one.term !== null && ctx.measureText(`t${one.term}`).width <= room
       ? `t${one.term}` : "";
   if (!text) return;
-  if (!isThin) {
-    if (one.role === "candidate") {
-      ctx.fillStyle = colour.candidate;
-      ctx.fillRect(from - 2, y + 1, ctx.measureText(text).width + 4, BAR_H - 2);
-    }
-    ctx.fillStyle = colour["on-role"];
-    ctx.fillText(text, from, y + BAR_H / 2 + 0.5);
-  } else {
-    ctx.fillStyle = colour.dim;
-    ctx.fillText(text, from, y - 3);
-    barTexts.push([from, y - 3, ctx.measureText(text).width]);
+  if (isThin) addBarText(ctx, text, from, y - 3, colour.dim);
+  else addBarText(ctx, text, from, y + BAR_H / 2 + 0.5, colour["on-role"],
+    colour[one.role]);
+}
+
+/* Notes a lane's label. Without a background, it gets that of its lane. */
+function addBarText(ctx, text, x, y, ink, background) {
+  const place = Math.floor((y - view.laneTop) / view.laneH);
+  ctx.font = SMALL;
+  barTexts.push([x, y, ctx.measureText(text).width, text, ink,
+    background || (place % 2 ? colour["lane-other"] : colour.lane)]);
+}
+
+/* The labels are painted after the arrows, so that none covers them. */
+function paintBarTexts(ctx) {
+  const height = IS_BIG ? 15 : 12;
+  ctx.font = SMALL;
+  for (const [x, y, width, text, ink, background] of barTexts) {
+    ctx.fillStyle = background;
+    ctx.fillRect(x - 2, y - height / 2, width + 4, height);
+    ctx.fillStyle = ink;
+    ctx.fillText(text, x, y);
   }
 }
 
