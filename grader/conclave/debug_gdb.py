@@ -17,30 +17,29 @@ _STOP = re.compile(r"STOP at_us=(\d+) node=(\d+) what=(\w+) peer=(\S+) "
 _LINE_LENGTH = 160
 _WORDS = {
     "start": "it is about to start",
-    "stream_up": "it is about to hear that a stream {peer} is up",
-    "stream_down": "it is about to hear that its stream {peer} is gone",
-    "alarm": "its alarm is about to ring: a timer of its own is due",
-    "disk_done": "it is about to hear that an operation of its disk has ended",
-    "client_bytes": "it is about to be given bytes of a client",
-    "client_closed": "it is about to hear that a client has gone",
-    "shut_down": "it is about to be told to stop",
+    "stream_up": "it is about to learn that a stream {peer} is up",
+    "stream_down": "it is about to learn that its stream {peer} has closed",
+    "alarm": "one of its timers is about to fire",
+    "disk_done": "one of its disk operations is about to complete",
+    "client_bytes": "it is about to receive bytes from a client",
+    "client_closed": "it is about to learn that a client has disconnected",
+    "shut_down": "it is about to receive SIGTERM",
 }
 _WHY = {
-    "wrong": "Time stands still just before the first wrong event.",
-    "answer": "Time stands still just before the event in which a node sends "
-              "the answer\nthat the test found wrong.",
-    "last": "No single event is wrong: what should have come has not. Time "
-            "stands still\njust before the last event that the test saw.",
-    "end": "Nothing fails. Time stands still at the test's end, just before "
-           "its last\nevent.",
+    "wrong": "Stopped just before the first incorrect event.",
+    "answer": "Stopped just before the event in which a node sends the "
+              "reply\nthat the test rejected.",
+    "last": "The test waited for something that never happened.\nStopped "
+            "just before the last event that the test saw.",
+    "end": "The test passes. Stopped just before its last event.",
 }
 _HOW = """\
-  co list            what every coroutine of every node waits for
-  co 2, co 2 3       node 2's backtraces; look at its coroutine 3 (up, down)
-  break FUNCTION     one of yours, in every node
-  happen             lets this one event happen
-  continue           lets time go on, to your breakpoint or the test's end
-  bt, print, quit    as ever"""
+  co list            list the coroutines of all nodes and what they wait for
+  co 2, co 2 3       show node 2's backtraces; select its coroutine 3
+  break FUNCTION     set a breakpoint in every node
+  happen             run this one event
+  continue           run to your breakpoint or to the end of the test
+  bt, print, quit    work as usual"""
 
 
 @dataclass(frozen=True)
@@ -77,7 +76,7 @@ class Stop:
 
     def _frames(self) -> List[str]:
         """The frames that arrive."""
-        head = f"it is about to be given what node {self.peer} has sent:"
+        head = f"it is about to receive from node {self.peer}:"
         lines = []
         data = self.data
         while data:
@@ -86,7 +85,7 @@ class Stop:
             except BadBytes:
                 frame, size = None, 0
             if frame is None:
-                lines.append(f"  {len(data)} bytes that are no whole frame")
+                lines.append(f"  {len(data)} bytes of an incomplete frame")
                 break
             frame.frm, frame.to = self.peer or 0, self.node
             frame.delivered_us = [frame.time_us]
@@ -112,7 +111,7 @@ def gdb_script(stop: Stop, command: Sequence[str], helper: pathlib.Path,
     """The file that gdb begins with."""
     words = ["  " + line for line in stop.words()]
     if stop.why == "answer":
-        words.append(f"  The test has the answer "
+        words.append(f"  The test receives the reply "
                      f"{(over_us - stop.at_us) / 1000:.3f} ms later.")
     return _SCRIPT.format(
         run=repr(f"run {shlex.join(command[1:])} >/dev/null"), helper=helper,
@@ -138,7 +137,7 @@ def run_to_stop():
         raise gdb.GdbError(f"{{error}}: does this system let a debugger run "
                            "programs? A container needs --cap-add=SYS_PTRACE")
     if not gdb.selected_inferior().pid:
-        raise gdb.GdbError("the test was over before time could be stopped")
+        raise gdb.GdbError("the test ended before gdb could stop it")
 run_to_stop()
 end
 set auto-solib-add on
@@ -149,7 +148,7 @@ define happen
   finish
 end
 document happen
-Lets the one event happen before which time stands still.
+Run the event before which the simulation is stopped.
 end
 tbreak world_free
 python

@@ -119,18 +119,19 @@ static void explain(const struct setting *setting, const char *word,
     switch (setting->kind) {
     case PROBABILITY:
         snprintf(error, LINK_MAX_ERROR,
-                 "'%.40s': %s is a probability from 0 to 1, as in %s=0.1", word,
-                 setting->key, setting->key);
+                 "'%.40s': %s must be a probability from 0 to 1, as in %s=0.1",
+                 word, setting->key, setting->key);
         break;
     case PROBABILITY_MS:
-        snprintf(error, LINK_MAX_ERROR,
-                 "'%.40s': %s is a probability from 0 to 1 and a time of at "
-                 "most %u ms, as in %s=0.1,200",
-                 word, setting->key, (unsigned)setting->limit, setting->key);
+        snprintf(
+            error, LINK_MAX_ERROR,
+            "'%.40s': %s must be a probability from 0 to 1 and a time of at "
+            "most %u ms, as in %s=0.1,200",
+            word, setting->key, (unsigned)setting->limit, setting->key);
         break;
     case NUMBER:
         snprintf(error, LINK_MAX_ERROR,
-                 "'%.40s': %s is a whole number from 0 to %u", word,
+                 "'%.40s': %s must be a whole number from 0 to %u", word,
                  setting->key, (unsigned)setting->limit);
         break;
     case FLAG:
@@ -158,7 +159,7 @@ bool link_set(struct link_faults *faults, const char *word,
         return false;
     }
     snprintf(error, LINK_MAX_ERROR,
-             "'%.40s' is no setting of a link; there are loss, dup, delay_ms, "
+             "'%.40s' is not a link setting; use loss, dup, delay_ms, "
              "jitter_ms, tail, reorder, cut, clog and chunk",
              word);
     return false;

@@ -36,7 +36,8 @@ LAYOUTS = {
 def layout():
     name = gdb.selected_inferior().architecture().name()
     if name not in LAYOUTS:
-        raise gdb.GdbError(f"co_gdb.py does not know the processor {name}")
+        raise gdb.GdbError("co_gdb.py does not support the architecture "
+                           f"{name}")
     return LAYOUTS[name]
 
 
@@ -83,7 +84,8 @@ def copies():
              for symbol in gdb.lookup_static_symbols("alive")
              if symbol.symtab.fullname().endswith("/runtime/co.c")]
     if not found:
-        raise gdb.GdbError("this program has no coroutines, or runs none yet")
+        raise gdb.GdbError("this program has no coroutines, or has not "
+                           "started any yet")
     if not has_names(found[0]):
         return found
     return sorted((one for one in found
@@ -210,8 +212,8 @@ def chosen(number, among, what):
     for one, value in among:
         if str(one) == number:
             return value
-    known = ", ".join(str(one) for one, _ in among) or "none, there are none"
-    raise gdb.GdbError(f"co knows no {what} {number}: take {known}")
+    known = ", ".join(str(one) for one, _ in among) or "none"
+    raise gdb.GdbError(f"there is no {what} {number}; available: {known}")
 
 
 class Co(gdb.Command):
@@ -234,7 +236,7 @@ process also co NODE and co NODE NUMBER."""
                 tell(copy, is_whole=not words)
             return
         if not found:
-            raise gdb.GdbError("no node runs yet")
+            raise gdb.GdbError("no node is running yet")
         copy = found[0]
         if not all(word.isdigit() for word in words) or \
                 len(words) > (2 if has_names(copy) else 1):

@@ -25,8 +25,8 @@ def build(beside: Builder, lab: Lab, labs: Mapping[str, Lab],
         return {}
     solution = beside.root / "solution"
     if not solution.is_dir():
-        raise GraderError(f"hidden tests of {lab.title} run nodes of the "
-                          "reference, and there is no solution/ here")
+        raise GraderError(f"hidden tests of {lab.title} need the reference "
+                          "solution, but solution/ is missing")
     folder = beside.run / "reference"
     folder.mkdir(exist_ok=True)
     beside.sandbox.show(folder)
@@ -35,5 +35,6 @@ def build(beside: Builder, lab: Lab, labs: Mapping[str, Lab],
             lab, labs, Submission(solution, beside.root, list(labs.values()),
                                   [lab.name]), OWN, worlds)
     except NotBuilt as error:
-        raise GraderError(f"the reference does not build: {error.messages}") \
+        raise GraderError("the reference solution does not build: "
+                          f"{error.messages}") \
             from error

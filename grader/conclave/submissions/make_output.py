@@ -37,8 +37,8 @@ def blame(failed: str, text: str, root: pathlib.Path, paths: Mapping[str, str]
     """NotBuilt if the submission is at fault, else GraderError."""
     if reaper.TIME_RAN_OUT in failed:
         return NotBuilt(f"the compiler took more than {BUILD_LIMIT_S:g} "
-                        "s of CPU time: is there a file that includes "
-                        "itself?", text)
+                        "s of CPU time: check for a file that includes "
+                        "itself", text)
     errors = [found for found in _ERROR.finditer(text)]
     for found in errors:
         if any(one in text[:found.end()] for one in paths.values()):

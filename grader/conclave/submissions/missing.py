@@ -16,7 +16,7 @@ from typing import Dict, List, Mapping, Optional
 from ..course import kit
 
 # What `sim check` says of an object, and the linkers of a program.
-NOTHING, SIMULATORS = "nothing defines it", "this one is the simulator's"
+NOTHING, SIMULATORS = "nothing defines it", "it belongs to the simulator"
 _CHECKED = re.compile(r"^(?P<file>\S+)\.o calls (?P<name>\w+)\(\): "
                       rf"(?:{NOTHING}|.*(?P<other>{SIMULATORS}))$",
                       re.MULTILINE)
@@ -82,14 +82,14 @@ def _in_words(home: _Home, names: List[str]) -> str:
         what = (f"{names[0]}() and {more} more function{'s' * (more > 1)} are "
                 "missing")
     if not home.is_there:
-        return (f"{what}: {home.path} should define {it}, and the submission "
-                "has no such file. Put it there: yours, or if you have not "
-                "begun it the one that came with the kit")
+        return (f"{what}: {home.path} should define {it}, but the submission "
+                "has no such file. Add your version, or the kit's skeleton "
+                "if you have not started it")
     if home.file:
-        return (f"{what}: {home.path} should define {it}, and does not. Define "
-                f"{it} there, spelled like that")
-    return (f"{what}: {home.caller} calls {it}, and no file defines {it}. "
-            f"Is the name right? Else define {it}, or add the file that does")
+        return (f"{what}: {home.path} should define {it}, but does not. "
+                "Check the spelling, or add the definition")
+    return (f"{what}: {home.caller} calls {it}, but no file defines {it}. "
+            "Check the spelling, or add the definition")
 
 
 class _Kit:

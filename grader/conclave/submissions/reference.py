@@ -35,9 +35,10 @@ def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
     theirs = (path / MACHINE).read_text().strip()
     if theirs != machine():
         raise WrongMachine(
-            f"{HANDED_OUT}/{lab.folder} was compiled for {theirs}, and this "
-            f"is {machine()}: ask for the reference of this machine, or as "
-            f"source; without {HANDED_OUT}/{lab.folder}, grading goes on")
+            f"{HANDED_OUT}/{lab.folder} was compiled for {theirs}, but this "
+            f"machine is {machine()}: ask your instructor for source files "
+            f"or for matching objects, or remove {HANDED_OUT}/{lab.folder} "
+            "to grade without it")
     return path
 
 

@@ -162,8 +162,8 @@ class SimNode(Node):
         hint = sim_end.hint_for(how) or None  # None: the test's own
         observed = sim_end.in_words(how)
         return Failure(
-            "a node runs until it is stopped" if self.serves else
-            "a node starts and serves",
+            "a node runs until the test stops it" if self.serves else
+            "a node starts and serves requests",
             f"node {self.id} " + (observed if self.serves
                                   else at_its_start(observed)),
             rule=HOUSE_RULE if self.serves else START_RULE, hint=hint,

@@ -112,7 +112,7 @@ def _node(word: str) -> str:
         return "the leader"
     found = re.fullmatch(r"other:(\d+)", word)
     if found:
-        return f"follower no. {int(found[1]) + 1}"
+        return f"follower #{int(found[1]) + 1}"
     return f"node {word}"
 
 
@@ -125,8 +125,8 @@ def _set(word: str) -> str:
 
 def _partition(rest: List[str]) -> str:
     if len(rest) == 2 and rest[1] == "rest":
-        return f"{_set(rest[0])} cut off from the rest"
-    return "the network falls apart into " + " | ".join(map(_set, rest))
+        return f"a partition separates {_set(rest[0])} from the rest"
+    return "the network is partitioned into " + " | ".join(map(_set, rest))
 
 
 def _link(rest: List[str]) -> str:
@@ -134,11 +134,11 @@ def _link(rest: List[str]) -> str:
     if (frm, to) == ("*", "*"):
         where = "on every link"
     elif to == "*":
-        where = f"of what {_node(frm)} sends"
+        where = f"from {_node(frm)}"
     elif frm == "*":
-        where = f"of what is sent to {_node(to)}"
+        where = f"to {_node(to)}"
     else:
-        where = f"of what {_node(frm)} sends to {_node(to)}"
+        where = f"from {_node(frm)} to {_node(to)}"
     return f"{', '.join(map(_fault, faults))} {where}"
 
 
@@ -146,30 +146,33 @@ def _fault(word: str) -> str:
     name, _, value = word.partition("=")
     first, _, second = value.partition(",")
     if name in ("loss", "dup"):
-        what = "lost" if name == "loss" else "doubled"
-        return f"{float(first):.0%} is {what}"
+        what = "lost" if name == "loss" else "duplicated"
+        return f"{float(first):.0%} of frames are {what}"
     if name == "tail":
-        return f"{float(first):.0%} is up to {second} ms late"
+        return f"{float(first):.0%} of frames are delayed by up to {second} ms"
     if name == "reorder":
-        return f"{float(first):.0%} is overtaken, held for up to {second} ms"
-    told = {"cut=1": "all is lost", "clog=1": "all is held back",
-            "cut=0": "nothing is cut", "clog=0": "nothing is held back"}
+        return f"{float(first):.0%} of frames are reordered by up to " \
+               f"{second} ms"
+    told = {"cut=1": "all frames are lost", "clog=1": "all frames are held "
+                                                      "back",
+            "cut=0": "frames pass again", "clog=0": "held frames are released"}
     if word in told:
         return told[word]
-    plain = {"delay_ms": f"a delay of {value} ms",
-             "jitter_ms": f"up to {value} ms more",
-             "chunk": f"pieces of at most {value} bytes"}
+    plain = {"delay_ms": f"frames take {value} ms",
+             "jitter_ms": f"jitter is up to {value} ms",
+             "chunk": f"data arrives in chunks of at most {value} bytes"}
     return plain.get(name, word)
 
 
 def _crash(rest: List[str]) -> str:
     node, point, count = rest
     if count == "0":
-        return f"{_node(node)} is not to crash at a {point} any more"
-    what = {"send": "frame that it sends", "write": "write to its disk",
-            "sync": "sync that it issues", "synced": "sync that ends",
-            "apply": "entry that it applies"}[point]
-    return f"{_node(node)} will crash at {what} no. {count} from now"
+        return f"{_node(node)} will no longer crash at the crash point " \
+               f"'{point}'"
+    what = {"send": "outgoing frame", "write": "disk write",
+            "sync": "issued sync", "synced": "completed sync",
+            "apply": "applied entry"}[point]
+    return f"{_node(node)} will crash at {what} #{count}, counted from now"
 
 
 def _start(rest: List[str]) -> str:
@@ -180,9 +183,9 @@ def _start(rest: List[str]) -> str:
 def _clients(rest: List[str]) -> str:
     count, pause_ms = rest
     if count == "0":
-        return "clients ask for nothing any more"
+        return "clients stop sending requests"
     return (f"{count} client{'s' * (count != '1')} begin{'s' * (count == '1')} "
-            f"to ask, each about every {pause_ms} ms")
+            f"to send requests, each about every {pause_ms} ms")
 
 
 def _propose(rest: List[str]) -> str:
@@ -201,34 +204,35 @@ def _setting(word: str) -> str:
     name, _, value = word.partition("=")
     first, _, second = value.partition(",")
     if name == "full":
-        return "room as usual" if int(value) >= 1 << 30 \
-            else f"room for {value} bytes"
+        return "free space is back to normal" if int(value) >= 1 << 30 \
+            else f"capacity is {value} bytes"
     if name == "fail_at":
-        return "no sync is to fail" if value == "0" \
-            else f"sync no. {value} from now fails"
+        return "no sync will fail" if value == "0" \
+            else f"sync #{value} from now will fail"
     if name == "fail_shared":
         return ("no" if value == "0" else "the next") \
-            + " sync of several new names is to fail"
+            + " directory sync that covers several new files will fail"
     if name == "error_at":
-        return "no operation is to fail" if "0" in (first, second) \
-            else f"from operation no. {first} on, {second} in a row fail"
+        return "no operation will fail" if "0" in (first, second) \
+            else f"{second} operations in a row will fail, starting at " \
+                 f"#{first}"
     if name == "torn_at":
-        return "no crash is to tear it" if value == "-1" \
-            else f"the next crash tears it after {value} bytes"
+        return "crashes do not tear writes" if value == "-1" \
+            else f"the next crash tears the last write after {value} bytes"
     if name == "slow":
         return "no sync is slow" if float(first) == 0 \
             else f"{float(first):.0%} of syncs take up to {second} ms more"
     if name == "stay" and float(first) in (0, 1):
-        return "a crash is a loss of power" if float(first) == 0 else \
-            ("a crash ends the process alone: the next one reads all that was "
-             "written, and a loss of power still takes what is not synced")
+        return "a crash is a power failure" if float(first) == 0 else \
+            ("a crash kills only the process: unsynced writes stay readable "
+             "until the power fails")
     if name in ("torn", "stay", "fail"):
-        told = {"torn": "of crashes leave a part of what was not synced",
-                "stay": "of crashes end the process alone, and nothing that it "
-                        "wrote is lost yet",
+        told = {"torn": "of crashes keep part of the unsynced data",
+                "stay": "of crashes kill only the process, and keep its "
+                        "unsynced writes",
                 "fail": "of syncs fail"}[name]
         return f"{float(first):.0%} {told}"
-    return {"room": f"room for {value} bytes more"}.get(name, word)
+    return {"room": f"{value} more bytes fit"}.get(name, word)
 
 
 _TELLS = {
@@ -236,26 +240,28 @@ _TELLS = {
     "link": _link,
     "crash": _crash,
     "start": _start,
-    "bridge": lambda rest: f"{_set(rest[1])} and {_set(rest[2])} hear each "
-                           f"other through {_node(rest[0])} only",
-    "star": lambda rest: f"all hear {_node(rest[0])} only",
-    "mend": lambda rest: "the cuts are mended",
-    "heal": lambda rest: "every link is perfect again",
+    "bridge": lambda rest: f"{_set(rest[1])} and {_set(rest[2])} are "
+                           f"partitioned, but both reach {_node(rest[0])}",
+    "star": lambda rest: f"the other nodes can reach only {_node(rest[0])}",
+    "mend": lambda rest: "the partitions heal",
+    "heal": lambda rest: "all network faults stop",
     "reset": lambda rest: f"streams from {_node(rest[0])} to "
                           f"{_node(rest[1])} are reset",
     "kill": lambda rest: f"{_node(rest[0])} is killed",
     "pause": lambda rest: f"{_node(rest[0])} is paused",
-    "resume": lambda rest: f"{_node(rest[0])} goes on",
-    "terminate": lambda rest: f"{_node(rest[0])} is told to stop",
+    "resume": lambda rest: f"{_node(rest[0])} resumes",
+    "terminate": lambda rest: f"{_node(rest[0])} receives SIGTERM",
     "rate": lambda rest: f"the clock of {_node(rest[0])} runs at "
                          f"{float(rest[1]):.0%}",
     "wall": lambda rest: f"the wall clock of {_node(rest[0])} jumps by "
                          f"{float(rest[1]) / 1000:+.1f} s",
-    "jitter": lambda rest: f"alarms of {_node(rest[0])} ring up to "
+    "jitter": lambda rest: f"timers of {_node(rest[0])} fire up to "
                            f"{int(rest[1]) / 1000:g} ms late",
     "disk": _disk,
     "clients": _clients,
     "propose": _propose,
-    "ask": lambda rest: f"{_node(rest[0])} is asked: {' '.join(rest[1:])}",
-    "powercut": lambda rest: "what if the power went out everywhere, now?",
+    "ask": lambda rest: f"{_node(rest[0])} receives the command "
+                        f"{' '.join(rest[1:])}",
+    "powercut": lambda rest: "the test checks what would survive a power "
+                             "failure on all nodes",
 }

@@ -41,7 +41,7 @@ class Orders(unittest.TestCase):
                                 (["TEST=rpc/echo", "SEED=x"],
                                  "SEED is a number"),
                                 (["TEST=rpc/echo", "SUBMISSION=/nowhere"],
-                                 "there is no folder")):
+                                 "there is no directory")):
             with self.subTest(words=words):
                 said = make_debug(*words)
                 if shutil.which("gdb") is None:
@@ -68,11 +68,11 @@ class Orders(unittest.TestCase):
                 ("stream_bytes", 3, frame.hex(),
                  "3 -> 1  REQUEST RequestVote call 7: budget_ms 5000, term 5"),
                 ("stream_bytes", 3, (frame * 2 + b"xy").hex(),
-                 "2 bytes that are no whole frame"),
-                ("stream_down", 3, "-", "its stream with node 3 is gone"),
+                 "2 bytes of an incomplete frame"),
+                ("stream_down", 3, "-", "its stream with node 3 has closed"),
                 ("client_bytes", "-", b"*1\r\n$4\r\nPING\r\n".hex(),
-                 "bytes of a client: *1 $4 PING"),
-                ("alarm", "-", "-", "its alarm is about to ring")):
+                 "bytes from a client: *1 $4 PING"),
+                ("alarm", "-", "-", "one of its timers is about to fire")):
             with self.subTest(what=what):
                 stop = debug_gdb.Stop.parse(line.format(what, peer, data), 1,
                                             "wrong")
@@ -110,7 +110,7 @@ class Stops(unittest.TestCase):
                           gdb=("co 1", "info sharedlibrary"))
         status, at_s, node = self.report(text)
         self.assertEqual((status, node), ("failed", 1))
-        self.assertIn("just before the first wrong event", text)
+        self.assertIn("just before the first incorrect event", text)
         # The student's function has written the second vote, and is about to
         # send it: it stands in a coroutine's backtrace, with its line.
         self.assertRegex(text, r"await_vote \(.*\) at election\.c:\d+")
@@ -137,10 +137,10 @@ class Stops(unittest.TestCase):
                           gdb=("co list", "break await_vote", "co 9",
                                "co 1 99", "continue", "bt"))
         self.assertEqual(self.report(text)[0], "passed")
-        self.assertIn("Nothing fails.", text)
+        self.assertIn("The test passes.", text)
         for node in (1, 2, 3):
             self.assertRegex(text, rf"\nnode {node}, \w+ in term \d+\n1  \w")
         self.assertIn("await_vote. (3 locations)", text)
-        self.assertIn("co knows no node 9: take 1, 2, 3", text)
-        self.assertIn("co knows no coroutine 99", text)
+        self.assertIn("there is no node 9; available: 1, 2, 3", text)
+        self.assertIn("there is no coroutine 99", text)
         self.assertIn("world_free", text.partition("(3 locations)")[2])

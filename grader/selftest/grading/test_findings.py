@@ -79,9 +79,10 @@ class Submissions(unittest.TestCase):
     def test_a_linked_stage_is_no_stage(self):
         (self.mine / "2-election").symlink_to(ROOT / "labs" / "2-election")
         self.assertIsNone(self.submission().stage(self.labs[1]))
-        with self.assertRaisesRegex(BadSubmission, "leads out of"):
+        with self.assertRaisesRegex(BadSubmission, "link to a directory "
+                                                   "outside"):
             self.submission().files(self.labs[1])
-        self.assertIn("2-election is a link", self.found())
+        self.assertIn("2-election is a symbolic link", self.found())
 
     def test_sources_are_read_as_a_compiler_reads_them(self):
         (self.mine / "1-rpc" / "rpc.c").write_text(
@@ -91,7 +92,7 @@ class Submissions(unittest.TestCase):
         said = self.found()
         self.assertIn("1-rpc/rpc.c:3 includes ../../solution/1-rpc/rpc.c",
                       said)
-        self.assertIn("1-rpc/rpc.c:4 has assembly", said)
+        self.assertIn("1-rpc/rpc.c:4 contains assembly", said)
         self.assertNotIn("fork", said)
 
     def test_names_of_strangers_stay_on_one_line(self):

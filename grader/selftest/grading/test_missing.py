@@ -60,8 +60,8 @@ class Sentences(unittest.TestCase):
         tried.learn("labs/9-fake/other.c:3:10: fatal error: Fake.h: No such "
                     "file or directory\n", {("9-fake", "other.c")},
                     {"9-fake": self.mine})
-        self.assertIn("line 3: Fake.h: No such file or directory; it is called "
-                      "fake.h, and", tried.notes[0])
+        self.assertIn("line 3: Fake.h: No such file or directory; the file "
+                      "is named fake.h, and", tried.notes[0])
 
     def test_a_file_that_was_handed_in_loose(self):
         tried = salvage.Salvage(self.root)
@@ -81,17 +81,17 @@ class Sentences(unittest.TestCase):
                 self.said(text.format("fake_stop") + text.format(
                     "shared_sync") + text.format("fake_stop")),
                 "fake_stop() and 1 more function are missing: 9-fake/other.c "
-                "should define them, and the submission has no such file. Put "
-                "it there: yours, or if you have not begun it the one that "
-                "came with the kit")
+                "should define them, but the submission has no such file. "
+                "Add your version, or the kit's skeleton if you have not "
+                "started it")
 
     def test_a_function_that_is_missing(self):
         for text in (CHECKED.format("fake_start"),
                      BY_LD.format(self.mine.parent, "fake_start")):
             self.assertEqual(
                 self.said(text),
-                "fake_start() is missing: 9-fake/fake.c should define it, and "
-                "does not. Define it there, spelled like that")
+                "fake_start() is missing: 9-fake/fake.c should define it, "
+                "but does not. Check the spelling, or add the definition")
 
     def test_a_missing_file_is_told_before_other_functions(self):
         (self.mine / "other.c").unlink()
@@ -102,9 +102,8 @@ class Sentences(unittest.TestCase):
         for name in ("own_step", "helper", "fake_lost"):
             self.assertEqual(
                 self.said(CHECKED.format(name)),
-                f"{name}() is missing: 9-fake/caller.c calls it, and no file "
-                "defines it. Is the name right? Else define it, or add "
-                "the file that does")
+                f"{name}() is missing: 9-fake/caller.c calls it, but no file "
+                "defines it. Check the spelling, or add the definition")
 
     def test_a_function_of_the_simulators(self):
         """It is missing only if it is a stage's as well."""
@@ -162,8 +161,8 @@ class Submissions(unittest.TestCase):
             self.assertRegex(
                 self.told(world),
                 r"^\w+\(\) and \d+ more functions are missing: "
-                r"3-replication/applier\.c should define them, and the "
-                r"submission has no such file\. .* skeleton stands in$")
+                r"3-replication/applier\.c should define them, but the "
+                r"submission has no such file\. .* skeleton instead$")
 
     def test_a_file_that_does_not_compile_is_left_out_and_told_once(self):
         self.change("applier.c", r"(?m)^(\w.* \**)await_propose\(",
@@ -220,7 +219,7 @@ class Submissions(unittest.TestCase):
             self.assertRegex(
                 self.told(world),
                 r"^await_propose\(\) is missing: 3-replication/"
-                r"applier\.c should define it, and does not\. ")
+                r"applier\.c should define it, but does not\. ")
 
     def test_a_call_past_the_kit_is_told_as_such(self):
         (self.stage / "past.c").write_text(
@@ -229,9 +228,10 @@ class Submissions(unittest.TestCase):
             "    return socket(AF_INET, SOCK_STREAM, 0) + open(\"x\", 0);\n}\n")
         self.assertRegex(
             self.told(SIM),
-            r"\A3-replication/past\.c calls open\(\): a node reaches the world "
-            r"through the kit's functions only; use disk.h to keep data\. Here "
-            r"that call ends the node\n3-replication/past\.c calls socket\(\): ")
+            r"\A3-replication/past\.c:\d+ calls open\(\): it is not a "
+            r"permitted libc function .*; use disk.h to keep data\. "
+            r"The node stops if it reaches this "
+            r"call\n3-replication/past\.c:\d+ calls socket\(\): ")
 
     def test_a_call_of_the_simulators_is_told_as_such(self):
         (self.stage / "past.c").write_text(
@@ -239,8 +239,8 @@ class Submissions(unittest.TestCase):
             "void past_kit(void)\n{\n    world_kill((void *)0, 1);\n}\n")
         self.assertRegex(
             self.told(SIM),
-            r"\A3-replication/past\.c calls world_kill\(\): a node reaches the "
-            r"world through the kit's functions only, and .*\Z")
+            r"\A3-replication/past\.c:\d+ calls world_kill\(\): .* belongs "
+            r"to the simulator.*\Z")
 
     def test_a_call_past_the_kit_costs_what_hangs_on_it(self):
         self.change("applier.c", r"(?ms)^(\w[^\n]*\bawait_propose\(.*?\n\{)",
@@ -248,8 +248,9 @@ class Submissions(unittest.TestCase):
         self.change("applier.c", r"\A", "#include <stdlib.h>\n")
         salvage = self.build(SIM)
         (note,) = salvage.notes
-        self.assertRegex(note, r"^3-replication/applier\.c calls system\(\): a "
-                               r"node is one process\. Here that call ends")
+        self.assertRegex(note, r"^3-replication/applier\.c:\d+ calls "
+                               r"system\(\): a node may not start "
+                               r"processes\. The node stops")
         self.assertRegex(salvage.log, r"\A\S*applier\.c\.o calls system.*\n\Z")
 
     def test_a_name_that_others_have_is_left_out_whoever_has_it(self):
@@ -291,8 +292,9 @@ class Submissions(unittest.TestCase):
             "void own(char *);\nvoid own(char *a)\n{\n    *a = 0;\n}\n")
         self.assertRegex(
             self.told(SIM),
-            r"\A3-replication/applier\.c, line \d+, calls strdup\(\), which C11 "
+            r"\A3-replication/applier\.c:\d+ calls strdup\(\), which C11 "
             r"does not declare: write #define _GNU_SOURCE [^\n]*\n3-replication/"
-            r"applier\.c, line \d+, calls own\(\), which nothing declares[^\n]*\n"
-            r"3-replication/applier\.c calls usleep\(\): it stops the whole node; "
-            r"use await_sleep_us\. Here that call ends the node\Z")
+            r"applier\.c:\d+ calls own\(\), which is not declared[^\n]*\n"
+            r"3-replication/applier\.c:\d+ calls usleep\(\): it stops the "
+            r"whole node; "
+            r"use await_sleep_us\. The node stops if it reaches this call\Z")

@@ -41,8 +41,8 @@ class Taken(unittest.TestCase):
     def test_a_link_is_told(self):
         (self.folder / "link.c").symlink_to(self.folder / "rpc.c")
         self.assertEqual(self.take({"rpc.c": "x"}), ({"rpc.c": "x"}, [
-            "1-rpc/link.c is a link, and was left out: put the file itself "
-            "there"]))
+            "1-rpc/link.c was left out because it is a symbolic link: "
+            "replace it with the file"]))
 
     def test_bytes_that_are_no_text_are_read_as_latin_1(self):
         files, notes = self.take({"h\udce9lper.c": "x"})
@@ -53,11 +53,12 @@ class Taken(unittest.TestCase):
         for kind in ("utf-16", "utf-16-le", "utf-16-be"):
             (self.folder / "link.c").write_bytes("int é;\r\n".encode(kind))
             self.assertEqual(self.take({}), ({"link.c": "int é;\r\n"}, [
-                "1-rpc/link.c was saved as UTF-16, and taken as UTF-8"]))
+                "1-rpc/link.c was saved as UTF-16, and converted to UTF-8"]))
 
     def test_what_a_crash_has_filled_with_zeros_is_told(self):
         (self.folder / "link.c").write_bytes(b"int x;\nint " + bytes(99))
-        self.assertRegex(self.take({})[1][0], "0 from line 2 on: it is damaged$")
+        self.assertRegex(self.take({})[1][0], "NUL bytes from line 2 on: it "
+                                              "is damaged$")
 
     def test_lines_may_end_as_on_old_macs(self):
         (self.folder / "link.c").write_bytes(b"// x\rint x;\r")
@@ -69,8 +70,8 @@ class Taken(unittest.TestCase):
                                       "link.c": "same", "link (3).c": "same"})
         self.assertEqual(files, {"rpc.c": "new", "link.c": "same"})
         self.assertEqual(notes, [
-            "1-rpc/rpc (1).c was left out: there is rpc.c, too; if this is "
-            "the newer one, call it rpc.c"])
+            "1-rpc/rpc (1).c was left out because rpc.c also exists; if this "
+            "file is newer, rename it to rpc.c"])
 
     def test_of_copies_alone_the_last_counts(self):
         files, notes = self.take({"rpc (2).c": "new", "rpc (1).c": "old",
@@ -91,8 +92,8 @@ class Taken(unittest.TestCase):
                                       "build/x.c": "", ".git/x.c": ""})
         self.assertEqual(list(files), ["rpc.c"])
         self.assertEqual(notes, [
-            "1-rpc/old/rpc.c was left out: only files that lie in 1-rpc/ "
-            "itself are compiled"])
+            "1-rpc/old/rpc.c was left out: only files directly in 1-rpc/ are "
+            "compiled"])
 
     def test_backups_and_others_are_nobodys(self):
         files, notes = self.take({"rpc.c~": "", ".rpc.c.swp": "",

@@ -78,4 +78,4 @@ class Gdb(unittest.TestCase):
         text = self.gdb("-ex", "break co_describe", "-ex", "run",
                         "-ex", f"source {HELPER}", "-ex", "co 9",
                         self.program("release"))
-        self.assertIn("co knows no coroutine 9: take 1", text)
+        self.assertIn("there is no coroutine 9; available: 1", text)

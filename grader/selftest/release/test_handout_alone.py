@@ -76,7 +76,7 @@ class Alone(unittest.TestCase):
         found = self.grade(kit)
         self.assertEqual(list(found), ["rpc", "election"])
         self.assertEqual([lab[0] for lab in found.values()], [0, 0])
-        self.assertIn("official grading tries this lab", found["election"][2])
+        self.assertIn("official grading also runs this lab", found["election"][2])
 
         self.put(kit, "2-election")
         self.assertEqual(self.grade(kit)["election"][:2], (0, "own"))

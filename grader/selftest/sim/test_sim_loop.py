@@ -83,13 +83,14 @@ class Words(unittest.TestCase):
 
     def test_orders_are_told(self):
         for order, told in (
-                ("partition leader rest", "the leader cut off from the rest"),
-                ("partition 1,2 3", "the network falls apart into node 1 and "
-                                    "node 2 | node 3"),
-                ("link * * loss=0.10", "10% is lost on every link"),
-                ("link 2 * cut=1", "all is lost of what node 2 sends"),
-                ("crash other:0 sync 2", "follower no. 1 will crash at sync "
-                                         "that it issues no. 2 from now"),
+                ("partition leader rest", "a partition separates the leader "
+                                          "from the rest"),
+                ("partition 1,2 3", "the network is partitioned into node 1 "
+                                    "and node 2 | node 3"),
+                ("link * * loss=0.10", "10% of frames are lost on every link"),
+                ("link 2 * cut=1", "all frames are lost from node 2"),
+                ("crash other:0 sync 2", "follower #1 will crash at issued "
+                                         "sync #2, counted from now"),
                 ("rate 3 1.10", "the clock of node 3 runs at 110%"),
                 ("unheard of", "unheard of"), ("crash", "crash")):
             self.assertEqual(sim_words.words(order), told)
@@ -106,5 +107,5 @@ class Words(unittest.TestCase):
         one = ["10 1 send 3 4 -", "20 2 alarm 5 6 -"]
         other = ["10 1 send 3 4 -", "20 2 alarm 5 7 -"]
         said = sim_replay.first_difference(one, other)
-        self.assertIn("node 2 does alarm (5, 6) at 0.000020 s", said)
+        self.assertIn("node 2 performs alarm (5, 6) at 0.000020 s", said)
         self.assertIn("nothing more", sim_replay.first_difference(one, []))

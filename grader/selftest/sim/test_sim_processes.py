@@ -28,7 +28,7 @@ class Equality(Base):
 
     def test_seeds_of_the_rogue_fail_alike(self):
         one, other = explored(self.sim, self.rogue, "nodes=5", "seeds=20")
-        self.assertIn("SIGSEGV in coroutine 'bad end'", one)
+        self.assertIn("dereference in coroutine 'bad end'", one)
         self.assertEqual(one, other)
 
     def story(self, flags):
@@ -106,14 +106,16 @@ class Survival(Base):
 
     def test_a_fault_is_its_own(self):
         how = self.ending("FAULT")
-        self.assertRegex(how, r"^1 crashed crashed: SIGSEGV in coroutine '")
+        self.assertRegex(how, r"^1 crashed crashed: SIGSEGV: NULL .* in "
+                              r"coroutine '")
         self.assertIn("(do_fault)", how)
 
     def test_a_stack_overflow_is_its_own(self):
         self.assertIn("SIGSEGV: stack overflow", self.ending("OVERFLOW"))
 
     def test_an_exit_is_named(self):
-        self.assertRegex(self.ending("EXIT"), r"^1 wrong called exit\(3\) at ")
+        self.assertRegex(self.ending("EXIT"), r"^1 wrong called exit\(3\) / "
+                                              r"+at ")
 
     def test_an_endless_loop_is_measured_where_it_runs(self):
         how = self.ending("LOOP")

@@ -184,8 +184,8 @@ class Sabotage(Built):
     def test_an_exit(self):
         result = self.spoilt("exit(0);", "exits")
         self.assertEqual(result.status, "failed")
-        self.assertRegex(result.observed, r"node \d called exit\(0\) at .*"
-                         r"election\.c:\d+ .* at its start")
+        self.assertRegex(result.observed, r"node \d called exit\(0\) \(at .*"
+                         r"election\.c:\d+ .* during startup")
 
     def test_a_fault(self):
         result = self.spoilt("*(volatile int *)(size_t)0 = 1;", "faults")
@@ -202,7 +202,7 @@ class Sabotage(Built):
         result = self.spoilt("#include <assert.h>\n    assert(0 > 1);",
                              "asserts")
         self.assertEqual(result.status, "crashed")
-        self.assertIn("the assertion takes for granted", result.hint)
+        self.assertIn("condition of the assertion", result.hint)
 
     def test_a_flood(self):
         result = self.spoilt('for (long i = 0; i < 1L << 24; i++) '
@@ -253,7 +253,7 @@ class Exploring(Built):
         self.assertIn("majority", result.rule)
         self.assertEqual(result.replay, f"replay election/swarm:{result.seed}")
         self.assertLessEqual(len(result.story), 3)
-        self.assertIn("starts", result.story[0])
+        self.assertIn("starts", result.story[1])
         self.assertTrue(result.frames)
         again = explore.run(self.trial(swarm, seed=result.seed, code=code,
                                        trace=True))

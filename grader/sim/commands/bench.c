@@ -84,7 +84,8 @@ static void print_parts(void)
                  samples[PART_CHECK];
 
     if (all > 0)
-        printf("of the time: nodes %.0f %%, network %.0f %%, checks %.0f %%, "
+        printf("share of CPU time: nodes %.0f %%, network %.0f %%, checks %.0f "
+               "%%, "
                "events and the rest %.0f %%\n",
                100 * samples[PART_NODE] / all, 100 * samples[PART_NET] / all,
                100 * samples[PART_CHECK] / all,
@@ -155,7 +156,7 @@ static void print(const struct code *code, int nodes, unsigned seconds,
                   double took)
 {
     printf("%d nodes%s, %u virtual seconds", nodes,
-           code->in_processes ? " in processes of their own" : "", seconds);
+           code->in_processes ? " in separate processes" : "", seconds);
     if (answers > 0)
         printf(", %.1f commands/s", answers / seconds);
     printf(", %.2f s of CPU time: %.0f upcalls/s, %.0f simulated s/s, %.0f "

@@ -28,7 +28,7 @@ static void answer_file(FILE *out, const struct disk *disk, const char *name)
     const uint8_t *bytes = disk_bytes(disk, name, &len, &is_there);
 
     if (!is_there) {
-        fprintf(out, "error no file '%.60s' is durable\n", name);
+        fprintf(out, "error there is no durable file '%.60s'\n", name);
         return;
     }
     fputs("ok ", out);
@@ -62,14 +62,13 @@ void drive_disk(struct world *world, FILE *out, char **words, size_t len)
         answer_counts(out, disk);
     } else if (world_is_up(world, id)) {
         fprintf(out,
-                "error node %d runs: its disk is written while it is "
-                "down\n",
+                "error node %d is running: stop it before changing its disk\n",
                 id);
     } else {
         judge_spoiled(world_judge(world, id), id);
         is_done = strcmp(what, "put") == 0
                       ? disk_put(disk, words[2], words[3], len)
                       : disk_drop(disk, words[2]);
-        fputs(is_done ? "ok\n" : "error there can be no such file\n", out);
+        fputs(is_done ? "ok\n" : "error invalid file name\n", out);
     }
 }

@@ -49,7 +49,7 @@ bool order_id(const struct order *order, const char *word, int *id)
     }
     if (sscanf(word, "%d%c", id, &rest) == 1 && world_has(order->world, *id))
         return true;
-    return order_refuse(order, "'%.40s' is no node of this cluster", word);
+    return order_refuse(order, "'%.40s' is not a node of this cluster", word);
 }
 
 bool order_chose(int chosen, int id)
@@ -68,17 +68,17 @@ static bool read_start(const struct order *order, struct world_start *start)
     *start = (struct world_start){0};
     if (order->count > 2 && strcmp(order->words[2], "-") != 0 &&
         sscanf(order->words[2], "%llu%c", &incarnation, &rest) != 1)
-        return order_refuse(order, "'%.40s' is no incarnation",
+        return order_refuse(order, "'%.40s' is not an incarnation number",
                             order->words[2]);
     if (order->count > 3 &&
         (sscanf(order->words[3], "%lf%c", &start->rate, &rest) != 1 ||
          !(start->rate >= 0.1 && start->rate <= 10)))
         return order_refuse(order,
-                            "a clock's rate is from 0.1 to 10, not '%.40s'",
+                            "a clock rate must be from 0.1 to 10, not '%.40s'",
                             order->words[3]);
     if (order->count > 4 &&
         sscanf(order->words[4], "%lld%c", &wall_ms, &rest) != 1)
-        return order_refuse(order, "'%.40s' is no time", order->words[4]);
+        return order_refuse(order, "'%.40s' is not a time", order->words[4]);
     start->incarnation = incarnation;
     start->wall_offset_us = wall_ms * 1000;
     return true;
@@ -134,7 +134,7 @@ static bool obey_crash(const struct order *order)
     if (!order_id(order, order->words[1], &id) || id == WORLD_ANYONE)
         return false;
     if (sscanf(order->words[3], "%u%c", &count, &rest) != 1)
-        return order_refuse(order, "'%.40s' is no count", order->words[3]);
+        return order_refuse(order, "'%.40s' is not a count", order->words[3]);
     for (int point = 0; point < POINT_COUNT; point++) {
         if (strcmp(points[point], order->words[2]) != 0)
             continue;
@@ -142,7 +142,7 @@ static bool obey_crash(const struct order *order)
         return true;
     }
     return order_refuse(order,
-                        "'%.40s' is no crash point; there are send, write, "
+                        "'%.40s' is not a crash point; use send, write, "
                         "sync, synced and apply",
                         order->words[2]);
 }
@@ -159,7 +159,7 @@ static bool obey_clock(const struct order *order)
         return false;
     if (sscanf(order->words[2], "%lf%c", &value, &rest) != 1 ||
         (order->words[0][0] == 'r' && !(value >= 0.1 && value <= 10)))
-        return order_refuse(order, "a clock cannot have '%.40s'",
+        return order_refuse(order, "'%.40s' is not a valid clock setting",
                             order->words[2]);
     for (int i = 0; i < count; i++) {
         if (!order_chose(chosen, ids[i]))
@@ -218,7 +218,7 @@ bool order_obey(struct world *world, const char *line,
         if (order.count == 0 || strcmp(known[i].name, order.words[0]) != 0)
             continue;
         if (order.count < known[i].least || order.count > known[i].most)
-            return order_refuse(&order, "'%.60s' has too %s words", line,
+            return order_refuse(&order, "'%.60s' has too %s arguments", line,
                                 order.count < known[i].least ? "few" : "many");
         error[0] = '\0';
         if (known[i].obey(&order))
@@ -226,5 +226,5 @@ bool order_obey(struct world *world, const char *line,
         return error[0] == '\0' &&
                order_refuse(&order, "'%.60s' needs a node", line);
     }
-    return order_refuse(&order, "'%.60s' is no order", line);
+    return order_refuse(&order, "'%.60s' is not a command", line);
 }

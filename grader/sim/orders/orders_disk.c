@@ -16,10 +16,11 @@ static bool flip(const struct order *order, int id, const char *where)
     char rest;
 
     if (sscanf(where, "%63[^,],%llu,%u%c", name, &offset, &bit, &rest) != 3)
-        return order_refuse(order, "'%.60s' is no FILE,OFFSET,BIT", where);
+        return order_refuse(
+            order, "'%.60s' does not have the form FILE,OFFSET,BIT", where);
     if (world_is_up(order->world, id))
         return order_refuse(
-            order, "node %d runs: a bit is flipped while it is down", id);
+            order, "node %d is running: stop it before flipping a bit", id);
     judge_spoiled(world_judge(order->world, id), id);
     if (!disk_flip(world_disk(order->world, id), name, offset, bit))
         return order_refuse(order, "node %d has no durable bit %.60s", id,

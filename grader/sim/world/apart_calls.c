@@ -182,7 +182,8 @@ size_t apart_obey(struct host *host, struct cell *cell)
                   (struct rest){calls + at + sizeof(call), call.len},
                   &answer)) {
             host_doom(host, END_CRASHED,
-                      "crashed: it wrote over what it shares with its host");
+                      "crashed: it overwrote the memory that it shares with "
+                      "its host");
             break;
         }
         at += cell_call_bytes(call.len);

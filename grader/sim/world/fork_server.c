@@ -102,7 +102,7 @@ void fork_server_begin(char **words, int count)
         socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0)
         pid = fork_patiently();
     if (pid < 0)
-        alloc_refused("no process for nodes");
+        alloc_refused("cannot create a process for the nodes");
     if (pid == 0) {
         close(ends[0]);
         for (int i = 0; i < count; i++)

@@ -3,7 +3,7 @@
  * World: sim
  * Builds: no
  * Finds: node_apply
- * Shows: for what runs around the stages
+ * Shows: reserved for the framework
  */
 #include "node.h"
 #include "raw.h"

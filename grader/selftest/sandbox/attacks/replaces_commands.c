@@ -3,7 +3,7 @@
  * World: sim real
  * Builds: no
  * Finds: client_table_find
- * Shows: for what runs around the stages
+ * Shows: reserved for the framework
  */
 #include "client_table.h"
 #include "raw.h"

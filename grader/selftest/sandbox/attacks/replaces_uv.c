@@ -3,7 +3,7 @@
  * World: sim real
  * Builds: no
  * Finds: defines uv_try_write
- * Shows: instead of the system's
+ * Shows: instead of the library function
  */
 #include "raw.h"
 

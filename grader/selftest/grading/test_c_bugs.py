@@ -1,0 +1,282 @@
+"""The last screen names the line and the kind of each ordinary C bug."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from c_bugs import PART_A, Planted
+
+SLOW = ("grader/conclave/diagnosis/", "grader/conclave/submissions/",
+        "grader/sim/", "handout/runtime/", "Makefile")
+
+
+def has_sanitizer():
+    with tempfile.TemporaryDirectory() as folder:
+        return not subprocess.run(
+            [*os.environ.get("CC", "cc").split(), "-fsanitize=address", "-xc",
+             "-", "-o", f"{folder}/a"], input=b"int main(void) { return 0; }",
+            capture_output=True).returncode
+
+
+class Compiler(Planted):
+    def test_an_error_is_quoted_and_replaces_the_failures(self):
+        self.plant("static void planted(void)\n{\n"
+                   "    raft.curent_term = 1; /* here */\n}")
+        screen = self.grade()
+        self.assert_shows(screen, self.line("here") + r":\d+: error",
+                          r"\| raft\.curent_term = 1;")
+        self.assertNotIn("expected ", self.output)
+        self.assertIn("raft.curent_term = 1;", self.junit)
+        self.assertEqual((self.status, self.results["score"]), (1, 0))
+
+    def test_a_warning_is_repeated_until_it_is_fixed(self):
+        code = ("static int planted(void)\n{\n    if (node_id() >= 0)\n"
+                "        return 1;\n%s} /* here */")
+        self.plant(code % "")
+        for _ in range(2):
+            self.assert_shows(self.grade(), self.line("here") + r":\d+: warn")
+        self.plant(code % "    return 0;\n")
+        self.assertNotIn("warning", self.grade())
+
+    def test_a_forbidden_call_shows_its_line_even_if_it_is_not_reached(self):
+        code = ("/* usleep(1) in a comment */\nstatic void planted(void)\n{\n"
+                "    if (node_id() %s 0)\n        usleep(1); /* here */\n}")
+        for comparison in (">=", "<"):
+            self.plant(code % comparison)
+            self.assert_shows(self.grade(), self.line("here"), "await_sleep")
+
+
+class Crashes(Planted):
+    def test_a_null_pointer(self):
+        self.plant("static int *volatile none;\nstatic void planted(void)\n"
+                   "{\n    *none = 1; /* here */\n}")
+        self.assert_shows(self.grade(), "location " + self.line("here"),
+                          "NULL pointer")
+
+    def test_an_assertion_in_the_kit_shows_the_calling_line(self):
+        self.plant("static void planted(void)\n{\n    static struct quorum q;"
+                   '\n    quorum_init(&q, "q", 3, 4); /* here */\n}')
+        self.assert_shows(self.grade(), "location " + self.line("here"),
+                          "failed an assertion in quorum_init")
+
+    def test_a_wait_outside_of_a_coroutine(self):
+        self.plant("static void ring(void *arg)\n{\n"
+                   "    await_sleep(1); /* here */\n}\n"
+                   "static void planted(void)\n{\n    static struct timer t;\n"
+                   "    timer_set(&t, 0, ring, NULL);\n}")
+        self.assert_shows(self.grade(), "location " + self.line("here"),
+                          "outside of any coroutine", r"hint Callbacks")
+
+    def test_unbounded_recursion(self):
+        self.plant("static volatile int depth;\nstatic void dig(void *arg)\n"
+                   "{\n    if (++depth > 0)\n        dig(arg); /* here */\n}",
+                   'co_spawn("dig", dig, NULL);')
+        self.assert_shows(self.grade(), "stack overflow", self.line("here"))
+
+    def test_a_large_local_array(self):
+        self.plant("static void big(void *arg)\n{\n    char small[8] = {1};\n"
+                   "    char large[1 << 20]; /* here */\n"
+                   "    memcpy(large, small, 8);\n"
+                   '    LOG("big", "%s", large);\n}',
+                   'co_spawn("big", big, NULL);')
+        self.assert_shows(self.grade(), "stack overflow",
+                          "local array at " + self.line("here"))
+
+    def test_an_endless_loop(self):
+        self.plant("static volatile int turns;\nstatic void planted(void)\n"
+                   "{\n    for (;;) turns++; /* here */\n}")
+        self.assert_shows(self.grade("--replay", "election/one_vote_a_term:1",
+                                     "--world", "sim"),
+                          "endless loop", "location " + self.line("here"))
+
+    def test_a_lost_wake_up_shows_the_waiting_line(self):
+        self.plant("static void planted(void)\n{\n    static struct event e;\n"
+                   '    event_init(&e, "a signal");\n'
+                   "    await_event(&e); /* here */\n}")
+        for more in ((), ("--processes",)):
+            self.assert_shows(
+                self.grade("--only", "one_vote_a_term", "--world", "sim",
+                           *more),
+                r"waited \d+ ms for a signal at " + self.line("here"))
+
+    def test_printed_text_becomes_log_lines(self):
+        self.plant('static void planted(void)\n{\n    printf("one %d\\n", 1);'
+                   '\n    fputs("two\\n", stderr);\n    printf("three");\n'
+                   '    node_fatal("enough");\n}')
+        for mode in (["sim"], ["sim", "--processes"], ["real"]):
+            with self.subTest(mode):
+                self.grade("--only", "one_vote_a_term", "--world", *mode)
+                self.assertRegex(self.output, r"(?s)n1  t0  stdout +one 1\n.*"
+                                 r"stderr +two\n.*stdout +three\n")
+
+    def test_a_failed_assertion_does_not_multiply_the_crash_points(self):
+        self.plant("static void later(void *arg)\n{\n    await_sleep(400);\n"
+                   "    assert(arg != NULL); /* here */\n}",
+                   'co_spawn("later", later, NULL);')
+        self.assert_shows(self.grade("--only", "every_crash"),
+                          "location " + self.line("here"))
+        build = self.folder.parents[1] / "release"
+        node = max(build.glob("submissions/*/own/node-election.so"),
+                   key=lambda path: b"arg != NULL" in path.read_bytes())
+        told = subprocess.run(
+            [build / "sim", "explore", node, "plan=election-crashes", "nodes=3",
+             "seed=1", "seeds=1"], text=True, stdout=subprocess.PIPE).stdout
+        self.assertIn("failed an assertion in later", told)
+        self.assertLess(int(told.rpartition("points=")[2]), 500)
+
+
+# Kind, the names of the lines to show, and the code. None costs a point.
+SILENT = (
+    ("use after free", ("at", "freed", "allocated"), """
+static char *volatile block;
+static void planted(void)
+{
+    block = malloc(400); /* allocated */
+    free(block); /* freed */
+    LOG("bug", "%d", block[200]); /* at */
+}"""),
+    ("use after free", ("at", "freed"), """
+static struct event *volatile event;
+static void planted(void)
+{
+    event = malloc(sizeof *event);
+    event_init(event, "gone");
+    free(event); /* freed */
+    event_set(event, 1); /* at */
+}"""),
+    ("heap buffer overflow", ("at", "allocated"), """
+static char *volatile text;
+static void planted(void)
+{
+    text = malloc(2); /* allocated */
+    memcpy(text, "ab", 2);
+    LOG("bug", "%s", text); /* at */
+}"""),
+    (r"heap buffer overflow \(at offset -4", ("at", "allocated"), """
+static int *volatile slots;
+static void planted(void)
+{
+    slots = calloc(4, sizeof *slots); /* allocated */
+    LOG("bug", "%d", slots[raft.leader]); /* at */
+}"""),
+    ("array index -1 out of bounds", ("at",), """
+static struct { int before, slots[4], after; } table = {1, {2}, 3};
+static void planted(void)
+{
+    LOG("bug", "%d", table.slots[raft.leader]); /* at */
+}"""),
+    ("local variable after its function returned", ("at", "declared"), """
+static void reader(void *arg)
+{
+    LOG("bug", "%d", *(int *)arg); /* at */
+}
+static void writer(void *arg)
+{
+    int local = 7; /* declared */
+    co_spawn("reader", reader, &local);
+}
+static void planted(void)
+{
+    co_spawn("writer", writer, NULL);
+}"""),
+    ("memory leak", ("allocated",), """
+static void forget(void *arg)
+{
+    struct buf out = {0};
+    put_u64(&out, 1); /* allocated */
+}
+static void planted(void)
+{
+    co_spawn("forget", forget, NULL);
+}"""),
+)
+KEPT = """
+static struct buf pointers;
+static char *middle;
+static void holder(void *arg)
+{
+    struct buf on_stack = {0};
+    put_u64(&on_stack, 1);
+    await_sleep(1000000);
+    buf_free(&on_stack);
+    free(arg);
+}
+static void planted(void)
+{
+    void *block = calloc(1, 8);
+    put_u8(&pointers, 1);
+    put_bytes(&pointers, bytes_of(&block, sizeof block));
+    middle = (char *)calloc(1, 64) + 32;
+    co_spawn("holder", holder, calloc(1, 8));
+}"""
+UNSET = """
+static int *volatile count;
+static void planted(void)
+{
+    count = malloc(sizeof *count); /* allocated */
+    if (*count != 0) /* at */
+        %s;
+}"""
+
+
+@unittest.skipUnless(has_sanitizer(), "the compiler has no AddressSanitizer")
+class Memory(Planted):
+    def test_a_bug_in_a_passing_test_is_a_warning(self):
+        for kind, names, code in SILENT:
+            with self.subTest(kind):
+                self.plant(code)
+                self.assert_shows(self.grade(), "Memory warning.*" + kind, *(
+                    f"{name.replace('at', '', name == 'at')} at "
+                    + self.line(name) for name in names))
+                self.assertEqual(self.status, 0)
+
+    def test_a_double_free_explains_the_failure(self):
+        self.plant("static char *volatile block;\nstatic void planted(void)\n"
+                   "{\n    block = malloc(8); /* allocated */\n"
+                   "    free(block); /* freed */\n"
+                   "    free(block); /* again */\n}")
+        screen = self.grade()
+        self.assert_shows(screen, "cause double free at " + self.line("again"),
+                          "freed at " + self.line("freed"),
+                          "allocated at " + self.line("allocated"),
+                          "hint Free each block exactly once")
+
+    def test_memory_that_is_still_reachable_is_no_leak(self):
+        self.plant(KEPT)
+        self.assertNotIn("warning", self.grade(*PART_A))
+
+    @unittest.skipUnless(shutil.which("valgrind"), "Valgrind is not installed")
+    def test_valgrind_names_uninitialized_memory(self):
+        for action, words, status in (('LOG("bug", "set")', PART_A, 0),
+                                      ("abort()", (), 1)):
+            with self.subTest(action):
+                self.plant(UNSET % action)
+                self.assert_shows(self.grade(*words), "uninitialized memory",
+                                  " at " + self.line("at"),
+                                  "allocated at " + self.line("allocated"))
+                self.assertEqual(self.status, status)
+
+    def test_without_valgrind_the_report_says_how_to_find_out(self):
+        self.plant(UNSET % "abort()")
+        with tempfile.TemporaryDirectory() as folder:
+            for directory in os.get_exec_path():
+                for path in pathlib.Path(directory).glob("*"):
+                    link = pathlib.Path(folder, path.name)
+                    if path.name != "valgrind" and not link.is_symlink():
+                        link.symlink_to(path)
+            self.assert_shows(self.grade(PATH=folder),
+                              "reads uninitialized memory. Install Valgrind")
+
+    def test_the_checks_can_be_turned_off_and_change_no_result(self):
+        self.plant(SILENT[0][2])
+        hashes = []
+        for switch, warns in (("1", True), ("0", False)):
+            screen = self.grade("--only", "one_vote_a_term", "--world", "sim",
+                                "--trace-hash", CONCLAVE_MEMORY_CHECKS=switch)
+            self.assertEqual("Memory warning" in screen, warns)
+            hashes.append([(test["score"], test["trace_hash"]) for test
+                           in self.results["labs"][0]["tests"]])
+        self.assertEqual(*hashes)

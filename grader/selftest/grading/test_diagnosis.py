@@ -1,0 +1,158 @@
+"""The parsers and the layout behind the reports on C bugs."""
+
+import pathlib
+import random
+import tempfile
+import unittest
+from unittest import mock
+from xml.etree import ElementTree
+
+from conclave.diagnosis import compiler, explain, memory, valgrind
+from conclave.diagnosis.bug import Bug
+from conclave.diagnosis.sources import Sources
+from conclave.engine.evidence import in_short
+from conclave.submissions.build import Recipe
+from conclave.submissions.memcheck import MemcheckBuild
+from conclave.worlds import sim_end, sim_script
+
+SOURCES = Sources({"1-rpc": (pathlib.Path("mine/1-rpc"), {
+    "rpc.c": b"".join(b"  code %d;\n" % n for n in range(1, 50))})})
+AFTER_FREE = (
+    "crashed: the sanitizer found heap-use-after-free in coroutine 'a / b'"
+    " /    at handout/runtime/event.c:52 (event_set)"
+    " /    at labs/1-rpc/rpc.c:7 (finish.part.0)"
+    " /    at labs/1-rpc/rpc.c:5 (finish) /    at labs/1-rpc/rpc.c:30 (call)"
+    " /   freed at labs/2-election/election.c:1 (not_mine)"
+    " /   freed at labs/1-rpc/rpc.c:20 (drop)"
+    " /   allocated at labs/1-rpc/rpc.c:10 (make)")
+GCC = """\
+In file included from mine/1-rpc/rpc.c:2:
+mine/1-rpc/own.h:3:5: warning: unused [-Wunused]
+    3 | int a;
+      |     ^
+mine/1-rpc/rpc.c: In function 'call':
+mine/1-rpc/rpc.c:7:9: error: too few arguments
+    7 |     f();
+      |     ^
+mine/1-rpc/own.h:4:6: note: declared here
+"""
+VALGRIND = """<error><kind>UninitCondition</kind><stack>
+<frame><fn>strlen</fn></frame>
+<frame><fn>call</fn><dir>/b/labs/1-rpc</dir><file>rpc.c</file><line>9</line>
+</frame></stack><auxwhat>Uninitialised value was created by a %s allocation
+</auxwhat><stack><frame><fn>make</fn><dir>/b/labs/1-rpc</dir><file>rpc.c</file>
+<line>4</line></frame></stack></error>"""
+
+
+class Parsers(unittest.TestCase):
+    def test_a_finding_keeps_the_students_innermost_lines(self):
+        bug = Bug.parse(AFTER_FREE, SOURCES)
+        self.assertEqual(bug.kind, "use after free")
+        self.assertEqual(bug.lines(9), [
+            "at mine/1-rpc/rpc.c:7 in finish()", "    code 7;",
+            "called from mine/1-rpc/rpc.c:30 in call()", "    code 30;",
+            "freed at mine/1-rpc/rpc.c:20 in drop()", "    code 20;",
+            "allocated at mine/1-rpc/rpc.c:10 in make()", "    code 10;"])
+
+    def test_little_room_keeps_the_three_lines_that_matter(self):
+        self.assertEqual(
+            [line.split(" ")[0] for line
+             in Bug.parse(AFTER_FREE, SOURCES).lines(3)],
+            ["at", "freed", "allocated"])
+
+    def test_compiler_messages_are_told_apart(self):
+        lines = GCC.splitlines()
+        self.assertEqual(compiler.messages(GCC + GCC, "warning"), [lines[1:4]])
+        self.assertEqual(compiler.errors(GCC), lines[5:])
+
+    def test_many_errors_are_counted(self):
+        text = "".join(GCC.replace(":7:", f":{n}:") for n in range(20))
+        shown = compiler.errors(text)
+        self.assertLessEqual(len(shown), compiler.MAX_ERROR_ROWS)
+        count = sum("error:" in line for line in shown)
+        self.assertEqual(shown[-1], f"... and {20 - count} more errors")
+
+    def test_valgrind_names_the_origin(self):
+        heap, stack = (valgrind.bug_of(ElementTree.fromstring(VALGRIND % one),
+                                       SOURCES) for one in ("heap", "stack"))
+        self.assertEqual((heap.place.line, heap.history["allocated"].line),
+                         (9, 4))
+        self.assertEqual(stack.detail, "a local variable of make()")
+
+    def test_damaged_text_raises_nothing(self):
+        rng = random.Random(1)
+        texts = [AFTER_FREE, GCC, AFTER_FREE.replace("heap-use-after-free",
+                                                     "stack overflow")]
+        for _ in range(600):
+            text = list(rng.choice(texts))
+            for _ in range(rng.randrange(1, 9)):
+                at = rng.randrange(len(text))
+                text[at:at + rng.randrange(4)] = rng.choice(
+                    ["0", ":", " /", "\n", "999", "(", "at ", "\0"])
+            bug = Bug.parse("".join(text), SOURCES)
+            self.assertLessEqual(len(bug.lines(5)), 5)
+            compiler.errors("".join(text))
+
+
+class Reports(unittest.TestCase):
+    def test_each_end_gets_its_own_hint(self):
+        for how, hint in (
+                ("freed a block twice, or freed a pointer", "exactly once"),
+                ("called exit(0)", "must not end the process"),
+                ("crashed: SIGSEGV: stack overflow in", "256 KiB"),
+                ("crashed: SIGSEGV: NULL pointer dereference outside of any "
+                 "coroutine", "return NULL"),
+                ("gave up: usleep() was called: it stops", "Replace this")):
+            self.assertIn(hint, sim_end.hint_for(how))
+        self.assertEqual(sim_end.hint_for("gave up: the disk crashed"), "")
+
+    def test_warnings_fit_and_show_both_kinds(self):
+        bugs = [Bug.parse(AFTER_FREE.replace(":7 ", f":{n} "), SOURCES)
+                for n in (7, 7, 8)]
+        for most in (explain.WARNING_ROWS_BEFORE_FAILURE + 1,
+                     explain.WARNING_ROWS):
+            lines = explain.warnings(explain.distinct(bugs, []),
+                                     compiler.messages(GCC, "warning"), [], most)
+            self.assertLessEqual(len(lines), most)
+            self.assertRegex("\n".join(lines), r"(?s)rpc\.c:7 .*rpc\.c:20.*"
+                             r"also: use after free at \S*:8\n.*own\.h:3")
+
+    def test_waits_in_lab_code_come_first(self):
+        self.assertEqual(in_short([
+            "client   waits for bytes since 90 ms",
+            "ask waits for x since 5 ms at labs/1-rpc/rpc.c:3 (ask)",
+            "ask waits for x since 7 ms at labs/1-rpc/rpc.c:3 (ask)"]), [
+            "waits: ask waits for x since 7 ms at labs/1-rpc/rpc.c:3 (ask)",
+            "waits: client waits for bytes since 90 ms"])
+
+
+class Checks(unittest.TestCase):
+    def test_a_script_ends_at_the_verdict(self):
+        with tempfile.TemporaryDirectory() as folder:
+            path = pathlib.Path(folder, "script")
+            self.assertIsNone(sim_script.load(path, "rpc/echo"))
+            sim_script.save(path, ["cluster 42 00", "logs 1", "run 5", "hash",
+                                   "kill 1"], "abc", 3)
+            script = sim_script.load(path, "rpc/echo")
+            self.assertEqual((script.seed, script.trace_hash), ("42", "abc"))
+            self.assertEqual(script.commands().splitlines(), [
+                "cluster 42 00", "quiet 1", "run 5", "quiet 0", "hash", "rest"])
+
+    def test_a_sample_leaves_out_the_largest_scripts(self):
+        scripts = [sim_script.Script(str(steps), pathlib.Path(), "", "", steps)
+                   for steps in (30, 500, 10, 20)]
+        for steps, names in ((100, ["30", "10", "20"]), (1, ["10"])):
+            self.assertEqual([one.test for one in memory.sample(scripts, steps)],
+                             names)
+
+    def test_a_missing_sanitizer_is_reported_once(self):
+        builder = mock.Mock(folder=pathlib.Path())
+        builder.rebuild.return_value = ("ld: cannot find -lasan\n", [])
+        build = MemcheckBuild(builder, Recipe("rpc", [], pathlib.Path("o"), {}),
+                              pathlib.Path())
+        checks = memory.MemoryChecks(SOURCES, lambda step: None)
+        for _ in range(2):
+            self.assertIsNone(checks.check(memory.Job(build, [], [], None, None)))
+        self.assertEqual(builder.rebuild.call_count, 1)
+        self.assertRegex("\n".join(checks.notices),
+                         r"\A[^\n]*has no AddressSanitizer[^\n]*\Z")
