@@ -227,11 +227,11 @@ def _setting(word: str) -> str:
             ("a crash kills only the process: unsynced writes stay readable "
              "until the power fails")
     if name in ("torn", "stay", "fail"):
-        told = {"torn": "of crashes keep part of the unsynced data",
-                "stay": "of crashes kill only the process, and keep its "
+        told = {"torn": "{} of crashes keep part of the unsynced data",
+                "stay": "{} of crashes kill only the process, and keep its "
                         "unsynced writes",
-                "fail": "of syncs fail"}[name]
-        return f"{float(first):.0%} {told}"
+                "fail": "{} of syncs fail"}[name]
+        return told.format(f"{float(first):.0%}")
     return {"room": f"{value} more bytes fit"}.get(name, word)
 
 

@@ -2,12 +2,14 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
 import unittest
 
 from c_bugs import PART_A, Planted
+from paths import ROOT
 
 SLOW = ("grader/conclave/diagnosis/", "grader/conclave/submissions/",
         "grader/sim/", "handout/runtime/", "Makefile")
@@ -280,3 +282,17 @@ class Memory(Planted):
             hashes.append([(test["score"], test["trace_hash"]) for test
                            in self.results["labs"][0]["tests"]])
         self.assertEqual(*hashes)
+
+    def test_the_example_of_the_manual_runs_as_described(self):
+        page = (ROOT / "docs" / "runtime.md").read_text()
+        self.plant(page.partition("```c\n")[2].partition("```")[0] + """
+static void example(void *arg)
+{
+    LOG("race", "result %d", await_fastest(50));
+    LOG("race", "result %d", await_fastest(5));
+}""", 'co_spawn("example", example, NULL);')
+        self.grade("--replay", "election/stands:1", "--world", "sim")
+        self.assertNotIn("warning", self.output)
+        self.assertEqual(re.findall(r"n1  t\d+  race +(.*)", self.output)[:6], [
+            "lookup 10: OK", "result 10", "lookup 30: RPC_CANCELLED", "result -1",
+            "lookup 30: RPC_TIMEOUT", "lookup 10: RPC_TIMEOUT"])

@@ -2,6 +2,7 @@
 
 import pathlib
 import random
+import re
 import tempfile
 import unittest
 from unittest import mock
@@ -14,6 +15,7 @@ from conclave.engine.evidence import in_short
 from conclave.submissions.build import Recipe
 from conclave.submissions.memcheck import MemcheckBuild
 from conclave.worlds import sim_end, sim_script
+from paths import ROOT
 
 SOURCES = Sources({"1-rpc": (pathlib.Path("mine/1-rpc"), {
     "rpc.c": b"".join(b"  code %d;\n" % n for n in range(1, 50))})})
@@ -156,3 +158,17 @@ class Checks(unittest.TestCase):
         self.assertEqual(builder.rebuild.call_count, 1)
         self.assertRegex("\n".join(checks.notices),
                          r"\A[^\n]*has no AddressSanitizer[^\n]*\Z")
+
+
+class Manual(unittest.TestCase):
+    def test_it_lists_exactly_the_permitted_functions(self):
+        def text(name, begin, end):
+            return (ROOT / name).read_text().partition(begin)[2].partition(end)[0]
+
+        listed = set(re.findall(r"`(\w+)`", text(
+            "docs/runtime.md", "| Group | Functions |", "\n\n")))
+        allowed = set(re.findall(r'"([a-z]\w+)"', text(
+            "grader/sim/commands/symbols.c", "allowed[] = {", "};")))
+        replaced = set(re.findall(r"(?m)^\w+ \*?(\w+)\(", text(
+            "grader/sim/shim.c", "---- Memory", "Stacks are all")))
+        self.assertEqual(listed, allowed | replaced | {"assert"})
