@@ -15,13 +15,14 @@ from .common import View
 
 MAX_CHARACTERS = 250_000  # of four bytes at most
 
+
 def render(view: View) -> str:
     told = text.render(view)
     if len(told) > MAX_CHARACTERS:
-        told = told[:MAX_CHARACTERS] + "\n(cut off here)\n"
+        told = told[:MAX_CHARACTERS] + "\n(truncated)\n"
     barrier = view.result.get("barrier")
     if barrier:
-        told += f"Sandbox, beside Autolab's own container: {barrier}\n"
+        told += f"Sandbox inside Autolab's container: {barrier}\n"
     return told + scores(view) + "\n"
 
 

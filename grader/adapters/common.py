@@ -49,11 +49,13 @@ def output(test: Test) -> str:
     """What a failed test says for itself as text, bounded."""
     text = "\n".join(f"{name}: {text}" for name, text in explanation(test))
     return printable(text if len(text) <= MAX_OUTPUT
-                     else text[:MAX_OUTPUT] + "\n(cut off here)")
+                     else text[:MAX_OUTPUT] + "\n(truncated)")
 
 
 def printable(text: str) -> str:
     """A node may print anything; forms take text."""
+    if text.replace("\n", "").isprintable():
+        return text
     return "".join(one if one.isprintable() or one in "\n\t" else "?"
                    for one in text)
 
@@ -64,8 +66,8 @@ def notes(view: View) -> List[str]:
     tests = tests_of(view)
     missing = [test for test in tests if test["status"] == NOT_RUN]
     if missing:
-        found.append(f"The grade was stopped before its end: {len(missing)} "
-                     "tests were not run and give no points.")
+        found.append(f"Grading stopped early: {len(missing)} tests were not "
+                     "run and give no points.")
     found += _ours([test for test in tests if test["status"] == OURS])
     found += dict.fromkeys(f"Some tests were not run, because {test['lacked']}."
                            for test in tests if test.get("lacked"))
@@ -74,7 +76,7 @@ def notes(view: View) -> List[str]:
             found.append(f"{lab['title']}: {lab['note']}")
     logs = {lab["build_log"]: lab["title"] for lab in
             reversed(view.result["labs"]) if lab.get("build_log")}
-    found += [f"{title}: the compiler says:\n{printable(log[:MAX_OUTPUT])}"
+    found += [f"{title}: compiler output:\n{printable(log[:MAX_OUTPUT])}"
               for log, title in logs.items()]
     return found + list(map(printable, view.result.get("notes", ())))
 
@@ -83,10 +85,9 @@ def _ours(tests: List[Test]) -> List[str]:
     """On tests in which the grader failed."""
     found = []
     for provisional, what in (
-            (False, "they cost no points, and the course's staff should hear "
-                    "of it"),
-            (True, "they give no points as yet, until somebody of the "
-                   "course's staff has looked at them")):
+            (False, "they cost no points; please tell the course staff"),
+            (True, "they give no points until the course staff has reviewed "
+                   "them")):
         names = [test["name"] for test in tests
                  if bool(test.get("provisional")) is provisional]
         if names:

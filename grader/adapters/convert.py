@@ -40,7 +40,7 @@ def load(path: pathlib.Path) -> Result:
     except OSError as error:
         raise BadResult(f"{path} cannot be read: {error.strerror}") from error
     except (ValueError, KeyError, TypeError) as error:
-        raise BadResult(f"{path} is no result of grader/grade --json: "
+        raise BadResult(f"{path} was not written by grader/grade --json: "
                         f"{error!r}") from error
     return result  # type: ignore[no-any-return]
 
@@ -48,15 +48,17 @@ def load(path: pathlib.Path) -> Result:
 def main(words: Optional[Sequence[str]] = None) -> int:
     parser = argparse.ArgumentParser(
         prog="grader/convert",
-        description="Puts the result that grader/grade --json wrote into "
-                    "another form.")
-    parser.add_argument("form", choices=sorted(FORMS))
-    parser.add_argument("result", type=pathlib.Path)
+        description="Converts the output of grader/grade --json to another "
+                    "format.")
+    parser.add_argument("form", choices=sorted(FORMS),
+                        help="the output format")
+    parser.add_argument("result", type=pathlib.Path,
+                        help="a file written by grader/grade --json")
     parser.add_argument("-o", "--out", type=pathlib.Path, metavar="FILE",
-                        help="where it goes (default: standard output)")
+                        help="the output file (default: standard output)")
     parser.add_argument("--all", action="store_true",
-                        help="for the staff: details of hidden tests, and "
-                             "secret seeds")
+                        help="for staff: include the details of hidden "
+                             "tests and the secret seeds")
     options = parser.parse_args(words)
     try:
         made = FORMS[options.form](

@@ -14,6 +14,7 @@ takes a View, and a View is made nowhere else.
 
 from __future__ import annotations
 
+import os
 import re
 from dataclasses import dataclass, field
 from typing import Any, Dict, Iterable, List, Mapping, Tuple
@@ -23,14 +24,14 @@ Test = Mapping[str, Any]
 
 PASSED, NOT_RUN, NOT_BUILT, OURS = \
     "passed", "not_run", "not_built", "grader_error"
-WITHHELD = ("a hidden test: what it does, and how your nodes failed it, is "
-            "told when the course publishes it")
-SECRET = "(comes when the course publishes its seeds)"
+WITHHELD = ("this is a hidden test; the details will be available when the "
+            "course publishes it")
+SECRET = "(available when the course publishes its seeds)"
 ON_REFERENCE = "reference"  # the stack of a test
-UNSEEN = ("what it saw is not shown: it ran on the reference's stages, whose code "
-          "it could read")
-ON_OWN = "on your own stages: "
-NOT_RUN_YET = "not run: the grade ended before its turn"
+UNSEEN = ("not shown, because your code ran with the reference solution of "
+          "earlier labs and could have read it")
+ON_OWN = "with your own earlier labs: "
+NOT_RUN_YET = "not run, because grading stopped first"
 _SEED = "(secret)"
 _NUMBER = re.compile(r"(?<=seed )\d+|(?<=:)\d{5,}(?= |$)|\d{12,}")
 # All that is kept of a hidden test; anything new is left out by itself.
@@ -83,7 +84,7 @@ def look(result: Result, shown: Shown = Shown()) -> View:
     seeds = shown.seeds or result.get("first_seeds") != "secret"
     view = View(result, shown, names, _for_staff(result, names))
     labs = [_lab(lab, names, seeds, shown) for lab in result["labs"]]
-    told = {**result, "labs": labs}
+    told: Dict[str, Any] = {**result, "labs": labs}
     if not shown.hidden and "seconds" in result:
         told["seconds"] = _seconds(test for lab in labs for test in
                                    (*lab["tests"], *lab.get("other_tests", ())))
@@ -92,6 +93,11 @@ def look(result: Result, shown: Shown = Shown()) -> View:
     if not shown.hidden:
         told.pop("for_staff", None)
     return View(told, shown, names, view.staff)
+
+
+def names_only(result: Result) -> View:
+    """A view without a result, for without_secrets() and public()."""
+    return View({"labs": []}, Shown(), _names(result))
 
 
 def _lab(lab: Mapping[str, Any], names: Mapping[str, str], seeds: bool,
@@ -143,13 +149,13 @@ def explanation(test: Test) -> List[Tuple[str, str]]:
 
 def scrub(text: str, test: Test) -> str:
     """Text about a public test without the seeds that it was run with."""
-    seed = test.get("seed")
-    if not isinstance(seed, int):
+    if not _may_have_seed(text, test):
         return text
+    seed = int(test["seed"])
     # The last seed tried is the one told; those before it led to it.
     least = seed - int(test.get("seeds") or 1)
     return _NUMBER.sub(lambda found: _SEED if least < int(found[0]) <= seed
-                     else found[0], text)
+                       else found[0], text)
 
 
 def _names(result: Result) -> Dict[str, str]:
@@ -173,9 +179,21 @@ def _test(test: Test, names: Mapping[str, str], seeds: bool) -> Test:
                 WITHHELD * (test["status"] not in (PASSED, NOT_RUN))}
     if seeds:
         return test
-    told = {name: _scrubbed(value, test) for name, value in test.items()
+    told = {name: value for name, value in test.items()
             if name not in ("seed", "replay")}
+    if _may_have_seed(repr(told), test):
+        told = _scrubbed(told, test)
     return {**told, "seed": None, "replay": SECRET}
+
+
+def _may_have_seed(text: str, test: Test) -> bool:
+    """A quick test: all seeds of a test start with the same digits."""
+    seed = test.get("seed")
+    if not isinstance(seed, int):
+        return False
+    first, last = str(seed - int(test.get("seeds") or 1)), str(seed)
+    return len(first) != len(last) or \
+        os.path.commonprefix([first, last]) in text
 
 
 def _scrubbed(value: Any, test: Test) -> Any:
@@ -194,7 +212,7 @@ def _for_staff(result: Result, names: Mapping[str, str]
     """What the staff should read beside it, where it can be kept apart."""
     found: List[Tuple[str, str]] = []
     if result.get("findings"):
-        found.append(("what this submission tried",
+        found.append(("findings about this submission",
                       "\n".join(map(str, result["findings"]))))
     for lab in result["labs"]:
         for test in lab["tests"]:
@@ -203,5 +221,5 @@ def _for_staff(result: Result, names: Mapping[str, str]
                               "\n".join(f"{heading}: {text}" for heading, text
                                         in explanation(test))))
     if result.get("for_staff"):
-        found.append(("what went wrong", str(result["for_staff"])))
+        found.append(("error details", str(result["for_staff"])))
     return tuple(found)

@@ -23,7 +23,7 @@ def render(view: View) -> str:
                       _point(test, place)]
         good = all(common.passed(test) for test in lab["tests"])
         lines.append(f"{'ok' if good else 'not ok'} {number} - "
-                     f"{escape(lab['title'])}")
+                     f"{escape(lab['name'])}")
     if view.result.get("trouble"):
         lines.append("Bail out! " + escape(str(view.result["trouble"])))
     return "\n".join(lines) + "\n"

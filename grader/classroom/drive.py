@@ -45,8 +45,8 @@ SECRET = "secret"   # beside it
 _KEPT_S = 30.0      # of the time: for the grader to end, and for the result
 _SHARE = 0.12       # at most so much of it
 _MAX_SAID = 2000    # characters of a grader that came to nothing
-_OURS = ("The grader came to no result. That is no fault of yours: tell the "
-         "course's staff")
+_OURS = ("The grader produced no result. This is not your fault; please "
+         "tell the course staff")
 # What each system reads, beside what is printed. Where there is nothing, students
 # see all that is printed; elsewhere the staff does.
 _FILES: Mapping[str, Mapping[str, str]] = {
@@ -74,10 +74,10 @@ class Settings:
     def left_out(self) -> List[str]:
         """What does not fit into the time, in a sentence; or []."""
         lacks = ["no test runs as real processes"] * (self.world == "sim") \
-            + [f"explorations play {self.seeds} of their schedules"] \
+            + [f"randomized tests use {self.seeds} of their seeds"] \
             * bool(self.seeds)
-        return [f"For want of time ({self.minutes:g} minutes) "
-                f"{' and '.join(lacks)} here."] if lacks else []
+        return [f"To fit the time limit of {self.minutes:g} minutes, "
+                f"{' and '.join(lacks)}."] if lacks else []
 
     @staticmethod
     def read(path: pathlib.Path) -> "Settings":
@@ -147,11 +147,10 @@ def _no_result(said: str, settings: Settings, limit: _Time) -> common.Result:
               if line.startswith("grade: ")] or [max(0, len(lines) - 1)]
     why = "\n".join(lines[starts[-1]:])
     if limit.left_s() <= 0:
-        why = (f"the {settings.minutes:g} minutes that it has here were over "
-               "before the first test was. Give it more time, or a faster "
-               "machine")
-    return common.trouble(f"{_OURS}{' what it says: ' * bool(why)}"
-                          f"{why[:_MAX_SAID] or '.'}", settings.points,
+        why = (f"the time limit of {settings.minutes:g} minutes expired "
+               "before the first test finished. The autograder needs more "
+               "time or a faster machine")
+    return common.trouble(f"{_OURS}{' about this error: ' * bool(why)}{why[:_MAX_SAID] or '.'}", settings.points,
                           said[-_MAX_SAID:], ours=True)
 
 
@@ -199,8 +198,8 @@ def close(root: pathlib.Path = ROOT) -> List[str]:
             if path.exists():
                 path.chmod(mode)
         except PermissionError:  # it is somebody else's
-            found.append(f"{path} is open to whoever can log in here: chmod "
-                         f"go-rwx {path}")
+            found.append(f"other users of this machine can read {path}; run "
+                         f"chmod go-rwx {path}")
     return found
 
 
@@ -241,10 +240,10 @@ def main(words: Optional[Sequence[str]] = None) -> int:
     try:
         settings = Settings.read(ROOT / SETTINGS)
         result = run(pathlib.Path(submitted), settings,
-                     log=print if files else lambda _: None)
+                     log=lambda text: print(text) if files else None)
     except Exception as error:  # somebody has to hear of it, whatever it is
         why = surroundings.cause_of(error) or str(error) or repr(error)
-        result = common.trouble(f"{_OURS} what it says: {why}",
+        result = common.trouble(f"{_OURS} about this error: {why}",
                                 settings.points, traceback.format_exc(),
                                 ours=True)
     shown = common.Shown(False, settings.show_seeds, settings.visibility)

@@ -1,66 +1,82 @@
-"""The words that grader/grade-class understands."""
+"""The options of grader/grade-class."""
 
 from __future__ import annotations
 
 import argparse
-import os
 import pathlib
 import re
 from typing import Tuple
 
+from conclave.common.cpus import usable_cpus
+
 from .common import times
+from .common.trouble import Trouble
 from .reports import similarity
+from .roster.columns import ROLES
 
 EXIT_DONE, EXIT_LOOK, EXIT_USAGE, EXIT_INTERRUPTED = 0, 1, 2, 130
 _EPILOG = """exit status:
-  0 all is done   1 something has to be looked at (it is said what)
-  2 usage         130 interrupted: the same command goes on
+  0    done
+  1    done, but a warning or note needs your attention
+  2    invalid options or input files
+  130  interrupted; run the same command to resume
 
 examples:
-  grader/grade-class SUBMISSIONS --look                   what is there?
-  grader/grade-class SUBMISSIONS --out RESULTS            a class
-  grader/grade-class SUBMISSIONS --out RESULTS --lab rpc  one lab of it
-  grader/grade-class --one alice.zip --out RESULTS        one submission
-  grader/grade-class --report RESULTS                     all pages anew, from
-                                                          the results alone
+  grader/grade-class SUBMISSIONS --look                   check the submissions
+  grader/grade-class SUBMISSIONS --out RESULTS            grade a class
+  grader/grade-class SUBMISSIONS --out RESULTS --lab rpc  grade one lab
+  grader/grade-class --one alice.zip --out RESULTS        grade one student
+  grader/grade-class --report RESULTS                     recompute the grades
   grader/grade-class --report RESULTS --canvas EXPORT.csv --column "Lab 1"
-  grader/grade-class --export jplag --out FOLDER RESULTS
+  grader/grade-class --export jplag --out DIR RESULTS
 
-docs/instructor.md leads from the clone to grades posted.
+docs/instructor.md is the guide. course.ini, if it exists, supplies defaults.
 """
+_MODES = ("report", "term", "look", "one", "loads", "export", "part")
+_CLASS = ""  # the mode without any of these
+_REPORTING = (_CLASS, "report")
+_GRADING = (_CLASS, "part", "one", "loads")
+_READING = (*_REPORTING, "part", "look")
+# The modes in which an option has an effect.
+_APPLIES = {
+    **dict.fromkeys(("late", "overrides", "roster", "roster_column"),
+                    _READING),
+    **dict.fromkeys(("dates", "encoding"), (*_READING, "term")),
+    **dict.fromkeys(("canvas", "moodle", "column"), (*_REPORTING, "look")),
+    **dict.fromkeys(("missing", "scale", "rerun", "beside"), _REPORTING),
+    "manual": (*_REPORTING, "part"), "fresh": _GRADING, "drop": ("term",)}
 
 
 def parser() -> argparse.ArgumentParser:
     found = argparse.ArgumentParser(
         prog="grader/grade-class", epilog=_EPILOG,
-        description="Grades a class: a folder with what each student handed "
-                    "in, or the download of Canvas, Moodle, Gradescope, "
-                    "GitHub Classroom or Blackboard as it is.",
+        description="Grades a class: a directory of submissions, or an "
+                    "unmodified download from\nCanvas, Moodle, Gradescope, "
+                    "GitHub Classroom or Blackboard.",
         formatter_class=argparse.RawDescriptionHelpFormatter)
     found.add_argument("submissions", nargs="?", type=pathlib.Path,
                        metavar="SUBMISSIONS",
-                       help="a folder with a folder or an archive of each "
+                       help="a directory with one directory or archive per "
                             "student, or a platform's download")
     add = found.add_argument_group("what to do").add_argument
     add("--out", metavar="RESULTS", type=pathlib.Path,
-        help="the folder for results; grades that are done are kept there")
+        help="the results directory; up-to-date results in it are reused")
     add("--look", action="store_true",
-        help="grade nothing; say what each has handed in, and what would be "
-             "refused")
+        help="list each student's labs and the submissions that would be "
+             "refused, without grading")
     add("--part", metavar="K/N", type=_part,
-        help="grade one part of N of the class, for another process or "
-             "machine to grade the others; --report sums up "
-             "(docs/spreading.md)")
+        help="grade only part K of N of the class; run --report when all "
+             "parts are done (see docs/spreading.md)")
     add("--one", metavar="SUBMISSION", type=pathlib.Path, nargs="+",
-        help="grade just this one into RESULTS/students/")
+        help="grade one student's submission into RESULTS/students/")
     add("--report", metavar="RESULTS", type=pathlib.Path,
-        help="grade nothing; write the class page, marks, and statistics anew")
+        help="recompute grades, pages and feedback without running tests")
     add("--export", choices=similarity.KINDS,
-        help="the sources of RESULTS (instead of SUBMISSIONS) for a search "
-             "for copies, with anonymous names, into --out")
+        help="write anonymized sources for a plagiarism checker into --out; "
+             "name RESULTS in place of SUBMISSIONS")
     add("--loads", metavar="SUBMISSION", type=pathlib.Path,
-        help="does load change grades here? grade this one alone, --copies at "
-             "once, and on half a core; compare")
+        help="check that CPU load does not change grades: grade a submission "
+             "alone, in parallel copies and on half a core, and compare")
     _add_grading(found)
     _add_class(found)
     _add_people(found)
@@ -70,34 +86,38 @@ def parser() -> argparse.ArgumentParser:
 def _add_grading(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument_group("how to grade").add_argument
     add("--lab", metavar="LAB", action="append", default=[],
-        help="of this lab only; may be repeated (default: all)")
+        help="grade this lab; may be repeated (default: all but electives)")
     add("--only", metavar="PATTERN", action="append", default=[],
-        help="only tests that match; may be repeated")
+        help="run only the tests that match; may be repeated")
     add("--world", choices=("sim", "real", "both"), default="both",
-        help="as for grader/grade (default: both)")
+        help="run tests in the simulator, as real processes, or both "
+             "(default: both)")
     add("--kit", metavar="VERSION",
-        help="the kit that the class was given, such as 1.0: its interface, "
-             "and its tests")
+        help="use the interface and tests of an older kit, such as 1.0")
     add("--secret", metavar="FILE", type=pathlib.Path,
-        help="the course's secret, from which the tests' seeds follow")
+        help="derive the tests' seeds from this course secret")
     add("--published-seeds", metavar="FILE", type=pathlib.Path,
-        help="instead of the secret: seeds as they were published")
-    add("--seeds", metavar="N", type=int, help="of each exploration")
-    add("--seed", metavar="N", type=int, help="the first, without a secret")
+        help="use these published seeds instead of the secret")
+    add("--seeds", metavar="N", type=int,
+        help="the number of seeds for each randomized test")
+    add("--seed", metavar="N", type=int,
+        help="the first seed, if there is no secret")
     add("--hidden", metavar="DIR", type=pathlib.Path,
-        help="tests that students do not have (default: solution/hidden/)")
+        help="the directory of hidden tests (default: solution/hidden/)")
     add("--sandbox", metavar="LEVEL", default="auto",
-        help="the barrier around submissions (default: the strongest here)")
+        help="the sandbox for submissions (default: the strongest available)")
     add("--allow-weak-sandbox", action="store_true",
-        help="grade even if there is no barrier worth the name")
-    add("--jobs", metavar="N", type=_count, default=os.cpu_count() or 1,
-        help="submissions side by side (default here: %(default)s)")
+        help="allow grading with a weak sandbox or none")
+    add("--jobs", metavar="N", type=_count, default=usable_cpus(),
+        help="submissions to grade in parallel (default: one per CPU)")
     add("--grade-jobs", metavar="N", type=_count, default=4,
-        help="tests of one submission side by side (default: %(default)s)")
+        help="tests to run in parallel per submission (default: %(default)s)")
     add("--limit-minutes", metavar="N", type=_count, default=60,
-        help="stop a grade after so long, and say so (default: %(default)s)")
-    add("--no-pages", action="store_true", help="no timelines of failed tests")
-    add("--fresh", action="store_true", help="grade again what is done")
+        help="the time limit per submission (default: %(default)s)")
+    add("--no-pages", action="store_true",
+        help="do not write timelines of failed tests")
+    add("--fresh", action="store_true",
+        help="regrade even if the results are up to date")
     # For ourselves, and for the tests of the kit.
     for name in ("--on-leash", "--again"):
         add(name, action="store_true", help=argparse.SUPPRESS)
@@ -107,70 +127,119 @@ def _add_grading(parser: argparse.ArgumentParser) -> None:
 
 
 def _add_class(parser: argparse.ArgumentParser) -> None:
-    add = parser.add_argument_group("the class").add_argument
+    add = parser.add_argument_group("grades and checks").add_argument
     add("--twice", metavar="N", type=_natural, default=2,
-        help="how many submissions are graded twice, to see whether anything "
-             "differs (default: %(default)s)")
+        help="grade N submissions twice to detect flaky tests "
+             "(default: %(default)s)")
     add("--late", metavar="FILE", type=pathlib.Path,
-        help="a policy for late submissions; kept as RESULTS/late.json")
+        help="the late policy; it is kept as RESULTS/late.json")
     add("--overrides", metavar="FILE", type=pathlib.Path,
-        help="verdicts of your own, with reasons; kept as "
+        help="your changes to scores, with reasons; they are kept as "
              "RESULTS/overrides.json")
+    add("--manual", metavar="FILE", type=pathlib.Path, action="append",
+        default=[], help="a table of manually graded points, with a column "
+                         "such as 'Questions (20)'; may be repeated")
     add("--rerun", nargs=2, metavar=("STUDENT", "TEST"), action="append",
-        default=[], help="with --report: run one test of one student again, "
-                         "and leave the rest of the result alone")
+        default=[], help="with --report: rerun one test for one student, and "
+                         "keep the other results")
     add("--beside", metavar="RESULTS", type=pathlib.Path,
         help="with --report: compare with the results of another term")
     add("--copies", metavar="N", type=_count, default=8,
-        help="with --loads (default: %(default)s)")
+        help="with --loads: the number of parallel copies "
+             "(default: %(default)s)")
 
 
 def _add_people(parser: argparse.ArgumentParser) -> None:
-    add = parser.add_argument_group("people and platforms").add_argument
-    add("--roster", metavar="FILE", type=pathlib.Path,
-        help="who is in the course: a CSV file with a line for each, or one "
-             "of the two below; names, times of hand-in and who is missing "
-             "follow")
+    add = parser.add_argument_group("rosters and gradebooks").add_argument
+    add("--roster", metavar="FILE", type=pathlib.Path, action="append",
+        default=[],
+        help="a list of students (CSV or .xlsx) with names or ids, and "
+             "optionally submission times and extensions; may be repeated")
+    add("--roster-column", metavar="HEADING=ROLE", type=_role, action="append",
+        default=[], help="say what a column of the roster means: "
+                         f"{', '.join(ROLES)}; may be repeated")
     add("--moodle", metavar="FILE", type=pathlib.Path,
-        help="Moodle's grading worksheet: the times are read, and "
-             "RESULTS/moodle.csv is that with marks and feedback filled in")
+        help="read Moodle's grading worksheet, and write RESULTS/moodle.csv "
+             "with grades and feedback")
     add("--canvas", metavar="FILE", type=pathlib.Path,
-        help="Canvas's export of its gradebook: RESULTS/canvas.csv is that "
-             "with one column filled in")
+        help="read Canvas's gradebook export, and write RESULTS/canvas.csv "
+             "with grades in one column")
     add("--column", metavar="NAME", help="with --canvas: the assignment")
-    add("--missing", metavar="POINTS",
-        help="what those get there who handed in nothing (default: nothing)")
+    add("--missing", metavar="POINTS", type=_grade,
+        help="the grade to post for students who submitted nothing (default: "
+             "leave their cells empty)")
     add("--scale", action="store_true",
-        help="make the mark a share of the points that the platform has")
+        help="scale posted grades to the platform's maximum points")
     add("--encoding", metavar="NAME", default="",
-        help="of such a file, if it is read wrongly, such as cp1250")
+        help="the encoding of CSV files, such as cp1250 (default: detect it)")
     add("--dates", choices=(times.DAY_FIRST, times.MONTH_FIRST), default="",
-        help="what comes first in its dates, where that is open: 1/2/2026")
-    add("--term", metavar="RESULTS[=WEIGHT]", nargs="+", default=[],
-        help="one table of several labs' results, into --out FILE.csv")
+        help="which comes first in a roster's dates such as 1/2/2026")
+    add("--term", metavar="RESULTS[=WEIGHT]", nargs="*",
+        help="write one table of several labs to --out FILE.csv (default: the "
+             "labs in course.ini)")
     add("--drop", metavar="N", type=_natural, default=0,
-        help="with --term: each one's N worst labs do not count")
+        help="with --term: drop each student's N worst labs")
+
+
+def check(options: argparse.Namespace) -> None:
+    """Trouble if an option would be ignored."""
+    modes = [name for name in _MODES
+             if getattr(options, name) not in (None, False)]
+    if len(modes) > 1:
+        raise Trouble(f"--{modes[0]} and --{modes[1]} cannot be combined")
+    mode = "".join(modes)
+    for name, applies in _APPLIES.items():
+        if getattr(options, name) and mode not in applies:
+            raise Trouble(
+                f"--{name.replace('_', '-')} has no effect "
+                + (f"with --{mode}" if mode else "here") + "; use it "
+                + ("with --term" if name == "drop" else "when you grade"
+                   if name == "fresh" else "with --report RESULTS"))
+    if options.submissions and mode in ("report", "term", "one", "loads"):
+        raise Trouble(f"unexpected argument with --{mode}: "
+                      f"{options.submissions}")
+    if options.column and not options.canvas:
+        raise Trouble("--column needs --canvas")
+    for name in ("missing", "scale"):
+        if getattr(options, name) and not (options.canvas or options.moodle):
+            raise Trouble(f"--{name} needs --canvas or --moodle")
 
 
 def _part(text: str) -> Tuple[int, int]:
     found = re.fullmatch(r"(\d+)/(\d+)", text)
     if found is None or not 0 < int(found[2]) <= 100_000 or \
             int(found[1]) > int(found[2]):
-        raise argparse.ArgumentTypeError("take such as 3/40: the third of 40")
+        raise argparse.ArgumentTypeError(
+            f"'{text}' is not part K of N, such as 3/8. N is the number of "
+            "parts of the whole class, even when you rerun only one")
     return int(found[1]), int(found[2])
+
+
+def _role(text: str) -> Tuple[str, str]:
+    heading, _, role = text.rpartition("=")
+    if not heading or role not in ROLES:
+        raise argparse.ArgumentTypeError(
+            f"expected HEADING=ROLE, where ROLE is one of {', '.join(ROLES)}")
+    return heading, role
+
+
+def _grade(text: str) -> str:
+    if not re.fullmatch(r"\d+([.,]\d+)?|EX", text):
+        raise argparse.ArgumentTypeError("expected a number, or Canvas's EX")
+    return text
 
 
 def _count(text: str) -> int:
     number = int(text)
     if not 1 <= number <= 1000:
-        raise argparse.ArgumentTypeError("take a number from 1 to 1000")
+        raise argparse.ArgumentTypeError("expected a number from 1 to 1000")
     return number
 
 
 def _natural(text: str) -> int:
     number = int(text)
     if number < 0:
-        raise argparse.ArgumentTypeError("take a number from 0 up")
+        raise argparse.ArgumentTypeError("expected a number, 0 or more")
     return number
 
 

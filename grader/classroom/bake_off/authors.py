@@ -52,7 +52,7 @@ class Bench:
         self.test = _exploration(
             next(one for one in courses if one.lab is self.lab))
         self._options = options
-        print("building the kit and the reference", flush=True)
+        print("building the kit and the reference solution", flush=True)
         builder = Builder(grading.ROOT, run)
         self.tool = builder.tools([SIM], sealed.BEFORE)[SIM]
         self.sandbox: Sandbox = OPEN
@@ -69,13 +69,13 @@ class Bench:
         """The reference. GraderError."""
         solution = grading.ROOT / "solution"
         if not solution.is_dir():
-            raise Trouble("there is no solution/ here, and a bake-off needs "
-                          "the reference: whoever gets on with it, and with "
-                          "somebody else not, is not to blame")
+            raise Trouble("a bake-off needs the reference solution to "
+                          "decide who is at fault, but this kit has no "
+                          "solution/ directory")
         try:
             return self._build(REFERENCE, solution, OPEN, None)
         except LeftOut as error:
-            raise GraderError(f"the reference: {error}") from error
+            raise GraderError(f"the reference solution: {error}") from error
 
     def author(self, entry: Entry) -> Author:
         """Somebody who handed in. LeftOut."""
@@ -101,7 +101,8 @@ class Bench:
                 top, grading.ROOT, list(self.labs.values()), [self.lab.name],
                 kit)
             if not self._is_begun(submission, self.lab.name):
-                raise LeftOut(f"{self.lab.folder} is as it was handed out")
+                raise LeftOut(f"{self.lab.folder} is unchanged from the "
+                              "starter code")
             own = all(self._is_begun(submission, one)
                       for one in self.lab.stages)
             node = builder.node(self.lab, self.labs, submission,
@@ -135,7 +136,6 @@ def _exploration(course: discover.Course) -> Test:
                              one.kind == EXPLORATION
                              and one.plan not in CRASHES]
     if not found:
-        raise Trouble(f"{course.lab.title} has no exploration, so there is "
-                      "nothing for a cluster of several authors to go "
-                      "through: take a later lab")
+        raise Trouble(f"{course.lab.title} has no randomized test for a "
+                      "mixed cluster to run; choose a later lab")
     return found[0]

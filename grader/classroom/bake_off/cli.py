@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import argparse
 import itertools
-import os
 import pathlib
 import re
 import shlex
@@ -24,6 +23,7 @@ import time
 from dataclasses import replace
 from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
 
+from conclave.common.cpus import usable_cpus
 from conclave.common.failure import GraderError
 from conclave.engine import explore
 from conclave.engine.trial import Trial
@@ -32,9 +32,12 @@ from conclave.reports.report import Report
 from ..common.progress import Progress, span
 from ..common.trouble import Trouble
 from ..grading.cache import Options
-from ..intake import entries
+from ..intake import download, entries
 from ..intake.entries import Entry
 from ..options import EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, _count
+from ..reports.closing import BAKE_OFF
+from ..results import store
+from ..roster import identity
 from . import matrix
 from .authors import REFERENCE, Author, Bench, LeftOut
 from .blame import judge, pair_of
@@ -44,8 +47,8 @@ from .quarrels import all_of
 SEEDS = 20          # of every pair
 SECOND_LOOK = 3     # times as many, for those whom the first seeds acquit
 EXIT_FAILED = 4     # the grader itself went wrong
-_EPILOG = """A bake-off gives no points. docs/bake-off.md says how blame is
-decided.
+_EPILOG = """A bake-off gives no points. docs/bake-off.md explains how it
+decides who is at fault.
 
 examples:
   grader/bake-off SUBMISSIONS --lab replication
@@ -57,28 +60,32 @@ examples:
 def parser() -> argparse.ArgumentParser:
     found = argparse.ArgumentParser(
         prog="grader/bake-off", epilog=_EPILOG,
-        description="Puts the nodes of a class into common clusters, each "
-                    "author's with each other's, and shows who gets on.",
+        description="Runs each student's nodes in clusters with every other "
+                    "student's nodes,\nand shows which pairs work together.",
         formatter_class=argparse.RawDescriptionHelpFormatter)
     add = found.add_argument
     add("submissions", type=pathlib.Path, metavar="SUBMISSIONS",
-        help="as for grader/grade-class")
+        help="the submissions, in any form that grader/grade-class accepts")
     add("--lab", required=True,
-        help="whose node is tried, with those below it")
+        help="the lab whose node is tested, together with its earlier labs")
     add("--out", metavar="DIR", type=pathlib.Path,
-        help="the matrix as a page, index.html, and as matrix.json")
+        help="write index.html and matrix.json here; in a results "
+             "directory, they go into bake-off/")
     add("--replay", metavar="A+B:SEED",
-        help="one seed of two authors again, with all that it shows")
+        help="replay one seed for two authors, with full details")
     add("--seeds", metavar="N", type=_count, default=SEEDS,
-        help="of each pair (default: %(default)s)")
-    add("--seed", metavar="N", type=_count, default=1, help="the first")
-    add("--kit", metavar="VERSION", help="the kit that the class was given")
-    add("--jobs", metavar="N", type=_count, default=os.cpu_count() or 1,
-        help="pairs side by side (default here: %(default)s)")
+        help="seeds per pair (default: %(default)s)")
+    add("--seed", metavar="N", type=_count, default=1,
+        help="the first seed (default: %(default)s)")
+    add("--kit", metavar="VERSION", help="use the interface of an older "
+                                         "kit, such as 1.0")
+    add("--jobs", metavar="N", type=_count, default=usable_cpus(),
+        help="pairs to run in parallel (default: one per CPU)")
     add("--sandbox", metavar="LEVEL", default="auto",
-        help="the barrier around submissions (default: the strongest here)")
+        help="the sandbox for submissions (default: the strongest "
+             "available)")
     add("--allow-weak-sandbox", action="store_true",
-        help="go on even if there is no barrier worth the name")
+        help="allow a weak sandbox or none")
     return found
 
 
@@ -103,17 +110,18 @@ def main(words: Optional[Sequence[str]] = None) -> int:
 
 def _run(options: argparse.Namespace, run: pathlib.Path) -> None:
     found, refused = entries.find(
-        entries.opened(options.submissions, run / "download"))
+        download.opened(options.submissions, run / "download"))
     if not found:
-        raise Trouble(f"{options.submissions} holds no submission: put a "
-                      "folder or an archive of each student there")
+        raise Trouble(f"{options.submissions} has no submissions; it needs "
+                      "one directory or archive per student")
     if options.out is not None and options.submissions.resolve() in \
             (options.out.resolve(), *options.out.resolve().parents):
-        raise Trouble(f"{options.out} lies among the submissions: name a "
-                      "folder elsewhere")
+        raise Trouble(f"{options.out} is inside the submissions directory; "
+                      "choose another --out")
     found = [replace(one, student=f"{REFERENCE}-1")  # a name that is taken
              if one.student == REFERENCE else one for one in found]
-    again = _asked(options.replay, [one.student for one in found])
+    again = _asked(_by_directory(options.replay, found),
+                   [one.student for one in found])
     for sentence in refused:
         print(f"note: {sentence}")
     run.chmod(0o711)  # what the sandbox lets in must be where others can pass
@@ -125,7 +133,7 @@ def _run(options: argparse.Namespace, run: pathlib.Path) -> None:
         return
     authors, left_out = _build(bench, found)
     if not authors:
-        raise Trouble("nobody's node builds, so nobody can meet: "
+        raise Trouble("no submission builds: "
                       + "; ".join(f"{name}: {why}" for name, why
                                   in left_out.items()))
     result = BakeOff(bench, [*authors, bench.reference()],
@@ -133,8 +141,14 @@ def _run(options: argparse.Namespace, run: pathlib.Path) -> None:
     for line in matrix.text(result, shutil.get_terminal_size().columns):
         print(line)
     if options.out is not None:
-        matrix.write(result, options.out)
-        print(f"\nThe page: {options.out / matrix.PAGE}")
+        out = page_directory(options.out)
+        matrix.write(result, out)
+        print(f"\nPage: {out / matrix.PAGE}")
+
+
+def page_directory(out: pathlib.Path) -> pathlib.Path:
+    """A results directory has an index.html already: the class page."""
+    return out / BAKE_OFF if (out / store.STUDENTS).is_dir() else out
 
 
 def _build(bench: Bench, found: Sequence[Entry]
@@ -170,11 +184,11 @@ class BakeOff:
     def run(self, left_out: Dict[str, str]) -> matrix.Matrix:
         """Lets all meet; what came of it."""
         seeds = self._options.seeds
-        self._meet("alone, and beside the reference", [
+        self._meet("alone and with the reference solution", [
             pair for name in self._names
             for pair in sorted({(name, name), (name, REFERENCE)})])
         # Who loops for ever has shown it, and would take seconds in each seed.
-        self._meet("everybody with everybody", [
+        self._meet("all pairs", [
             pair_of(*pair) for pair in itertools.combinations(
                 [name for name in self._names if name != REFERENCE
                  and not self._met[name, name].loops], 2)])
@@ -184,8 +198,8 @@ class BakeOff:
             *["--allow-weak-sandbox"] * self._options.allow_weak_sandbox])
         test = self._bench.test
         size = test.size or ("2 to 5" if test.plan == "election" else "3 or 5")
-        about = (f"{len(self._names)} authors; every pair meets in {seeds} "
-                 f"seeds, from {self._options.seed} on, in clusters of {size} "
+        about = (f"{len(self._names)} authors; each pair runs {seeds} seeds, "
+                 f"starting at {self._options.seed}, in clusters of {size} "
                  "nodes")
         return matrix.made(
             self._options.lab, about, self._names, self._met, blame, left_out,
@@ -224,6 +238,19 @@ class BakeOff:
 
 # One seed again
 
+def _by_directory(text: Optional[str], found: Sequence[Entry]
+                  ) -> Optional[str]:
+    """A+B:SEED with any name or id replaced by the matrix's. Trouble."""
+    parts = re.fullmatch(r"([^+]+)\+([^+]+):(\d+)", text or "")
+    if parts is None:
+        return text
+    directory = identity.Directory([
+        store.Graded(one.student, one.paths[0], one.facts()) for one in found])
+    return "+".join(
+        name if name == REFERENCE else directory.find(name, "--replay")
+        for name in (parts[1], parts[2])) + f":{parts[3]}"
+
+
 def _asked(text: Optional[str], known: Sequence[str]
            ) -> Optional[Tuple[str, str, int]]:
     """The two authors and the seed of A+B:SEED. Trouble."""
@@ -235,8 +262,8 @@ def _asked(text: Optional[str], known: Sequence[str]
             other = found[1][len(one) + 1:]
             if found[1].startswith(one + "+") and other in (*known, REFERENCE):
                 return one, other, int(found[2])
-    raise Trouble(f"--replay takes A+B:SEED, as the matrix says it, and not "
-                  f"'{text}'; the authors are {', '.join(known)} and "
+    raise Trouble("--replay needs A+B:SEED, as printed below the matrix, "
+                  f"not '{text}'; the authors are {', '.join(known)} and "
                   f"{REFERENCE}")
 
 

@@ -20,9 +20,9 @@ from .quarrels import MOST_TOLD, Quarrel
 PAGE, DATA = "index.html", "matrix.json"
 _MOST_NAME = 16    # characters of a name beside the matrix
 _FRAME = pathlib.Path(__file__).resolve().parent / "page.html"
-_LEGEND = {PASSES: "all seeds passed", BROKEN: "somebody's mistake",
-           OPEN: "it fails, and nobody is known to break a rule",
-           UNTRIED: "not tried: the nodes of one of them loop for ever"}
+_LEGEND = {PASSES: "all seeds passed", BROKEN: "one author is at fault",
+           OPEN: "failed, but neither author is known to be at fault",
+           UNTRIED: "not run: one author's nodes loop forever"}
 _KINDS = {PASSES: "good", BROKEN: "bad", OPEN: "open", UNTRIED: "none"}
 
 
@@ -73,8 +73,8 @@ def text(matrix: Matrix, width: int) -> List[str]:
     for one in matrix.quarrels[:MOST_TOLD]:
         lines += ["", *_told(one, len(matrix.names))]
     if matrix.quarrels[MOST_TOLD:]:
-        lines += ["", f"and {len(matrix.quarrels) - MOST_TOLD} more, which "
-                      "the page lists"]
+        lines += ["", f"{len(matrix.quarrels) - MOST_TOLD} more are listed "
+                      "on the page (--out)"]
     return [line.rstrip() for line in lines]
 
 
@@ -98,12 +98,12 @@ def head(quarrel: Quarrel, count: int) -> str:
     """Who, and with whom."""
     if not quarrel.culprit:
         return " + ".join(quarrel.pair) + (
-            f": {quarrel.failed} of {quarrel.seeds} seeds fail; each gets on "
-            "with the reference")
+            f": {quarrel.failed} of {quarrel.seeds} seeds fail, but each "
+            "author passes with the reference solution")
     if quarrel.others == [quarrel.culprit]:
         return f"{quarrel.culprit}, alone"
     others = [one for one in quarrel.others if one != quarrel.culprit]
-    with_whom = "everybody" if len(others) == count - 1 > 1 else \
+    with_whom = "everyone" if len(others) == count - 1 > 1 else \
         ", ".join(others[:5]) + f" and {len(others) - 5} more" * (
             len(others) > 5)
     return f"{quarrel.culprit}, with {with_whom}"
@@ -119,7 +119,7 @@ def _told(one: Quarrel, count: int) -> List[str]:
                                    break_on_hyphens=False)
     lines += [f"  {'frames' if place == 0 else '':<9}{frame}"
               for place, frame in enumerate(one.frames)]
-    return [*lines, f"  again    {one.replay}"]
+    return [*lines, f"  replay   {one.replay}"]
 
 
 # Files
@@ -182,7 +182,7 @@ def _places(quarrels: Sequence[Quarrel]) -> Dict[str, int]:
 
 def _legend(matrix: Matrix) -> str:
     used = set("".join(matrix.cells))
-    own = " (filled where it is the mistake of the row's author)"
+    own = " (filled if it is the row's author)"
     return "".join(
         f'<span><i class="{_KINDS[sign]} own"></i>{_e(words)}'
         f"{own * (sign == BROKEN)}</span>"
@@ -195,7 +195,7 @@ def _section(number: int, one: Quarrel, count: int) -> str:
             ("rule", _e(one.rule)), ("expected", _e(one.expected)),
             ("seen", _e(one.observed)), ("refused", _e(one.refusal)),
             ("frames", "<br>".join(map(_e, one.frames))),
-            ("again", f"<code>{_e(one.replay)}</code>")) if said)
+            ("replay", f"<code>{_e(one.replay)}</code>")) if said)
     kind = "bad" if one.culprit else "open"
     return (f'<section id="q{number}" class="{kind}"><h2>'
             f"{_e(head(one, count))}</h2><dl>{rows}</dl></section>\n")

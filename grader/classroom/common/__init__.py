@@ -1,1 +1,1 @@
-"""Errors, spreadsheets, dates and progress output that all of class grading uses."""
+"""Errors, spreadsheets, dates and progress output."""

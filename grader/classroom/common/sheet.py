@@ -12,11 +12,14 @@ or tabs, in the encoding of the country, and people put a title above the header
 
 from __future__ import annotations
 
+import functools
+import itertools
 import pathlib
 import re
 from dataclasses import dataclass
 from typing import List, Optional, Sequence
 
+from . import workbook
 from .decoded import ERRORS, decode
 from .trouble import Trouble
 
@@ -64,21 +67,28 @@ class Sheet:
             with open(path, "rb") as file:
                 data = file.read(MAX_BYTES + 1)
         except FileNotFoundError:
-            raise Trouble(f"there is no file {path}") from None
+            raise Trouble(f"{path} does not exist") from None
         except OSError as error:
             raise Trouble(f"{path} cannot be read: {error.strerror}") from None
         if len(data) > MAX_BYTES:
-            raise Trouble(f"{path} is longer than {MAX_BYTES >> 20} MiB")
-        if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
-            raise Trouble(f"{path} is a workbook: save it as CSV (in Excel, "
-                          "'CSV UTF-8')")
+            raise Trouble(f"{path} is larger than {MAX_BYTES >> 20} MiB")
+        if data.startswith(b"\xd0\xcf\x11\xe0"):
+            raise Trouble(f"{path} is an old or password-protected Excel "
+                          "workbook; save it as .xlsx or as 'CSV UTF-8'")
+        self.sheet_names: List[str] = []  # of a workbook
+        if data.startswith(b"PK\x03\x04"):
+            rows, self.sheet_names = workbook.read(data, str(path))
+            encoding, data = "utf-8", "".join(
+                ",".join(map(quoted, row)) + "\n" for row in rows).encode()
         try:
             self.decoded = decode(data, encoding)
         except (LookupError, UnicodeDecodeError):
-            raise Trouble(f"{path} is not encoded in {encoding}") from None
+            raise Trouble(f"{path} cannot be decoded as {encoding}; check "
+                          "--encoding") from None
         text = self.decoded.text
         said = _SAID.match(text)
-        self.comma = said[1] if said else _comma(text)
+        self.comma = "," if self.sheet_names else \
+            said[1] if said else _comma(text)
         self.rows = self._parse(text)
         if not any(any(row.values) for row in self.rows):
             raise Trouble(f"{path} is empty")
@@ -94,8 +104,9 @@ class Sheet:
             assert found is not None
             if found.group().lstrip(BOM).startswith('"') and \
                     found.group().count('"') % 2:
-                raise Trouble(f"{self.path}: a quote in line "
-                              f"{text.count(chr(10), 0, at) + 1} never ends")
+                raise Trouble(f"{self.path}: the quote in line "
+                              f"{text.count(chr(10), 0, at) + 1} is never "
+                              "closed")
             cells.append(found.group())
             at = found.end()
             if text[at:at + 1] == self.comma:
@@ -122,15 +133,23 @@ class Sheet:
 
     def number(self, value: float) -> str:
         """With the decimal sign that the file has."""
-        text = f"{round(value, 2):.10g}"
-        signs = [found["sign"] for row in self.rows for one in row.values
-                 for found in [_NUMBER.fullmatch(one)] if found]
-        return text.replace(".", ",") if signs and "." not in signs else text
+        return f"{round(value, 2):.10g}".replace(".", self._decimal_sign)
+
+    @functools.cached_property
+    def _decimal_sign(self) -> str:
+        signs = {found["sign"] for row in self.rows for one in row.values
+                 for found in [_NUMBER.fullmatch(one)] if found}
+        return "," if signs == {","} else "."
 
     def line(self, at: int) -> int:
         """The number of a row's first line, as an editor shows it."""
-        return 1 + sum(1 + sum(cell.count("\n") for cell in row.cells)
-                       for row in self.rows[:at])
+        return self._lines[at]
+
+    @functools.cached_property
+    def _lines(self) -> List[int]:
+        return list(itertools.accumulate(
+            (1 + sum(cell.count("\n") for cell in row.cells)
+             for row in self.rows), initial=1))
 
     def data(self) -> bytes:
         """The file again."""

@@ -1,11 +1,11 @@
-"""Times as people, spreadsheets and platforms write them.
+"""The one parser for dates and times in every file of a course.
 
-    order = order_of(texts)               where days and months may be confused
-    read("Thursday, 1 October 2026, 11:59 PM", order)
-    read("01.10.2026 23:59", order)
+    hints = hints_of(column)       what the other cells of a column settle
+    read("Thursday, 1 October 2026, 11:59 PM", hints)
 
-A time without a zone is one of the course's. What can be read in two ways is
-not read: the caller says so.
+A time is read completely or refused: every word must have a meaning, and all
+meanings together must leave exactly one day. The result is a date if the text
+has no time of day, and has a time zone only if the text names one.
 """
 
 from __future__ import annotations
@@ -13,139 +13,302 @@ from __future__ import annotations
 import datetime
 import re
 import unicodedata
-from typing import Iterable, Optional, Tuple
+import zoneinfo
+from dataclasses import dataclass
+from typing import Dict, FrozenSet, Iterable, List, Optional, Set, Tuple, Union
+
+from . import calendars
+from .calendars import plain
+from .trouble import Trouble
 
 DAY_FIRST, MONTH_FIRST = "day", "month"
-# How names of months begin, in the languages of Moodle that most people use.
-_MONTHS = (
-    "jan ene gen ian xan sty led oca tam ιαν янв сiч", "feb fev lut uno sub "
-                                                       "hel φεβ "
-    "фев лют", "mar mrz maa bre μαρ мар бер", "apr avr abr kwi dub nis huh "
-                                              "απρ "
-    "апр квi", "may mai mag maj mei kve tou μαι маи мая тра",
-    "jun juin giu iun cze cerven cervn kes haz ιουν июн чер",
-    "jul juil lug iul lip cervenc hei tem ιουλ июл лип",
-    "aug aou ago agu sie srp elo αυγ авг сер",
-    "sep set wrz zar syy eyl σεπ сен вер", "oct okt out ott paz rij lok eki "
-                                           "οκτ "
-    "окт жов", "nov lis marr kas νοε ноя лис", "dec dez dic des gru pro jou "
-                                               "ara "
-    "δεκ дек гру")
-_OF = r"(?:\s+(?:de|of|del|di|d'))?"
-_WORD = r"(?P<month>[^\W\d_]{3,})"
-_NAMED = tuple(re.compile(one) for one in (
-    rf"(?P<day>\d{{1,2}})(?:st|nd|rd|th|er|\.|º|°)?{_OF}\s*{_WORD}\.?,?{_OF}"
-    r"\s*(?P<year>\d{4})",
-    rf"{_WORD}\.?\s+(?P<day>\d{{1,2}})(?:st|nd|rd|th)?,?\s+(?P<year>\d{{4}})",
-    rf"(?P<year>\d{{4}})\.?\s*{_WORD}\.?\s*(?P<day>\d{{1,2}})\b"))
-_ISO = re.compile(r"(?P<year>\d{4})\s*[-/.年]\s*(?P<month>\d{1,2})\s*[-/.月]\s*"
-                  r"(?P<day>\d{1,2})日?")
-_NUMBERS = re.compile(r"\b(?P<one>\d{1,2})(?P<sign>[-/.])(?P<two>\d{1,2})"
-                      r"(?P=sign)\s?(?P<year>\d{4}|\d\d)\b")
-_CLOCK = re.compile(r"(?<!\d)(?P<hour>\d{1,2})[:.h](?P<minute>\d\d)"
-                    r"(?:[:.](?P<second>\d\d))?(?:[.,]\d+)?\s*"
-                    r"(?P<half>[ap]\.?\s?m\b)?", re.IGNORECASE)
-_ZONE = re.compile(r"\s*(?:(?P<utc>Z|UTC|GMT)|(?P<sign>[+-])(?P<hours>\d\d):?"
-                   r"(?P<minutes>\d\d))\s*\Z")
+Time = Union[datetime.datetime, datetime.date]
+Days = Dict[datetime.date, Set[str]]  # each reading, and its languages
+
+_EXAMPLE = "write it like 2026-10-01 23:59"
+_MAX_LENGTH = 200
+_YEARS = range(1990, 2100)
+_OF = r"(?:(?:de|of|del|di)\s+|d['’])?"
+_MONTH = r"(?P<month>[^\W\d_]{3,})"
+_DAY = r"(?P<day>\d\d?)(?:st|nd|rd|th|er|o)?"
+_DATES = tuple(re.compile(rf"(?<![\d:]){one}(?![\d:])") for one in (
+    r"(?P<year>\d{4})\s*[-/.年년]\s*(?P<month>\d\d?)\s*[-/.月월]\s*"
+    r"(?P<day>\d\d?)[日일]?",
+    r"(?P<year>\d{4})(?P<month>\d\d)(?P<day>\d\d)",
+    rf"{_DAY}[.°]?[\s/-]*{_OF}{_MONTH}\.?[\s,/-]*{_OF}(?P<year>\d{{4}})",
+    rf"{_MONTH}\.?[\s/-]*{_DAY}[\s,/-]+(?P<year>\d{{4}})",
+    rf"(?P<year>\d{{4}})[.\s/-]*{_MONTH}[.\s/-]*(?P<day>\d\d?)",
+    rf"(?P<day>\d\d?)-{_MONTH}-(?P<year>\d\d)",
+    r"(?P<one>\d\d?)(?P<sign>[-/.]) ?(?P<two>\d\d?)(?P=sign) ?"
+    r"(?P<year>\d{4})",
+    r"(?P<one>\d\d?)(?P<sign>[/.])(?P<two>\d\d?)(?P=sign)(?P<year>\d\d)"))
+_MORNING = r"a\.?\s?m\.?|π\.?μ\.?|oo|上午|午前|오전"
+_EVENING = r"p\.?\s?m\.?|μ\.?μ\.?|os|下午|午後|오후"
+_HALF = re.compile(rf"(?<![a-z])(?:{_MORNING}|(?P<late>{_EVENING}))(?![a-z])")
+_CLOCKS = tuple(re.compile(rf"(?<![\d+-]){one}(?!\d)") for one in (
+    r"(?P<hour>\d\d?)(?::|\.| ?h ?|[時时시] ?)(?P<minute>\d\d)[分분]?"
+    r"(?:[:.](?P<second>\d\d)(?:[.,]\d+)?)?",
+    r"(?<=t)(?P<hour>\d\d)(?:(?P<minute>\d\d)(?P<second>\d\d)?)?",
+    r"(?P<hour>\d\d?)(?= ?(?:h|uhr|uur|o'clock)\b)"))
+_HOUR = re.compile(r"(?<![\d+-])(?P<hour>\d\d?)(?!\d)")  # next to am or pm
+_OFFSET = re.compile(r"\s*(?:utc|gmt)?\s*(?P<sign>[+-])(?P<hours>\d\d?)"
+                     r"(?::?(?P<minutes>\d\d))?(?!\d)")
+_ZONE_NAME = re.compile(r"\b[A-Z][a-z]+(?:/[A-Z][A-Za-z_-]+){1,2}")
+_FIXED_ZONES = {"z": 0, "utc": 0, "gmt": 0, "aoe": -12}
+# People write EST all year. These count only on a day when they are in force.
+_SEASONAL_ZONES = {
+    name: zone for zone, names in (
+        ("America/New_York", "est edt"), ("America/Chicago", "cdt"),
+        ("America/Denver", "mst mdt"), ("America/Los_Angeles", "pst pdt"),
+        ("Europe/Berlin", "cet cest")) for name in names.split()}
+_FILLERS = frozenset(plain(
+    "t at on the um den am uhr à le a las la les às alle ore om uur kl klo o "
+    "godz r u v god godine h o'clock feira г в о р").split())
 _SERIAL = re.compile(r"(\d{5})(?:[.,](\d+))?")  # Excel's: days since 1899
 _EPOCH = datetime.datetime(1899, 12, 30)
 
 
-def order_of(texts: Iterable[str]) -> str:
-    """DAY_FIRST, MONTH_FIRST, or "" where nothing in a column tells."""
-    found = set()
+class BadTime(Trouble):
+    """Why a text is not exactly one time, and how to correct it."""
+
+
+@dataclass(frozen=True)
+class Hints:
+    """What is known about how a file writes its dates."""
+
+    order: str = ""  # DAY_FIRST or MONTH_FIRST, for dates such as 1/2/2026
+    languages: FrozenSet[str] = calendars.LANGUAGES
+
+
+def hints_of(texts: Iterable[str], order: str = "") -> Hints:
+    """What the dates of one file have in common. order is from --dates."""
+    orders, languages = set(), set(calendars.LANGUAGES)
     for text in texts:
-        numbers = _numbers(text)
-        if numbers is None:
+        try:
+            date, rest = _find_date(_normal(text))
+        except BadTime:
             continue
-        if int(numbers["one"]) > 12 or numbers["sign"] == ".":
-            found.add(DAY_FIRST)
-        elif int(numbers["two"]) > 12:
-            found.add(MONTH_FIRST)
-    return found.pop() if len(found) == 1 else ""
+        if "sign" in date and date["sign"] != ".":
+            if int(date["one"]) > 12:
+                orders.add(DAY_FIRST)
+            if int(date["two"]) > 12:
+                orders.add(MONTH_FIRST)
+        elif date.get("month", "").isalpha():
+            languages &= set(calendars.months(date["month"]))
+    return Hints(order or (orders.pop() if len(orders) == 1 else ""),
+                 frozenset(languages) or calendars.LANGUAGES)
 
 
-def is_open(text: str, order: str) -> bool:
-    """Whether a time could be of two days."""
-    numbers = _numbers(text)
-    return not order and numbers is not None and numbers["sign"] != "." and \
-        numbers["one"].zfill(2) != numbers["two"].zfill(2) and \
-        int(numbers["one"]) <= 12 and int(numbers["two"]) <= 12
-
-
-def _numbers(text: str) -> "Optional[re.Match[str]]":
-    return None if _ISO.search(text) else _NUMBERS.search(text)
-
-
-def read(text: str, order: str = "") -> Optional[datetime.datetime]:
-    """None: it is no time that is known here."""
-    text = unicodedata.normalize("NFKC", text).strip()
-    serial = _SERIAL.fullmatch(text)
-    if serial is not None:
-        share = float(f"0.{serial[2] or 0}")
-        seconds = round(share * 86_400)
-        return _EPOCH + datetime.timedelta(int(serial[1]), seconds)
-    found = _date(text, order)
-    if found is None:
-        return None
-    (year, month, day), rest = found
+def read(text: str, hints: Hints = Hints()) -> Time:
+    """The time that a text means. BadTime quotes the text."""
     try:
-        when = datetime.datetime(year, month, day)
-        return _at(when, rest)
-    except ValueError:
-        return None
+        return _read(text, hints)
+    except BadTime as error:
+        raise BadTime(f"cannot read the time '{text}': {error}") from None
 
 
-def _date(text: str, order: str) -> Optional[Tuple[Tuple[int, int, int], str]]:
-    """Year, month and day, and what is behind them."""
-    for pattern in (_ISO, *_NAMED):
-        found = pattern.search(text)
-        month = found and _month(found["month"])
-        if found and month:
-            return (int(found["year"]), month, int(found["day"])), \
-                text[found.end():]
-    found = _NUMBERS.search(text)
-    if found is None:
-        return None
-    one, two = int(found["one"]), int(found["two"])
-    if two > 12 or order == MONTH_FIRST and found["sign"] != ".":
-        one, two = two, one
-    year = int(found["year"])
-    return (year + 2000 * (year < 100), two, one), text[found.end():]
+def is_clock(text: str) -> bool:
+    """Whether a text is a time of day without a date."""
+    try:
+        return isinstance(read(f"2026-01-01 {text}"), datetime.datetime)
+    except BadTime:
+        return False
 
 
-def _month(text: str) -> int:
-    """1 to 12; 0: no month that is known."""
-    if text.isdigit():
-        return int(text)
-    letters = plain(text)
-    fits = [(len(start), at) for at, starts in enumerate(_MONTHS, 1)
-            for start in starts.split() if letters.startswith(start)]
-    return max(fits)[1] if fits else 0
+def from_iso(text: str) -> Time:
+    """A time that was stored with isoformat()."""
+    return datetime.datetime.fromisoformat(text) if "T" in text else \
+        datetime.date.fromisoformat(text)
 
 
-def plain(text: str) -> str:
-    """Small letters without accents."""
-    return "".join(one for one in unicodedata.normalize("NFKD", text.lower())
-                   if not unicodedata.combining(one)).replace("і", "i")
+def earliest(time: Time, zone: Optional[datetime.tzinfo]) -> datetime.datetime:
+    """The first moment that a time can mean; in zone, unless it has one."""
+    return _moment(time, datetime.time(), zone)
 
 
-def _at(day: datetime.datetime, rest: str) -> datetime.datetime:
-    """A time of that day. ValueError."""
-    clock = _CLOCK.search(rest)
-    if clock is None:
+def latest(time: Time, zone: Optional[datetime.tzinfo]) -> datetime.datetime:
+    """The last moment: a deadline without a time is the end of its day."""
+    return _moment(time, datetime.time(23, 59, 59), zone)
+
+
+def _moment(time: Time, clock: datetime.time, zone: Optional[datetime.tzinfo]
+            ) -> datetime.datetime:
+    if not isinstance(time, datetime.datetime):
+        time = datetime.datetime.combine(time, clock)
+    return time if time.tzinfo else time.replace(tzinfo=zone)
+
+
+def _normal(text: str) -> str:
+    return " ".join(plain(unicodedata.normalize("NFKC", text[:_MAX_LENGTH]))
+                    .replace("−", "-").split())
+
+
+def _read(text: str, hints: Hints) -> Time:
+    if len(text) > _MAX_LENGTH:
+        raise BadTime(f"it is too long; {_EXAMPLE}")
+    serial = _SERIAL.fullmatch(text.strip())
+    if serial is not None:
+        return _from_serial(serial)
+    named = _ZONE_NAME.search(text)
+    date, rest = _find_date(_normal(_ZONE_NAME.sub(" ", text, 1)))
+    clock, offset, rest = _find_clock(rest)
+    words = [word for word in re.findall(r"[^\s,.;()@·|–—-]+", rest)
+             if word not in _FILLERS]
+    zones = [word for word in words
+             if word in _FIXED_ZONES or word in _SEASONAL_ZONES]
+    day = _only_day(_days(date, hints), [word for word in words
+                                         if word not in zones], hints, date)
+    zone_count = len(zones) + (named is not None) + (offset is not None)
+    if zone_count > 1:
+        raise BadTime("it names more than one time zone")
+    if clock is None and not zone_count:
         return day
-    hour = int(clock["hour"])
-    if clock["half"]:
-        hour = hour % 12 + 12 * (clock["half"][0] in "pP")
-    when = day.replace(hour=hour, minute=int(clock["minute"]),
-                       second=int(clock["second"] or 0))
-    zone = _ZONE.match(rest, clock.end())
-    if zone is None:
+    if clock is None:
+        raise BadTime("it has a time zone but no time of day; add one, such "
+                      "as 23:59")
+    when = datetime.datetime.combine(day, datetime.time()) + clock
+    if named is not None or zones:
+        return _in_zone(when, named[0] if named else zones[0])
+    return when.replace(tzinfo=offset)
+
+
+def _from_serial(serial: "re.Match[str]") -> Time:
+    when = _EPOCH + datetime.timedelta(
+        int(serial[1]), round(float(f"0.{serial[2] or 0}") * 86_400))
+    if when.year not in _YEARS:
+        raise BadTime(f"it is a number, not a date; {_EXAMPLE}")
+    return when if serial[2] else when.date()
+
+
+def _find_date(text: str) -> Tuple[Dict[str, str], str]:
+    """The fields of the date, and the text without it."""
+    unknown = ""
+    for pattern in _DATES:
+        for found in pattern.finditer(text):
+            month = found.groupdict().get("month", "1")
+            if month.isdigit() or calendars.months(month):
+                return found.groupdict(), \
+                    f"{text[:found.start()]} | {text[found.end():]}"
+            unknown = unknown or month
+    raise BadTime((f"'{unknown}' is not a known month name" if unknown else
+                   "it has no complete date with day, month and year")
+                  + f"; {_EXAMPLE}")
+
+
+def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
+                                    Optional[datetime.tzinfo], str]:
+    """The time since midnight, its UTC offset, and the remaining text."""
+    if "midnight" in text:
+        raise BadTime("midnight can be the start or the end of a day; write "
+                      "00:00 or 23:59")
+    text = re.sub(r"\b(12(:00)? )?noon\b", "12:00", text)
+    # Before the date, "am" is German for "on".
+    half = _HALF.search(text, 2 * text.startswith("am "))
+    if half is not None:
+        text = f"{text[:half.start()]} {text[half.end():]}"
+    found = next(filter(None, (
+        one.search(text) for one in (*_CLOCKS, *[_HOUR] * bool(half)))), None)
+    if found is None:
+        if half is not None:
+            raise BadTime(f"'{half[0]}' has no hour; {_EXAMPLE}")
+        return None, None, text
+    hour, minute, second = (int(found.groupdict().get(name) or 0)
+                            for name in ("hour", "minute", "second"))
+    if (hour, minute, second) > (24, 0, 0) or max(minute, second) > 59 or \
+            half is not None and (hour in (0, 24) if half["late"]
+                                  else hour > 12):
+        raise BadTime("there is no such time of day")
+    if half is not None:
+        hour = hour % 12 + 12 * bool(half["late"])
+    offset, after = _find_offset(text[found.end():])
+    return (datetime.timedelta(hours=hour, minutes=minute, seconds=second),
+            offset, f"{text[:found.start()]} {after}")
+
+
+def _find_offset(text: str) -> Tuple[Optional[datetime.tzinfo], str]:
+    found = _OFFSET.match(text)
+    if found is None:
+        return None, text
+    hours, minutes = int(found["hours"]), int(found["minutes"] or 0)
+    if hours > 14 or minutes > 59:
+        raise BadTime(f"'{found[0].strip()}' is not a UTC offset")
+    offset = datetime.timedelta(hours=hours, minutes=minutes)
+    return (datetime.timezone(-offset if found["sign"] == "-" else offset),
+            text[found.end():])
+
+
+def _in_zone(when: datetime.datetime, name: str) -> datetime.datetime:
+    if name in _FIXED_ZONES:
+        return when.replace(tzinfo=datetime.timezone(
+            datetime.timedelta(hours=_FIXED_ZONES[name])))
+    try:
+        when = when.replace(tzinfo=zoneinfo.ZoneInfo(
+            _SEASONAL_ZONES.get(name, name)))
+    except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+        raise BadTime(f"unknown time zone '{name}'") from None
+    if name not in _SEASONAL_ZONES:
         return when
-    offset = datetime.timedelta()
-    if not zone["utc"]:
-        offset = datetime.timedelta(hours=int(zone["hours"]),
-                                    minutes=int(zone["minutes"]))
-        offset = -offset if zone["sign"] == "-" else offset
-    return when.replace(tzinfo=datetime.timezone(offset))
+    for reading in (when, when.replace(fold=1)):
+        if reading.tzname() == name.upper():
+            return reading
+    raise BadTime(f"{name.upper()} is not in force on that day "
+                  f"({when.tzname()} is); correct or remove the time zone")
+
+
+def _days(date: Dict[str, str], hints: Hints) -> Days:
+    """Every existing day that the fields can mean."""
+    everywhere = calendars.LANGUAGES
+    readings: List[Tuple[int, int, FrozenSet[str]]] = []
+    if "sign" in date:
+        one, two = int(date["one"]), int(date["two"])
+        order = DAY_FIRST if date["sign"] == "." else hints.order
+        readings += [(two, one, everywhere)] * (order != MONTH_FIRST)
+        readings += [(one, two, everywhere)] * (order != DAY_FIRST)
+    elif date["month"].isdigit():
+        readings.append((int(date["month"]), int(date["day"]), everywhere))
+    else:
+        readings += [(month, int(date["day"]), frozenset([language]))
+                     for language, months
+                     in calendars.months(date["month"]).items()
+                     for month in months]
+    year = int(date["year"]) + 2000 * (len(date["year"]) == 2)
+    days: Days = {}
+    for month, day, languages in readings if year in _YEARS else ():
+        try:
+            days.setdefault(datetime.date(year, month, day), set()).update(
+                languages)
+        except ValueError:
+            continue
+    if not days:
+        raise BadTime("there is no such day" + (
+            f" if the {order} comes first" if "sign" in date and order
+            else ""))
+    return days
+
+
+def _only_day(days: Days, words: List[str], hints: Hints,
+              date: Dict[str, str]) -> datetime.date:
+    """The one reading that fits the weekday and the file's language."""
+    for at, word in enumerate(words):
+        weekdays = calendars.weekdays(word.replace("'", "").replace("ʼ", ""))
+        if at or not weekdays:
+            raise BadTime(f"unexpected '{word}'; {_EXAMPLE}")
+        fitting = {day: {one for one in languages
+                         if day.isoweekday() in weekdays.get(one, ())}
+                   for day, languages in days.items()}
+        # A site without the locale prints English months beside its weekdays.
+        if not any(set(weekdays) & one for one in days.values()):
+            fitting = {day: days[day] for day in days if any(
+                day.isoweekday() in one for one in weekdays.values())}
+        if not any(fitting.values()):
+            raise BadTime(f"the weekday does not match: {min(days):%d %B %Y} "
+                          f"is a {min(days):%A}")
+        days = {day: one for day, one in fitting.items() if one}
+    left = sorted(day for day in days if days[day] & hints.languages) or \
+        sorted(days)
+    if len(left) > 1:
+        raise BadTime(
+            f"it may be {left[0]:%d %B} or {left[1]:%d %B}; "
+            + "use --dates day or --dates month to say which comes first in a "
+              "table, or " * ("sign" in date) + _EXAMPLE)
+    return left[0]

@@ -1,77 +1,229 @@
-"""Marks in a platform's own file: empty cells are filled, others never
-touched.
+"""Writes grades into a gradebook file, and remembers which ones it wrote.
+
+An empty cell is filled. A cell that holds a grade which we wrote earlier is
+updated. Any other cell was entered by hand and stays. RESULTS/posted.json
+records our values, and a digest of the grades that each file was made from, so
+that a file is deleted as soon as it is out of date.
 """
 
 from __future__ import annotations
 
+import hashlib
 import pathlib
 from dataclasses import dataclass, field
-from typing import List, Optional, Sequence
+from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
-from ..roster.people import Person
+from ..common.trouble import Trouble
+from ..marks.marks import Mark
+from ..reports.standing import Class
+from ..results import store
+from ..results.store import Graded
+from ..roster import enrollment, matching
+from ..roster.identity import label
+from ..roster.people import CANVAS, MOODLE, Person, Roster
 
-MAX_NAMED = 8
+PLATFORMS = (CANVAS, MOODLE)
+
+
+@dataclass(frozen=True)
+class Request:
+    """--missing and --scale."""
+
+    missing: Optional[str] = None
+    scale: bool = False
 
 
 @dataclass
 class Filled:
-    """The new file, and what there is to say."""
+    """The new file, and what the instructor should know about it."""
 
-    data: bytes
-    count: int = 0
+    data: bytes = b""
+    count: int = 0  # of the cells that changed
+    warnings: List[str] = field(default_factory=list)
     notes: List[str] = field(default_factory=list)
-    kept: List[str] = field(default_factory=list)  # marks that are not ours
+    ours: List[Tuple[Person, Graded, Mark]] = field(default_factory=list)
 
 
-def fill_one(filled: Filled, person: Person, column: int, text: str) -> bool:
-    """Sets somebody's mark, unless there is one; whether ours is there now."""
-    there = person.row.value(column)
-    if not there:
-        person.row.set(column, text)
-        filled.count += 1
-    elif _number(there) != _number(text):
-        filled.kept.append(f"{person.name} ('{there}', here {text})")
-        return False
-    return True
+class Posted:
+    """RESULTS/posted.json."""
+
+    def __init__(self, results: pathlib.Path):
+        self._results = results
+        self._data: Dict[str, Any] = \
+            store.read_json(results / store.POSTED) or {}
+        if not self._data and any(map(self._exists, PLATFORMS)):
+            # Kits 1.1 and 1.2 kept no record. Their last grades stand in.
+            self._data["old_grades"] = {
+                path.parent.name: store.read_json(path).get("final")
+                for path in results.glob(f"{store.STUDENTS}/*/{store.GRADE}")}
+            self._save()
+
+    def path(self, platform: str) -> pathlib.Path:
+        return self._results / f"{platform}.csv"
+
+    def _exists(self, platform: str) -> bool:
+        return self.path(platform).exists()
+
+    def _save(self) -> None:
+        store.write_json(self._results / store.POSTED, self._data)
+
+    def values(self, column: str) -> Dict[str, List[str]]:
+        """Person's number -> our values that the platform may hold now."""
+        found: Dict[str, List[str]] = \
+            self._data.setdefault("values", {}).setdefault(column, {})
+        return found
+
+    def old_grade(self, student: str) -> Optional[float]:
+        """Usable once: after that, values() knows better."""
+        found: Optional[float] = \
+            self._data.get("old_grades", {}).pop(student, None)
+        return found
+
+    def write(self, platform: str, data: bytes, told: Class) -> None:
+        self._data[platform] = _digest(told)
+        self._save()
+        partial = self.path(platform).with_suffix(".part")
+        partial.write_bytes(data)
+        partial.replace(self.path(platform))
+
+    def remove_stale(self, told: Optional[Class],
+                     spared: Sequence[Optional[pathlib.Path]] = ()
+                     ) -> List[str]:
+        """Deletes the files that were made from other grades than told's,
+        except inputs of this command. Returns their platforms."""
+        inputs = [path.resolve() for path in spared if path]
+        stale = [one for one in PLATFORMS if self._exists(one)
+                 and self.path(one).resolve() not in inputs
+                 and (told is None or self._data.get(one) != _digest(told))]
+        for platform in stale:
+            self.path(platform).unlink()
+        return stale
 
 
-def tell_kept(filled: Filled) -> None:
-    """Whose marks were there already, and are others."""
-    if filled.kept:
+def _digest(told: Class) -> str:
+    return hashlib.sha256(repr([
+        (one.student, one.final, one.max_score, one.pending, one.steps)
+        for one in told.all_marks.values() if not one.is_missing
+    ]).encode()).hexdigest()
+
+
+def fill(roster: Roster, column: int, most: Optional[float], told: Class,
+         request: Request, posted: Posted) -> Filled:
+    """Sets the cells of one column. most is the platform's maximum."""
+    sheet, platform = roster.sheet, roster.kind.title()
+    assert sheet is not None
+    filled = Filled()
+    _check_maximum(filled, platform, most, told, request.scale)
+    values = posted.values(f"{roster.kind}: {roster.headings()[column]}")
+    found = matching.match(roster, told.rows)
+    cells = _Cells(column, values, filled)
+    absent, waiting = list(found.absent), []
+    for one in told.rows:
+        person, mark = found.people.get(one.student), told.mark_of(one.student)
+        if person is None:
+            continue
+        if mark.pending:
+            waiting.append(label(one))
+        elif mark.is_missing:
+            absent.append(person)
+        else:
+            factor = most / mark.max_score \
+                if request.scale and most and mark.max_score else 1.0
+            old = posted.old_grade(one.student)
+            if old is not None and person.row.value(column):
+                values.setdefault(person.number, []).extend(
+                    sheet.number(old * each) for each in {1.0, factor})
+            if cells.set(person, sheet.number(mark.final * factor)):
+                filled.ours.append((person, one, mark))
+    strangers = [label(one) for one in found.strangers
+                 if not told.mark_of(one.student).is_missing]
+    filled.warnings += found.doubts + [text for text, names in (
+        (f"not graded yet, so their cells in {platform} were not changed: "
+         + "; ".join(waiting), waiting),
+        (f"not found in {roster.name}, so their grades were not posted: "
+         + "; ".join(strangers), strangers),
+        ("these grades were entered by hand and were kept (to replace one, "
+         "empty its cell): " + "; ".join(cells.kept), cells.kept)) if names]
+    _fill_absent(cells, absent, request.missing, filled)
+    if cells.updated:
+        filled.notes.append("updated grades that were posted earlier: "
+                            + "; ".join(cells.updated))
+    return filled
+
+
+def _check_maximum(filled: Filled, platform: str, most: Optional[float],
+                   told: Class, scale: bool) -> None:
+    worth = max((mark.max_score for mark in told.marks), default=0.0)
+    if scale and not most:
+        raise Trouble(f"--scale needs the assignment's maximum points, but "
+                      f"{platform}'s file has none; set them in {platform}, "
+                      "and export it again with its 'Points Possible' row")
+    if scale:
         filled.notes.append(
-            f"{len(filled.kept)} had another mark there, which was left as it "
-            f"is: {listed(filled.kept)}; empty the cell to have it filled")
+            f"--scale changed nothing: both maximums are {worth:g}"
+            if most == worth else
+            f"grades were scaled from {worth:g} to {most:g} points")
+    elif most is not None and most != worth:
+        filled.warnings.append(
+            f"the assignment has {most:g} points in {platform} but {worth:g} "
+            f"here; add --scale, or change the maximum in {platform}")
 
 
-def listed(names: Sequence[str]) -> str:
-    """So many names as anybody reads."""
-    return "; ".join(names[:MAX_NAMED]) + "; ..." * (len(names) > MAX_NAMED)
+class _Cells:
+    """One column of a gradebook."""
+
+    def __init__(self, column: int, values: Dict[str, List[str]],
+                 filled: Filled):
+        self.column = column
+        self._values = values
+        self._filled = filled
+        self.kept: List[str] = []
+        self.updated: List[str] = []
+
+    def is_ours(self, person: Person) -> bool:
+        """Whether the cell is empty or holds a value that we wrote."""
+        there = person.row.value(self.column)
+        return not there or _number(there) in map(
+            _number, self._values.get(person.number, ()))
+
+    def set(self, person: Person, text: str) -> bool:
+        """Returns whether the cell holds this grade now."""
+        there = person.row.value(self.column)
+        is_equal = _number(there) == _number(text)
+        if not self.is_ours(person):
+            if not is_equal:
+                self.kept.append(f"{person.name} ({there}, here {text})")
+            return is_equal
+        # Older values cannot come back, except by hand. Newer ones may be in
+        # files that have not been imported yet.
+        known = self._values.get(person.number, [])
+        start = list(map(_number, known)).index(_number(there)) if there else 0
+        self._values[person.number] = list(dict.fromkeys(
+            [*known[start:], text]))
+        if not is_equal:
+            person.row.set(self.column, text)
+            self._filled.count += 1
+            if there:
+                self.updated.append(f"{person.name} ({there} to {text})")
+        return True
 
 
-def _number(text: str) -> "float | str":
-    """7, 7.00 and 7,0 are one mark; EX is none."""
+def _number(text: str) -> Union[float, str]:
+    """7, 7.00 and 7,0 are one grade; EX is no number."""
     try:
         return float(text.replace(",", "."))
     except ValueError:
         return text
 
 
-def fill_absent(filled: Filled, absent: Sequence[Person], column: int,
-                missing: Optional[str], platform: str) -> None:
-    """Who handed in nothing gets what was asked for, or nothing."""
-    empty = [one for one in absent if not one.row.value(column)]
-    if missing is not None:
-        for one in empty:
-            one.row.set(column, missing)
-    if absent:
-        what = "left as they were" if missing is None else \
-            f"set to {missing} where nothing stood"
-        filled.notes.append(
-            f"{len(absent)} of {platform}'s students handed in nothing and "
-            f"were {what}: {listed([one.name for one in absent])}")
-
-
-def put(path: pathlib.Path, filled: Filled, what: str) -> List[str]:
-    path.write_bytes(filled.data)
-    return [f"note: {one}" for one in filled.notes] + [
-        f"{filled.count} marks are in {path}: {what}"]
+def _fill_absent(cells: _Cells, absent: Sequence[Person],
+                 missing: Optional[str], filled: Filled) -> None:
+    for person in absent:
+        if missing is not None and cells.is_ours(person):
+            cells.set(person, missing)
+    names = [one.name for one in absent if enrollment.is_student(one)]
+    if names:
+        what = "their cells were not changed (see --missing)" \
+            if missing is None else f"their empty cells were set to {missing}"
+        filled.notes.append(f"{len(names)} submitted nothing, and {what}: "
+                            + "; ".join(names))

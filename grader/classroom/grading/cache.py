@@ -32,14 +32,14 @@ from ..results.store import Graded
 
 _GRADES = ("Makefile", "labs", "handout", "grader/grade", "grader/conclave",
            "grader/net", "grader/rules", "grader/linear", "grader/proxy",
-           "grader/sim", "grader/confine", "grader/classroom/grading/retries.py",
-           "grader/VERSION")
-_OPTIONAL = ("solution",)  # a kit without the reference solution can grade, too
+           "grader/sim", "grader/confine", "grader/VERSION",
+           "grader/classroom/grading/retries.py")
+_OPTIONAL = ("solution",)  # a kit can grade without it
 _ENDS = (".pyc", ".swp", "~", ".md")
 
 
 def kit_digest(root: pathlib.Path) -> str:
-    """Of all that may change a grade. Trouble if a part of the kit is missing."""
+    """Of all that may change a grade. Trouble if a part is missing."""
     names: List[str] = []
     for one in (*_GRADES, *_OPTIONAL):
         path = root / one
@@ -76,6 +76,7 @@ class Options:
     jobs: int = 4                     # of one grade; changes no grade
     pages: bool = True                # timelines
     limit_minutes: int = 60           # of one grade
+    course: str = ""                  # syllabus.digest() of the course file
 
     def words(self) -> List[str]:
         """For `grader/grade-class --one`."""
@@ -115,6 +116,8 @@ class Options:
                 parts.append(f"{name} {digest[:8]}")
         if self.hidden is not None:
             parts.append(f"hidden tests {_folder_digest(self.hidden)}")
+        if self.course:
+            parts.append(f"course file {self.course[:8]}")
         return ", ".join(parts)
 
 

@@ -60,8 +60,8 @@ def claim(results: pathlib.Path, part: str = "") -> Iterator[None]:
         except BlockingIOError:
             file.seek(0)
             raise Trouble(f"process {file.read().strip() or 'unknown'} is "
-                          f"grading into {results} already: wait for it, or "
-                          "take another folder") from None
+                          f"already grading into {results}; wait for it, or "
+                          "choose another --out") from None
         file.truncate(0)
         file.write(str(os.getpid()))
         file.flush()
@@ -140,10 +140,11 @@ class Crew:
         last = said.split("\n")[-1] if said else ""
         how, _, line = last.partition(" ")
         if how not in (GRADED, KEPT, REFUSED, TROUBLE):
-            how, line = TROUBLE, (f"{job.entry.student}: the grade ended with "
-                                  f"status {status}: {last or 'silently'}")
+            how, line = TROUBLE, (f"{job.entry.student}: grading exited with "
+                                  f"status {status}: "
+                                  f"{last or 'no error message'}")
         if job.again:
-            line += " (the second time)"
+            line += " (second run)"
         return Ended(job, how, line)
 
 
@@ -152,7 +153,7 @@ def sample(entries: Sequence[Entry], results: pathlib.Path, count: int
     """Whom to grade twice: those who have points, for there most can differ;
     by content hash, so that it is always the same."""
     order = {one.student: (one.score == 0, str(one.meta["sha256"]))
-             for one in store.read_all(results)
+             for one in store.each(results)
              if one.labs and not one.meta["trouble"]}
     found = [one for one in entries if one.student in order]
     return sorted(found, key=lambda one: order[one.student])[:count]

@@ -18,6 +18,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Iterator, List, Optional
 
+from conclave.common.cpus import usable_cpus
+
 from ..common.progress import Progress
 from ..common.trouble import Trouble
 from ..intake.entries import Entry
@@ -34,14 +36,14 @@ def half_a_core() -> Iterator[str]:
     """Whatever is started meanwhile shares one core with a loop."""
     spin = [sys.executable, "-c", "while True: pass"]
     if not hasattr(os, "sched_setaffinity"):  # then on every core
-        loops = [subprocess.Popen(spin) for _ in range(os.cpu_count() or 1)]
-        told = "beside a loop on each core"
+        loops = [subprocess.Popen(spin) for _ in range(usable_cpus())]
+        told = "with a busy loop on each core"
         before = None
     else:
         before = os.sched_getaffinity(0)
         os.sched_setaffinity(0, {min(before)})
         loops = [subprocess.Popen(spin)]
-        told = "on one core, which it shares with a loop"
+        told = "on one core shared with a busy loop"
     try:
         yield told
     finally:
@@ -56,7 +58,7 @@ def compare_loads(results: pathlib.Path, options: Options, entry: Entry,
                   copies: int, grader: Optional[pathlib.Path]) -> int:
     """Grades under each load and says what differs. Trouble."""
     if not entry.paths[0].exists():
-        raise Trouble(f"there is no {entry.paths[0]}")
+        raise Trouble(f"{entry.paths[0]} does not exist")
     entry = dataclasses.replace(
         entry, paths=tuple(path.absolute() for path in entry.paths))
     words = ["--fresh"]
@@ -73,14 +75,15 @@ def compare_loads(results: pathlib.Path, options: Options, entry: Entry,
             for ended in team.run([crew.Job(dataclasses.replace(
                     entry, student=name)) for name in names]):
                 if ended.how == one.TROUBLE:
-                    raise Trouble(f"a grade came to no verdict: {ended.line}")
+                    raise Trouble(f"a run did not finish: {ended.line}")
 
-        print(f"{entry.shown}: alone, {copies} at once, and on half a core")
+        print(f"Grading {entry.shown} alone, in {copies} parallel copies, "
+              "and on half a core")
         grade([ALONE])
         names = [f"copy-{number}" for number in range(1, copies + 1)]
         grade(names)
         with half_a_core() as told:
-            print(f"now {told}", flush=True)
+            print(f"Now grading {told}", flush=True)
             grade([HALF])
     return _judge(results, [*names, HALF])
 
@@ -98,10 +101,11 @@ def _judge(results: pathlib.Path, names: List[str]) -> int:
         found = compare.differences(alone.result, other.result)
         different += bool(found)
         print(f"{name}: {other.score:g} of {other.max_score:g} points, "
-              + ("like alone" if not found else f"{len(found)} tests differ"))
+              + ("same as "
+                 "alone" if not found else f"{len(found)} tests differ"))
         for sentence in compare.shown(found):
             print(f"    {sentence}")
-    print(f"{different} of {len(names)} grades differ from the one alone "
+    print(f"{different} of {len(names)} runs differ from the run alone "
           f"({alone.score:g} points, {len(tests)} verdicts, {hashed} trace "
           "hashes)")
     return EXIT_DIFFERENT if different else EXIT_SAME

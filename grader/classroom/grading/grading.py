@@ -37,7 +37,7 @@ _PASSED_ON = ("PATH", "HOME", "LANG", "LC_ALL", "USER", "LOGNAME", "CC",
               "CFLAGS", "LDFLAGS", "FLAVOUR",
               # Where compilers and loaders look, libuv in a home among it.
               "CPATH", "LIBRARY_PATH", "LD_LIBRARY_PATH", "PKG_CONFIG_PATH",
-              "CCACHE_DIR")
+              "CCACHE_DIR", "CONCLAVE_COURSE")
 _LOCK = "grade.lock"               # see conclave/submissions/build.py
 _GRACE_S = 30.0  # for a grader that was asked to stop: it ends its nodes
 
@@ -67,8 +67,8 @@ def check_labs(wanted: Sequence[str]) -> Tuple[str, ...]:
     names = tuple(stage.partition("-")[2] for stage in stages())
     for name in wanted:
         if name not in names:
-            raise Trouble(f"there is no lab '{name}': take "
-                          f"{' or '.join(names)}")
+            raise Trouble(f"unknown lab '{name}'; use one of "
+                          f"{', '.join(names)}")
     return tuple(wanted) or names
 
 
@@ -142,8 +142,9 @@ def accept(level: str, sentence: str, options: Options) -> str:
     """A sandbox's level. Trouble if strangers' code may get out of it."""
     if level in WEAK and not options.allow_weak:
         raise Trouble(
-            f"the sandbox would be '{level}' ({sentence}), which strangers' "
-            "code may get out of; accept it with --allow-weak-sandbox")
+            f"the sandbox would be '{level}' ({sentence}), which untrusted "
+            "code can escape; install bubblewrap, or accept the risk with "
+            "--allow-weak-sandbox")
     return level
 
 
@@ -173,7 +174,8 @@ def environment(scratch: pathlib.Path) -> Dict[str, str]:
     (scratch / "tmp").mkdir(exist_ok=True)
     (scratch / "tmp").chmod(0o711)
     return {**kept, "BUILD": str(scratch / "build"), "NO_COLOR": "1",
-            "TMPDIR": str(scratch / "tmp"), "PYTHONDONTWRITEBYTECODE": "1"}
+            "TMPDIR": str(scratch / "tmp"), "PYTHONDONTWRITEBYTECODE": "1",
+            "CONCLAVE_MEMORY_CHECKS": "0"}
 
 
 def run(command: List[str], scratch: pathlib.Path, output: pathlib.Path,

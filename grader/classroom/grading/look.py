@@ -12,7 +12,7 @@ import pathlib
 import tempfile
 from typing import List, Sequence, Tuple
 
-from ..intake import written
+from ..intake import answers, download, written
 from ..intake.entries import Entry
 from ..intake.unpack import Refused, unpack
 from . import grading
@@ -30,11 +30,18 @@ def look(found: Sequence[Entry], labs: Sequence[str]
         with tempfile.TemporaryDirectory(prefix="cv-class-") as folder:
             files = pathlib.Path(folder) / "files"
             try:
+                damage = download.damage(entry)
+                if damage:
+                    raise Refused(damage)
                 notes = unpack(entry, files)
+                texts, ignored = answers.find(files, names, graded,
+                                              grading.ROOT)
                 top, more = written.gather(files, names, graded, grading.ROOT)
-                held = ", ".join(name for name in names
+                held = ", ".join(name + " (with answers)" * (name in texts)
+                                 for name in names
                                  if (top / name).is_dir())
-                lines += _told(f"{entry.student}: {held}", notes + more)
+                lines += _told(f"{entry.student}: {held}",
+                               notes + more + ignored)
             except Refused as error:
                 refused.append(entry.student)
                 lines += _told(f"{entry.student}: refused", [str(error)])

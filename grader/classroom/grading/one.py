@@ -12,7 +12,6 @@ import dataclasses
 import datetime
 import fcntl
 import json
-import os
 import pathlib
 import shutil
 import tempfile
@@ -23,9 +22,9 @@ from typing import Any, Dict, List, Optional, Sequence, Tuple
 from conclave.submissions import findings
 
 from ..common.trouble import Trouble
-from ..intake import content, written
-from ..intake.entries import Entry, printable
-from ..intake.unpack import Refused, unpack
+from ..intake import answers, content, download, written
+from ..intake.entries import Entry
+from ..intake.unpack import Refused, fingerprint, unpack
 from ..results import for_student, lost, store
 from . import cache, grading, retries
 
@@ -56,6 +55,11 @@ class Bench:
     def kind(self) -> str:
         return store.AGAIN if self.again else store.STUDENTS
 
+    def facts(self, entry: Entry) -> Dict[str, Any]:
+        """What meta.json has once this submission is graded (pending.py)."""
+        return {**entry.facts(), "request": cache.key(
+            fingerprint(entry), self.kit, self.options.told(), "")}
+
 
 @dataclass
 class Outcome:
@@ -74,12 +78,12 @@ class Outcome:
         text = (f"{self.student}: {self.meta['score']:g}/"
                 f"{self.meta['max_score']:g}")
         if self.meta.get("graded_with") and self.how != KEPT:
-            return f"{text}, for the same files as {self.meta['graded_with']}"
+            return f"{text} (same files as {self.meta['graded_with']})"
         if self.how == KEPT:
-            return f"{text}, done before"
+            return f"{text} (up to date)"
         found = len(self.meta["findings"])
         told = f", {found} finding{'s' * (found != 1)}" * bool(found)
-        told += ", needs a look" * bool(self.meta.get("look"))
+        told += ", needs review" * bool(self.meta.get("look"))
         return f"{text} in {self.meta['seconds']:.0f} s{told}"
 
 
@@ -91,12 +95,12 @@ def prepare(results: pathlib.Path, options: cache.Options,
     labs = grading.check_labs(options.labs)
     for path in (options.secret, options.published):
         if path is not None and not path.is_file():
-            raise Trouble(f"there is no file {path}")
+            raise Trouble(f"{path} does not exist")
     command = grading.grader_of(grader)
     kit = cache.kit_digest(grading.ROOT)
     if grader is not None:       # a test's own: it is the kit, and builds none
         level = grading.accept(level or "none", "by a test", options)
-        kit = _hash_of([grader])
+        kit = fingerprint(Entry("", (grader,)))
     level = level or grading.build_kit(options)
     return Bench(results.absolute(), options, grading.stages(), labs,
                  version.version(grading.ROOT), kit, command, level, **more)
@@ -152,32 +156,37 @@ class _Grade:
         self.place = bench.results / bench.kind / entry.student
         self._tries_again = False  # the grader itself had failed in tests
         self.made.mkdir()
+        self.facts = bench.facts(entry)
         self.meta: Dict[str, Any] = {
-            "student": entry.student, "submission": entry.shown,
-            "paths": [printable(path.name) for path in entry.paths],
-            "id": entry.id, "sha256": "", "key": "",
+            **self.facts, "sha256": "", "key": "",
             "kit": bench.version, "grader": bench.kit[:10],
             "options": bench.options.told(), "sandbox": bench.sandbox,
             "handed_in": _newest(entry.paths), "stages": [],
             "score": 0, "max_score": 0, "seconds": 0.0, "cpu_seconds": 0.0,
             "finished": False, "refused": "", "trouble": "", "findings": [],
-            "notes": [], "top": "", "late": entry.late, "when": entry.when,
-            "partners": list(entry.partners), "look": [], "tried_twice": []}
+            "notes": [], "top": "", "look": [], "tried_twice": []}
 
     def run(self) -> Outcome:
         files = self.made / store.SUBMISSION
         top: Optional[pathlib.Path] = None
+        self.meta["trouble"] = download.damage(self.entry)
+        if self.meta["trouble"]:
+            return Outcome(self.entry.student, TROUBLE, self.meta)
         try:
             self.meta["findings"] = unpack(self.entry, files)
+            notes = self._keep_answers(files)
             top, self.meta["notes"] = written.gather(
                 files, self.bench.stages, self.bench.labs, grading.ROOT)
+            self.meta["notes"] += notes
             self.meta["top"] = top.relative_to(files).as_posix()
         except Refused as error:
             self.meta["refused"] = str(error)
         self._seal(content.content_hash(files) if top is not None
-                   else _hash_of(self.entry.paths))
+                   else fingerprint(self.entry))
         kept = None if self.bench.fresh else self._done_before()
         if kept is not None:
+            kept.update(self.facts)  # the same files may have a new partner
+            store.write_json(self.place / store.META, kept)
             return Outcome(self.entry.student, KEPT, kept)
         how = REFUSED
         if top is not None:
@@ -191,11 +200,19 @@ class _Grade:
             self._settle()
         return Outcome(self.entry.student, how, self.meta)
 
+    def _keep_answers(self, files: pathlib.Path) -> List[str]:
+        """Saves the written answers, even if the code is refused; notes."""
+        found, notes = answers.find(files, self.bench.stages, self.bench.labs,
+                                    grading.ROOT)
+        for stage, text in found.items():
+            (self.made / store.ANSWERS).mkdir(exist_ok=True)
+            (self.made / store.ANSWERS / f"{stage}.md").write_bytes(text)
+        return notes
+
     def _seal(self, sha256: str) -> None:
         self.meta["sha256"] = sha256
         self.meta["key"] = cache.key(sha256, self.bench.kit,
-                                   self.meta["options"],
-                                   self.bench.sandbox)
+                                     self.meta["options"], self.bench.sandbox)
 
     def _done_before(self) -> Optional[Dict[str, Any]]:
         """What is in place, if it is this very grade."""
@@ -272,8 +289,8 @@ class _Grade:
         result = store.read_json(self.made / store.RESULT)
         if not isinstance(result, dict) or "score" not in result:
             self.meta["trouble"] = (
-                f"the grader came to no results (status {ended.status}): "
-                f"{ended.said or 'it said nothing'}")
+                f"the grader produced no results (status {ended.status}): "
+                f"{ended.said or 'no error message'}")
             return TROUBLE
         self.meta.update(score=result["score"], max_score=result["max_score"],
                          finished=bool(result.get("finished")))
@@ -283,9 +300,9 @@ class _Grade:
                                         self.bench.sandbox)
         if ended.out_of_time:
             self.meta["trouble"] = (
-                f"the grade was stopped after "
-                f"{self.bench.options.limit_minutes} minutes: raise "
-                "--limit-minutes, or look what it does there")
+                "grading was stopped after "
+                f"{self.bench.options.limit_minutes} minutes; read "
+                "result.txt, or raise --limit-minutes")
         elif ended.status == grading.GRADER_FAILED and self._tries_again:
             self.meta["look"] = retries.to_look_at(result)
             self.meta["tried_twice"] = retries.tried_twice(result)
@@ -316,7 +333,8 @@ class _Grade:
             datetime.timezone.utc).isoformat(timespec="seconds")
         if not self.bench.again:
             for_student.write(self.made,
-                              store.read_json(self.made / store.RESULT))
+                              store.read_json(self.made / store.RESULT),
+                              self.meta["refused"])
         store.write_json(self.made / store.META, self.meta)
         earlier = None
         there = store.read(self.place)
@@ -325,7 +343,7 @@ class _Grade:
         store.settle(self.made, self.place, earlier)
         if self.meta.get("work") and not self.bench.again:
             cache.remember(self.bench.results, self.meta["work"],
-                          self.entry.student)
+                           self.entry.student)
 
 
 def _name_of(told: Any, otherwise: str) -> str:
@@ -344,20 +362,3 @@ def _newest(paths: Sequence[pathlib.Path]) -> str:
                             if one.is_file() and not one.is_symlink()])
     return datetime.datetime.fromtimestamp(
         newest, datetime.timezone.utc).isoformat(timespec="seconds")
-
-
-def _hash_of(paths: Sequence[pathlib.Path]) -> str:
-    """Of a submission that could not be unpacked: its bytes as they are."""
-    import hashlib
-    digest = hashlib.sha256()
-    for path in paths:
-        if path.is_file():
-            with open(path, "rb") as file:
-                for chunk in iter(lambda: file.read(1 << 20), b""):
-                    digest.update(chunk)
-        else:
-            for one in sorted(path.rglob("*")):
-                digest.update(os.fsencode(one.relative_to(path)) + b"\0")
-                if one.is_file() and not one.is_symlink():
-                    digest.update(str(one.stat().st_size).encode())
-    return digest.hexdigest()

@@ -1,19 +1,14 @@
-"""The second try of tests in which the grader itself failed.
+"""Runs single tests again: after a grader failure, or on request (--rerun).
 
-    result = settle(result, lambda labs, names: another grade of these, or None)
+    result = settle(result, again)
 
-A student's own grade says that such a test costs nothing. In a grade that
-counts, a submission must gain nothing by it, for it may be what made the grader
-fail: the test is run once more. If the grader fails again, the test keeps its
-place in max_score, gives no points, is marked "provisional", and somebody has
-to look at it.
+Locally, a test in which the grader itself failed costs nothing. In official
+grading the submission may have caused the failure, so it must gain nothing:
+the test runs once more. If the grader fails again, the test counts in
+max_score, gives no points, and is "provisional" until someone reviews it.
 
-One test run again for one student; all else of the result stays.
-
-    grader/grade-class --report RESULTS --rerun STUDENT TEST [--secret FILE]
-
-What is graded are the files that were graded before. What the test said then and
-now stands in grade.txt, and in meta.json for as long as this result lives.
+rerun() grades one test on the files that were graded before, and keeps the
+rest of the result. meta.json and grade.txt record both verdicts.
 """
 
 from __future__ import annotations
@@ -21,8 +16,10 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import pathlib
+import re
 import tempfile
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import (Any, Callable, Dict, List, Mapping, Optional, Sequence,
+                    Tuple)
 
 from adapters.shown import NOT_RUN, OURS
 
@@ -34,6 +31,7 @@ from .cache import Options
 Result = Mapping[str, Any]
 Tests = List[Dict[str, Any]]
 Again = Callable[[Sequence[str], Sequence[str]], Optional[Result]]
+_SEEDS = re.compile(r"(?:secret|published seeds|from seed) \w+")
 Key = Tuple[str, str]  # a test's name and stack
 
 
@@ -62,7 +60,7 @@ def is_needed(result: Result) -> bool:
 def count_unrun(result: Result) -> Result:
     """The result of a grade that was stopped for being slow: what was not run
     keeps its place in max_score, too."""
-    labs = [{**lab, "tests": [
+    labs: List[Dict[str, Any]] = [{**lab, "tests": [
         {**test, "provisional": True} if test["status"] == NOT_RUN else test
         for test in lab["tests"]]} for lab in result["labs"]]
     labs = [{**lab, "max_score": _points(lab["tests"])[1]} for lab in labs]
@@ -72,9 +70,9 @@ def count_unrun(result: Result) -> Result:
 
 def to_look_at(result: Result) -> List[str]:
     """A sentence for the instructor on each test that is provisional."""
-    return [f"{test['name']} needs a look: the grader itself failed in it "
+    return [f"{test['name']} needs review: the grader itself failed in it "
             f"twice ({test['observed']}), so its {test['max_score']} points "
-            "are not given; overrides.json decides"
+            "are withheld; decide it in overrides.json"
             for lab in result.get("labs", ()) for test in lab["tests"]
             if test.get("provisional") and _is_ours(test)]
 
@@ -146,11 +144,17 @@ def rerun(results: pathlib.Path, options: Options, student: str, test: str,
     """Runs it, and says how it went. Trouble."""
     one = store.read(results / store.STUDENTS / student)
     if one is None or not one.labs:
-        raise Trouble(f"{results} holds no grade of {student}")
+        raise Trouble(f"{results} has no test results for {student}")
     lab = next((str(lab["name"]) for lab in one.labs for found in lab["tests"]
                 if found["name"] == test), None)
     if lab is None:
-        raise Trouble(f"{student} was not graded on a test {test}")
+        raise Trouble(f"{student} has no result for a test named {test}")
+    before, now = (_SEEDS.findall(text) for text in (
+        str(one.meta.get("options", "")), options.told()))
+    if before != now:
+        raise Trouble(f"{student} was graded with other seeds "
+                      f"({', '.join(before) or 'the public ones'}); give "
+                      "--rerun the same --secret or --seed")
     options = dataclasses.replace(options, labs=(lab,), only=(test,))
     if grader is None:
         options = dataclasses.replace(options,
@@ -161,7 +165,7 @@ def rerun(results: pathlib.Path, options: Options, student: str, test: str,
             for found in (*part["tests"], *part.get("other_tests", ()))
             if found["name"] == test and found["status"] != "not_run"}
     if not runs:
-        raise Trouble(f"{test} came to no verdict: nothing was changed")
+        raise Trouble(f"{test} produced no verdict, so nothing was changed")
     told = _put(one, runs)
     store.write_json(one.folder / store.RESULT, one.result)
     store.write_json(one.folder / store.META, one.meta)
@@ -179,7 +183,8 @@ def _grade(one: store.Graded, options: Options, grader: Optional[pathlib.Path]
         grading.run([*grading.grader_of(grader), *grading.words(options),
                      "--submission", str(top), "--json",
                      str(scratch / store.RESULT)],
-                    scratch, scratch / store.TEXT, 60.0 * options.limit_minutes)
+                    scratch, scratch / store.TEXT,
+                    60.0 * options.limit_minutes)
         found: Optional[Result] = store.read_json(scratch / store.RESULT)
         return found
 
@@ -196,8 +201,8 @@ def _put(one: store.Graded, runs: Mapping[Any, Result]) -> str:
                 lab[kind][at] = new
                 if kind == "tests":
                     lab["score"] += new["score"] - old["score"]
-                    told.append(f"{old['name']} was run again: {new['status']} "
-                                f"({new['score']:g} points), before "
+                    told.append(f"{old['name']} was rerun: {new['status']} "
+                                f"({new['score']:g} points), previously "
                                 f"{old['status']} ({old['score']:g})")
     one.result["score"] = sum(lab["score"] for lab in one.result["labs"])
     one.meta["score"] = one.result["score"]

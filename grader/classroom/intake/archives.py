@@ -11,6 +11,7 @@ gauged: a header may ask for gigabytes, and a stream of zeros never ends.
 from __future__ import annotations
 
 import bz2
+import errno
 import gzip
 import lzma
 import os
@@ -20,7 +21,6 @@ import resource
 import stat
 import tarfile
 import zipfile
-import zlib
 from contextlib import contextmanager
 from typing import IO, Callable, Iterator, Optional, Tuple
 
@@ -42,15 +42,17 @@ _DOCUMENT = re.compile(r".*\.(docx|odt|pptx|odp|xlsx|ods|pages|key|numbers|jar|"
                        r"epub|apk|whl)\Z", re.IGNORECASE | re.DOTALL)
 _OTHER_C = re.compile(r".*\.(cpp|cc|cxx|c\+\+|hpp)\Z",
                       re.IGNORECASE | re.DOTALL)
-_BROKEN = (tarfile.TarError, zipfile.BadZipFile, zlib.error, EOFError,
-           lzma.LZMAError, OSError, NotImplementedError, RuntimeError,
-           ValueError, OverflowError, MemoryError)
+_OUR_DISK = (errno.ENOSPC, errno.EDQUOT)  # not the student's fault
 Gauge = Callable[[int], None]  # is told of all bytes that are read
 Member = Tuple[str, Optional[IO[bytes]]]
 
 
 class Broken(Trouble):
     """One sentence on an archive that cannot be unpacked."""
+
+    def __init__(self, sentence: str, cause: str = ""):
+        super().__init__(sentence)
+        self.cause = cause
 
 
 def opened(path: pathlib.Path) -> IO[bytes]:
@@ -62,7 +64,7 @@ def opened(path: pathlib.Path) -> IO[bytes]:
                      f"{error.strerror}") from None
     if not stat.S_ISREG(os.fstat(handle).st_mode):
         os.close(handle)
-        raise Broken(f"{ascii(path.name)} is no regular file any more")
+        raise Broken(f"{ascii(path.name)} is no longer a regular file")
     return os.fdopen(handle, "rb")
 
 
@@ -84,11 +86,12 @@ def what_else(head: bytes, name: str) -> str:
     if _DOCUMENT.match(name):
         return "a document"
     if name.lower().endswith((".html", ".txt", ".md")):
-        return "a text"
+        return "a text file"
     if _OTHER_C.match(name):
-        return "C++ by its name; the labs are in C, whose files end in .c"
+        return ("a C++ file; the labs are in C, and file names must end in "
+                ".c")
     return next((words for mark, words in _CLOSED if head.startswith(mark)),
-                "neither C nor an archive that is read here")
+                "neither a C file nor a supported archive")
 
 
 def members(file: IO[bytes], gauge: Gauge) -> Iterator[Member]:
@@ -96,8 +99,8 @@ def members(file: IO[bytes], gauge: Gauge) -> Iterator[Member]:
     zipped = zipfile.is_zipfile(file)
     file.seek(0)
     if not zipped and file.read(len(_ZIP[0])) == _ZIP[0]:
-        raise zipfile.BadZipFile("its end is missing, as when an upload was "
-                                 "cut off")
+        raise zipfile.BadZipFile("the end is missing; the upload may have "
+                                 "been cut off")
     file.seek(0)
     return _of_zip(file) if zipped else _of_tar(file, gauge)
 
@@ -108,11 +111,15 @@ def reading(name: str) -> Iterator[None]:
     try:
         with _little_memory():
             yield
-    except _BROKEN as error:
-        said = str(error).split("\n")[0] or type(error).__name__
-        raise Broken(f"{name} cannot be unpacked ({said[:120]}): pack it "
-                     "again, as a tar.gz or a zip, and open that once before "
-                     "you hand it in") from None
+    except Trouble:
+        raise
+    except Exception as error:  # every decompressor has its own exceptions
+        if isinstance(error, OSError) and error.errno in _OUR_DISK:
+            raise
+        cause = (str(error).split("\n")[0] or type(error).__name__)[:120]
+        raise Broken(f"{name} cannot be unpacked ({cause}); pack it again as "
+                     "a tar.gz or zip file, and check that it opens before "
+                     "you submit it", cause) from None
 
 
 @contextmanager
@@ -178,6 +185,6 @@ def _of_zip(file: IO[bytes]) -> Iterator[Member]:
                 yield member.filename, None
                 continue
             if member.flag_bits & _ENCRYPTED:
-                raise NotImplementedError("it asks for a password")
+                raise NotImplementedError("it is password-protected")
             with archive.open(member) as source:
                 yield member.filename, source

@@ -17,7 +17,7 @@ import shutil
 from typing import Callable, Dict, List, Optional, Sequence, Tuple
 
 from conclave.submissions.stage_files import (bare, is_source, newest_first,
-                                               show)
+                                              show)
 
 from . import archives, lab_of_file
 from .entries import printable
@@ -26,7 +26,7 @@ from .unpack import Refused
 from .versions import choose, shown
 
 MAX_LISTED = 5      # of files that are left out
-AS_HANDED_OUT = "is as it was handed out: nothing in it is the student's own"
+AS_HANDED_OUT = "is unchanged from the starter code"
 Chosen = Dict[str, List[Piece]]  # stage -> its files
 
 
@@ -36,20 +36,22 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
     kits = Kit(kit, stages)
     found = lab_of_file.find(folder, kits)
     if not found.pieces and not found.loose:
-        raise Refused(f"it holds no C file{_what_else(folder)}: hand in the "
-                      f"labs' folders, such as {stages[0]}/, in a tar.gz or a "
-                      "zip (`make submission` makes one)")
+        raise Refused(f"the submission has no C file{_what_else(folder)}; "
+                      f"submit the lab directories, such as {stages[0]}/, in "
+                      "a tar.gz or zip file (`make submission` creates one)")
     asked = [one for one in stages if one.partition("-")[2] in labs]
     lab_of_file.tell(found)
     _claim(found, asked, folder)
     held = [one for one in stages
             if any(piece.stage == one for piece in found.pieces)]
     if not held:
-        raise Refused(f"it holds C files, but none in a folder such as "
-                      f"{stages[0]}/: hand in the labs' folders")
+        raise Refused("the submission has C files, but none in a lab "
+                      f"directory such as {stages[0]}/; submit the lab "
+                      "directories")
     if asked and not set(asked) & set(held):  # none asked for: all
-        raise Refused(f"it holds {' and '.join(held)}, and nothing of what is "
-                      f"graded: hand in {' and '.join(asked)}")
+        raise Refused(f"the submission has {' and '.join(held)}, but not the "
+                      "lab that is being graded; submit "
+                      f"{' and '.join(asked)}")
     chosen, notes = _choose(found, held, asked, kits, folder)
     notes += _untouched(chosen, asked, kits)
     told = _left_out(found, chosen, kits, folder)
@@ -65,8 +67,8 @@ def _claim(found: Found, asked: Sequence[str], folder: pathlib.Path) -> None:
     places = sorted({one.folder for one in found.loose})
     if len(places) > 1:
         names = " and in ".join(shown(one, folder) for one in places[:3])
-        raise Refused(f"it holds C files in {names}: put them into one folder, "
-                      f"{asked[0]}/")
+        raise Refused(f"the submission has C files in {names}; put them in "
+                      f"one directory, {asked[0]}/")
     found.pieces += [Piece(one.path, asked[0], one.name, one.code)
                      for one in found.loose]
     found.loose.clear()
@@ -87,7 +89,7 @@ def _choose(found: Found, held: Sequence[str], asked: Sequence[str], kits: Kit,
         except Refused as error:
             if kits.stages.index(stage) <= last:
                 raise
-            notes.append(f"{stage}/ was left out: {error}")
+            notes.append(f"{stage}/ was ignored: {error}")
     return chosen, notes
 
 
@@ -100,12 +102,12 @@ def _what_else(folder: pathlib.Path) -> str:
     """What there is instead of C files: ", but work.rar, a RAR archive"."""
     files = sorted(path for path in folder.rglob("*") if path.is_file())
     if not files:
-        return ", nor any other"
+        return ", or any other file"
     with archives.opened(files[0]) as file:
         kind = archives.what_else(file.read(archives.HEAD_BYTES),
                                   files[0].name)
     more = f" and {len(files) - 1} more" * (len(files) > 1)
-    return f", but {printable(files[0].name)} ({kind}){more}"
+    return f", only {printable(files[0].name)} ({kind}){more}"
 
 
 def _untouched(chosen: Chosen, asked: Sequence[str], kits: Kit) -> List[str]:
@@ -128,25 +130,26 @@ def _left_out(found: Found, chosen: Chosen, kits: Kit, folder: pathlib.Path
         whose = {mine.name: mine for mine in chosen[one.stage]}[one.name]
         if whose.folder != one.folder:
             notes.setdefault(
-                f"{shown(one.folder, folder)} was left out: "
-                f"{shown(whose.folder, folder)} was taken for {one.stage}"
+                f"{shown(one.folder, folder)} was ignored: "
+                f"{shown(whose.folder, folder)} was used for {one.stage}"
                 if not {piece.folder for piece in chosen[one.stage]}
-                & {one.folder} else f"{_listed([one], folder)} was left out: "
-                f"{_listed([whose], folder)} was taken")
+                & {one.folder} else f"{_listed([one], folder)} was ignored: "
+                                    f"{_listed([whose], folder)} was used")
     places = [place for place in map(_place, chosen.values())
               if place is not None and place != folder]
     for one in found.loose:
         if one.path not in taken and one.code not in kits.given | codes and \
                 not any(place in one.path.parents for place in places):
-            notes.setdefault(f"{_listed([one], folder)} was left out: it is in "
-                             "no lab's folder")
+            notes.setdefault(f"{_listed([one], folder)} was ignored: it is "
+                             "not in a lab directory")
     for name in _edited(found, kits):
-        notes.setdefault(f"{printable(name.relative_to(folder).as_posix())} was "
-                         "replaced by the kit's own")
+        notes.setdefault(f"{printable(name.relative_to(folder).as_posix())} "
+                         "was replaced by the kit's version")
     told = sorted(notes)
     more = len(told) - MAX_LISTED
     return told if more <= 0 else \
-        [*told[:MAX_LISTED], f"and {more} more files beside the labs' folders"]
+        [*told[:MAX_LISTED], f"and {more} more files outside the lab "
+                             "directories"]
 
 
 def _edited(found: Found, kits: Kit) -> List[pathlib.Path]:
@@ -189,11 +192,11 @@ def _put_together(chosen: Chosen, folder: pathlib.Path
                 shutil.copy2(one.path, top / stage)
             where = sorted({shown(one.folder, folder) for one in mine})
             if len(where) > 1:
-                notes.append(f"{stage}/ was put together from "
+                notes.append(f"{stage}/ was assembled from "
                              f"{' and '.join(where[:MAX_LISTED])}")
         else:
             if place.name != stage:
-                notes.append(f"{shown(place, folder)} was taken for {stage}/")
+                notes.append(f"{shown(place, folder)} was used as {stage}/")
             os.replace(place, top / stage)
     return top, notes
 
@@ -207,7 +210,7 @@ def _name_plainly(chosen: Chosen, top: pathlib.Path) -> List[str]:
             new = top / stage / one.name
             if one.path.name != one.name and not new.exists():
                 os.replace(new.with_name(one.path.name), new)
-                notes.append(f"{stage}/{show(one.path.name)} was taken as "
+                notes.append(f"{stage}/{show(one.path.name)} was renamed to "
                              f"{one.name}")
     return notes[:MAX_LISTED]
 

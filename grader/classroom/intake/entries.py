@@ -11,18 +11,14 @@ graded is for unpack.py to say, in a sentence that the student reads.
 
 from __future__ import annotations
 
-import os
 import pathlib
 import re
-import shutil
-import time
 import unicodedata
-import zipfile
 from dataclasses import dataclass, replace
-from typing import Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..common.trouble import Trouble
-from .platforms import METADATA, ROSTER, Said, said_by_name
+from .platforms import METADATA, ROSTER, Said, numbered_by, said_by_name
 
 ENDS = (".tar.gz", ".tar.xz", ".tar.bz2", ".tgz", ".txz", ".tbz2", ".tbz",
         ".tar", ".zip")
@@ -30,6 +26,8 @@ MAX_NAME = 80
 # Of people who grade, and of their systems: these are nobody's hand-in.
 _NOT_OURS = re.compile(r"\..*|Thumbs\.db|desktop\.ini|__MACOSX|"
                        r".*\.(csv|yml|yaml|json|txt|md|log|ini)", re.DOTALL)
+_STREAM = re.compile(r"[:\uf03a]Zone\.Identifier(:\$DATA)?\Z", re.IGNORECASE)
+_NOT_PORTABLE = re.compile(r'[\x00-\x1f\x7f":<>|*?]')
 
 
 @dataclass(frozen=True)
@@ -42,11 +40,25 @@ class Entry:
     late: bool = False               # the platform marks it as late
     when: str = ""                   # handed in at, if the platform says so
     partners: Tuple[str, ...] = ()   # who share it, named like student
+    people: Tuple[Said, ...] = ()    # the student and partners, as named there
 
     @property
     def shown(self) -> str:
         """What was handed in, for people."""
         return ", ".join(printable(path.name) for path in self.paths)
+
+    def facts(self) -> Dict[str, Any]:
+        """What meta.json records of the submission apart from its content."""
+        own, *others = self.people or (Said(""),)
+        return {
+            "student": self.student, "submission": self.shown,
+            "paths": [printable(path.name) for path in self.paths],
+            "id": self.id, "name": own.name, "ids": list(own.ids),
+            "platform": numbered_by(self.shown) * bool(self.people),
+            "late": self.late, "when": self.when,
+            "partners": list(self.partners), "partner_ids": {
+                plain(one.student): {"name": one.name, "id": one.id,
+                                     "ids": list(one.ids)} for one in others}}
 
 
 def entry_of(*paths: pathlib.Path) -> Entry:
@@ -55,10 +67,12 @@ def entry_of(*paths: pathlib.Path) -> Entry:
     first = said[0]
     name = first.student if first is not None else _stem(paths[0])
     told = [one for one in said if one is not None]
+    others = first.partners if first else ()
     return Entry(plain(name), tuple(paths), first.id if first else "",
                  late=any(one.late for one in told),
                  when=max((one.when for one in told), default=""),
-                 partners=tuple(map(plain, first.partners)) if first else ())
+                 partners=tuple(plain(one.student) for one in others),
+                 people=(first, *others) if first else ())
 
 
 def with_others(path: pathlib.Path) -> Entry:
@@ -99,49 +113,43 @@ def _stem(path: pathlib.Path) -> str:
     return path.stem
 
 
-def opened(folder: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
-    """The folder of submissions, where a platform's download is one zip file
-    or has a folder of its own around them. Trouble."""
-    if folder.is_file():
-        if not zipfile.is_zipfile(folder):
-            raise Trouble(f"{folder} is neither a folder nor a zip file: name "
-                          "the download of a platform, or a folder with what "
-                          "each student handed in")
-        shutil.rmtree(into, ignore_errors=True)
-        with zipfile.ZipFile(folder) as archive:
-            for member in archive.infolist():
-                path = archive.extract(member, into)
-                when = time.mktime((*member.date_time, 0, 0, -1))
-                os.utime(path, (when, when))
-        folder = into
-    if not folder.is_dir():
-        raise Trouble(f"there is no folder {folder}: name the one that holds "
-                      "a folder or an archive of each student")
-    inside = [one for one in folder.iterdir() if not _NOT_OURS.match(one.name)]
-    if len(inside) == 1 and (inside[0] / METADATA).is_file():
-        return inside[0]
-    return folder
+def is_clutter(name: str) -> bool:
+    """Whether a file next to the submissions is no submission."""
+    return bool(_NOT_OURS.match(name)) or is_stream(name)
+
+
+def is_stream(name: str) -> bool:
+    """Whether WSL made this file from a Windows download's metadata."""
+    return bool(_STREAM.search(name))
+
+
+def portable(name: str) -> str:
+    """A file name that Windows and GitHub's artifact upload accept."""
+    return _NOT_PORTABLE.sub("_", name)
 
 
 def find(folder: pathlib.Path) -> Tuple[List[Entry], List[str]]:
     """All entries in order, and a sentence for each thing that is none."""
     if not folder.is_dir():
-        raise Trouble(f"there is no folder {folder}: name the one that holds "
-                      "a folder or an archive of each student")
+        raise Trouble(f"{folder} does not exist; name a directory with one "
+                      "directory or archive per student")
     groups: Dict[str, List[pathlib.Path]] = {}
     refused: List[str] = []
     for path in sorted(folder.iterdir(), key=lambda one: one.name):
+        if is_stream(path.name):
+            continue
         shown = printable(path.name)
         said = said_by_name(path)
         if said is None and _NOT_OURS.match(path.name):
             if not path.name.startswith(".") and \
                     path.name not in (METADATA, ROSTER):
-                refused.append(f"{shown} was left out: it is no submission")
+                refused.append(f"{shown} was ignored: it is not a submission")
         elif path.is_symlink():
-            refused.append(f"{shown} is a link and was left out: put what it "
-                           "points to there")
+            refused.append(f"{shown} was ignored: it is a symbolic link; "
+                           "replace it with the file or directory itself")
         elif not (path.is_dir() or path.is_file()):
-            refused.append(f"{shown} is neither a folder nor a file")
+            refused.append(f"{shown} was ignored: it is not a file or "
+                           "directory")
         else:
             groups.setdefault(_whose(path, said), []).append(path)
     taken: Set[str] = set()
@@ -165,8 +173,8 @@ def _latest(paths: Sequence[pathlib.Path], refused: List[str]
     last = max(whens.values())
     for path in paths:
         if whens[path] != last:
-            refused.append(f"{printable(path.name)} was left out: the same "
-                           "student handed in again later")
+            refused.append(f"{printable(path.name)} was ignored: the student "
+                           "submitted again later")
     found = [path for path in paths if whens[path] == last]
     return [path for path in found if not _is_receipt(path)] or found
 

@@ -142,10 +142,15 @@ def _folders(folder: pathlib.Path, kits: Kit, found: Found
             yield here, names
 
 
+def is_backup(parts: Sequence[str]) -> bool:
+    """Whether a path leads through a backup or a hidden directory."""
+    return any(map(_BACKUP.fullmatch, parts))
+
+
 def _tell(found: Found, pieces: List[Piece], parts: Sequence[str], kits: Kit
           ) -> None:
     """Which stage a folder's files are of."""
-    spare = any(map(_BACKUP.fullmatch, parts))
+    spare = is_backup(parts)
     at = next((at for at in range(len(parts) - 1, -1, -1)
                if kits.meant(parts[at])), None)
     if at is not None:
@@ -205,7 +210,8 @@ class _Words(NamedTuple):
 
 @functools.lru_cache(maxsize=4096)
 def _words(piece: Piece) -> _Words:
-    text = _COMMENTS.sub(" ", piece.path.read_bytes().decode("utf-8", "replace"))
+    text = _COMMENTS.sub(" ",
+                         piece.path.read_bytes().decode("utf-8", "replace"))
     return _Words(*(frozenset(one.findall(text))
                     for one in (_DEFINED, _INCLUDED, _CALLED)))
 

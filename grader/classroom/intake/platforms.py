@@ -18,10 +18,13 @@ import functools
 import os
 import pathlib
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from datetime import timezone
 from typing import Dict, List, Optional, Tuple
 
+from ..common import times
 from ..common.sheet import Sheet
+from ..common.trouble import Trouble
 
 METADATA = "submission_metadata.yml"  # Gradescope's
 ROSTER = "classroom_roster.csv"       # GitHub Classroom's
@@ -46,7 +49,9 @@ class Said:
     file: str = ""         # what the student had called it
     late: bool = False     # it is marked as late
     when: str = ""         # handed in at: ISO, as far as it is known
-    partners: Tuple[str, ...] = ()  # who handed it in as well
+    partners: Tuple["Said", ...] = ()  # who handed it in as well
+    name: str = ""         # the real name, if the platform gives it
+    ids: Tuple[str, ...] = ()  # other ids, such as an email address
 
 
 def said_by_name(path: pathlib.Path) -> Optional[Said]:
@@ -58,19 +63,6 @@ def said_by_name(path: pathlib.Path) -> Optional[Said]:
     return None
 
 
-def lasting(student: str, handed_in: str) -> str:
-    """A student's name without what is of one assignment alone: Moodle numbers
-    people anew for each. handed_in: what the download called it."""
-    found = _MOODLE.match(handed_in)
-    return student.partition(f"-{found['id']}")[0] if found and found["id"] \
-        else student
-
-
-def is_moodles(handed_in: str) -> bool:
-    """Whether something of that name came from Moodle."""
-    return _MOODLE.match(handed_in) is not None
-
-
 def canvas_file(name: str) -> str:
     """What a file from Canvas was called by its student; "" if it is none, or a
     text that was typed there."""
@@ -78,9 +70,11 @@ def canvas_file(name: str) -> str:
     return (found["file"] or "") if found else ""
 
 
-def numbers_itself(handed_in: str) -> bool:
-    """Whether the student's id is a number that means nothing elsewhere."""
-    return is_moodles(handed_in) or _CANVAS.fullmatch(handed_in) is not None
+def numbered_by(handed_in: str) -> str:
+    """"moodle" or "canvas", if a submission of that name has a number that
+    means nothing outside that platform."""
+    return "moodle" if _MOODLE.match(handed_in) else \
+        "canvas" if _CANVAS.fullmatch(handed_in.split(", ")[0]) else ""
 
 
 def _canvas(path: pathlib.Path) -> Optional[Said]:
@@ -100,7 +94,7 @@ def _moodle(path: pathlib.Path) -> Optional[Said]:
         return None
     number = found["id"] or ""
     name = f"{found['name']}-{number}" if number else found["name"]
-    return Said(name, number, found["file"] or "")
+    return Said(name, number, found["file"] or "", name=found["name"])
 
 
 def _blackboard(path: pathlib.Path) -> Optional[Said]:
@@ -138,7 +132,7 @@ def _metadata(path: pathlib.Path) -> Dict[str, Said]:
     if not path.is_file():
         return {}
     people: Dict[str, List[Dict[str, str]]] = {}
-    times: Dict[str, str] = {}
+    whens: Dict[str, str] = {}
     folder, inside = "", ""
     for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
         found = _YAML.fullmatch(line.rstrip())
@@ -151,36 +145,32 @@ def _metadata(path: pathlib.Path) -> Dict[str, Said]:
         elif depth == 2 and not found["item"]:
             inside = key
             if key == "created_at":
-                times[folder] = _iso(value)
+                whens[folder] = _iso(value, path) if value else ""
         elif inside == "submitters":
             if found["item"]:
                 people.setdefault(folder, []).append({})
             if people.get(folder):
                 people[folder][-1][key] = value
-    return {folder: _submitted(found, times.get(folder, ""))
+    return {folder: _submitted(found, whens.get(folder, ""))
             for folder, found in people.items()}
 
 
 def _submitted(people: List[Dict[str, str]], when: str) -> Said:
-    names = []
+    found = []
     for one in people:
-        number = one.get("sid") or one.get("email") or ""
-        names.append(("-".join(filter(None, (one.get("name"), number))),
-                      number))
-    return Said(names[0][0], names[0][1], when=when,
-                partners=tuple(name for name, _ in names[1:]))
+        name, email = one.get("name", ""), one.get("email", "")
+        number = one.get("sid") or email
+        found.append(Said("-".join(filter(None, (name, number))), number,
+                          when=when, name=name, ids=(email,) * bool(email)))
+    return replace(found[0], partners=tuple(found[1:]))
 
 
-def _iso(text: str) -> str:
-    """"2026-10-01 21:59:12.123456789 Z", as Python reads it."""
-    found = re.match(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d+)? ?"
-                     r"(Z|UTC|[+-]\d\d:?\d\d)?", text)
-    if found is None:
-        return ""
-    zone = found[3] or "Z"
-    if zone in ("Z", "UTC"):
-        zone = "+00:00"
-    return f"{found[1]}T{found[2]}{zone[:3]}:{zone[-2:]}"
+def _iso(text: str, path: pathlib.Path) -> str:
+    """"2026-10-01 21:59:12.123456789 Z" as ISO. Trouble."""
+    try:
+        return times.earliest(times.read(text), timezone.utc).isoformat()
+    except times.BadTime as error:
+        raise Trouble(f"{path}: {error}") from None
 
 
 # ---- GitHub Classroom -------------------------------------------------------

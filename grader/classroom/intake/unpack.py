@@ -8,6 +8,7 @@ file. Nothing is ever written through a link, for none is ever made.
 
 from __future__ import annotations
 
+import hashlib
 import os
 import pathlib
 import re
@@ -20,7 +21,7 @@ from conclave.submissions.stage_files import decoded, is_source
 from ..common.trouble import Trouble
 from . import archives
 from .archives import LINK, Broken
-from .entries import ENDS, Entry, own_name
+from .entries import ENDS, Entry, is_stream, own_name, portable
 
 MAX_ARCHIVE_BYTES = 64 << 20   # as it was handed in
 MAX_BYTES = 64 << 20           # of all files kept
@@ -35,7 +36,6 @@ MAX_TOLD = 20                  # findings of one submission
 # Of no use here, and at times huge. Nobody is told of these.
 _DROPPED = (".git", ".svn", ".hg", "build", "node_modules", "__MACOSX",
             "__pycache__", ".vscode", ".idea", ".cache")
-_ODD = re.compile(r"[\x00-\x1f\x7f]")
 _ROOT = re.compile(r"\A([A-Za-z]:)?[\\/]+")
 
 
@@ -60,29 +60,33 @@ class _Into:
         """Counts everything, so that an archive of empty names ends too."""
         self._members += 1
         if self._members > MAX_MEMBERS:
-            raise Refused(f"it holds more than {MAX_MEMBERS} entries: hand in "
-                          "the labs' folders alone")
+            raise Refused(f"the submission has more than {MAX_MEMBERS} "
+                          "entries; submit only the lab directories")
 
     def gauge(self, count: int) -> None:
         """Counts what is decompressed."""
         self._read += count
         if self._read > MAX_READ_BYTES:
-            raise Refused("it unpacks to more than "
-                          f"{MAX_READ_BYTES >> 30} GiB")
+            raise Refused("the submission unpacks to more than "
+                          f"{MAX_READ_BYTES >> 30} GiB; submit only source "
+                          "files")
 
     def place(self, name: str) -> List[str]:
         """The parts of a file's path; [] if it is left out, and told so. Names
         from the root lose what is before it, as tar does it."""
-        name = _ROOT.sub("", _ODD.sub("?", decoded(name)))
+        if is_stream(name):
+            return []
+        name = portable(_ROOT.sub("", decoded(name)))
         parts = [one for one in name.replace("\\", "/").split("/")
                  if one not in ("", ".")]
         shown = ascii(name[:80])
         if ".." in parts:
-            self.tell(f"its archive holds {shown}, which leads out of its "
-                      "folder: left out")
+            self.tell(f"{shown} was ignored: its path leads out of the "
+                      "archive")
         elif len(parts) > MAX_DEPTH or any(
                 len(os.fsencode(one)) > MAX_NAME_BYTES for one in parts):
-            self.tell(f"the name {shown} is too long or too deep: left out")
+            self.tell(f"{shown} was ignored: its path is too long or too "
+                      "deep")
         elif not any(one in _DROPPED or one.startswith("._")
                      or one == ".DS_Store" for one in parts):
             return parts
@@ -94,8 +98,8 @@ class _Into:
         files."""
         self._files += 1
         if self._files > MAX_FILES:
-            raise Refused(f"it holds more than {MAX_FILES} files: hand in the "
-                          "labs' folders alone")
+            raise Refused(f"the submission has more than {MAX_FILES} files; "
+                          "submit only the lab directories")
         path = self.folder.joinpath(*parts)
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -103,8 +107,8 @@ class _Into:
                 path.unlink()  # named twice: the last one counts
             file = open(path, "xb")
         except OSError:
-            self.tell(f"{ascii('/'.join(parts))} is a file and a folder at "
-                      "once: left out")
+            self.tell(f"{ascii('/'.join(parts))} was ignored: it is both a "
+                      "file and a directory")
             return
         with file:
             head = self._copy(parts, source, file)
@@ -121,17 +125,18 @@ class _Into:
             self._bytes += len(chunk)
             if size > MAX_FILE_BYTES and not archives.is_archive(
                     head, parts[-1]):
-                long = (f"{ascii('/'.join(parts))} is longer than "
+                long = (f"{ascii('/'.join(parts))} is larger than "
                         f"{MAX_FILE_BYTES >> 20} MiB")
                 if is_source(parts[-1]):
-                    raise Refused(f"{long}: hand in sources alone")
-                self.tell(f"{long}, and no C file: left out")
+                    raise Refused(f"{long}; submit only source files")
+                self.tell(f"{long} and is not a C file, so it was ignored")
                 file.truncate(len(head))  # it shows what it was
                 self._bytes -= size
                 break
             if self._bytes > MAX_BYTES:
-                raise Refused(f"it comes to more than {MAX_BYTES >> 20} MiB: "
-                              "hand in sources alone")
+                raise Refused("the submission is larger than "
+                              f"{MAX_BYTES >> 20} MiB; submit only source "
+                              "files")
             file.write(chunk)
         return head
 
@@ -140,8 +145,9 @@ class _Into:
         """Puts an archive's files where it lay, into a folder of its name."""
         shown = ascii("/".join(parts))
         if depth > MAX_NESTED:
-            self.give_up(f"{shown} lies in more than {MAX_NESTED} archives: "
-                         "hand in the labs' folders in one")
+            self.give_up(f"{shown} is nested in more than {MAX_NESTED} "
+                         "archives; submit the lab directories in one "
+                         "archive")
             return
         name = parts[-1]
         end = next((one for one in ENDS if name.lower().endswith(one)), "")
@@ -160,7 +166,7 @@ class _Into:
     def give_up(self, sentence: str) -> None:
         """An archive is left out."""
         self.broken.append(sentence)
-        self.tell(f"{sentence}; it was left out")
+        self.tell(f"{sentence}; it was ignored")
 
     def take(self, file: IO[bytes], name: str, folder: Sequence[str],
              depth: int = 0) -> None:
@@ -170,8 +176,8 @@ class _Into:
                 self.look_at()
                 parts = self.place(inner)
                 if parts and source is None:
-                    self.tell(f"its archive holds {ascii(inner[:80])}, {LINK}:"
-                              " left out")
+                    self.tell(f"{ascii(inner[:80])} was ignored: it is "
+                              f"{LINK}")
                 elif parts:
                     assert source is not None
                     self.put([*folder, *parts], source, depth)
@@ -197,6 +203,25 @@ def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
     return into.findings
 
 
+def fingerprint(entry: Entry) -> str:
+    """A digest of the submitted bytes, equal on every machine."""
+    digest = hashlib.sha256()
+    for top in entry.paths:
+        files = [top] * top.is_file()
+        for where, folders, names in os.walk(top):
+            folders[:] = sorted(set(folders) - set(_DROPPED))
+            files += [pathlib.Path(where, name) for name in sorted(names)]
+        for path in files[:MAX_MEMBERS]:
+            digest.update(os.fsencode(path.relative_to(top.parent)) + b"\0")
+            try:
+                with archives.opened(path) as file:
+                    digest.update(hashlib.sha256(
+                        file.read(MAX_ARCHIVE_BYTES + 1)).digest())
+            except Broken:  # a link or a device, which unpack() reports
+                continue
+    return digest.hexdigest()
+
+
 def _names(folder: pathlib.Path) -> List[str]:
     return [name for _, _, names in os.walk(folder) for name in names]
 
@@ -213,7 +238,8 @@ def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
             if not parts:
                 continue
             if not stat.S_ISREG(os.lstat(path).st_mode):
-                into.tell(f"{ascii('/'.join(parts))} is {LINK}: left out")
+                into.tell(f"{ascii('/'.join(parts))} was ignored: it is "
+                          f"{LINK}")
                 continue
             with archives.opened(path) as source:
                 into.put([top.name] * apart + parts, source)
@@ -222,8 +248,9 @@ def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:
 def _take_file(path: pathlib.Path, into: _Into, apart: bool) -> None:
     """One file: an archive, or something without anything around it."""
     if path.stat().st_size > MAX_ARCHIVE_BYTES:
-        raise Refused(f"{ascii(path.name)} is longer than "
-                      f"{MAX_ARCHIVE_BYTES >> 20} MiB: hand in sources alone")
+        raise Refused(f"{ascii(path.name)} is larger than "
+                      f"{MAX_ARCHIVE_BYTES >> 20} MiB; submit only source "
+                      "files")
     name = own_name(path)
     with archives.opened(path) as file:
         head = file.read(archives.HEAD_BYTES)

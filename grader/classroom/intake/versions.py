@@ -58,8 +58,8 @@ def _best(stage: str, found: Sequence[Piece], kits: Kit, folder: pathlib.Path
     if len(places) > 1 and name not in kits.headers:
         names = " and in ".join(sorted(shown(one.folder, folder)
                                        for one in places.values())[:3])
-        raise Refused(f"it holds {name} in {names}, and they differ: hand in "
-                      "one of them")
+        raise Refused(f"the submission has {name} in {names}, and they "
+                      "differ; submit only one of them")
     return left
 
 
@@ -77,4 +77,4 @@ def _without_doubles(chosen: Sequence[Piece], kits: Kit) -> List[Piece]:
 def shown(path: pathlib.Path, top: pathlib.Path) -> str:
     """A folder of a submission, for people."""
     name = printable(path.relative_to(top).as_posix())
-    return "the top" if name == "." else f"{name}/"
+    return "the top directory" if name == "." else f"{name}/"

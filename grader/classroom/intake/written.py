@@ -31,8 +31,9 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
         hunts.take(path, parts) for path in _folders(folder)) if files), {})
     rest = [one for one in labs if one != _LAB]
     if not found and not rest:
-        raise Refused(f"it holds none of {', '.join(sorted(parts))} (.py): "
-                      f"hand in the folder {hunts.FOLDER}/")
+        raise Refused("the submission has none of "
+                      f"{', '.join(sorted(parts))} (.py); submit the "
+                      f"directory {hunts.FOLDER}/")
     try:
         top, notes = content.gather(folder, stages, rest or labs, kit)
     except Refused:

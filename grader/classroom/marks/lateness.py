@@ -1,48 +1,43 @@
-"""The late policy, kept in the results directory so that no regrade loses it.
+"""The late policy, from late.json or the course file, and its penalties.
 
-late.json:
+    late = parse_late(data, "late.json")          checks the form
+    late, warnings = resolved(late, ...)          checks the students' names
+    penalty = penalty_of(student, late)
 
-    {
-     "due": "2026-10-01T23:59:00+02:00",
-     "zone": "Europe/Berlin",         of the course: days go by its calendar, also
-                                      where clocks change, and times need no +02:00
-     "grace_minutes": 15,             late by no more counts as in time
-     "percent_a_day": 10,             of what was earned, each day begun
-     "most_percent": 50,              never more than that
-     "closed_after_days": 7,          later still: nothing
-     "free_days": 5,                  of a term, that cost nobody anything
-     "earlier": ["../lab1-results"],  where some of them may have been used
-     "extensions": {"bob": "2026-10-08T23:59:00+02:00"},
-     "submitted": {"alice": "2026-10-02T08:00:00+02:00"},
-     "times": "listed"                or "files": where neither this file nor the
-    }                                 platform says when, the newest time of what
-                                      was handed in
+docs/instructor.md has the meaning of each key.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
+import math
 import pathlib
 import zoneinfo
 from dataclasses import dataclass, field
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
 
+from ..common import times
+from ..common.times import Time
 from ..common.trouble import Trouble
-from ..intake.platforms import lasting
 from ..results import store
-from .overrides import _known, _number
+from ..results.store import Graded
+from ..roster import across_labs, identity
+from .overrides import check_keys, number
 
 LISTED, FILES = "listed", "files"
-_LATE_NUMBERS = {"grace_minutes": 0.0, "percent_a_day": 0.0,
-                 "most_percent": 100.0, "closed_after_days": float("inf"),
-                 "free_days": 0.0}
-_LATE_NAMES = ("due", "zone", "extensions", "submitted", "times", "earlier",
-               *_LATE_NUMBERS)
+DAY, HOUR, MINUTE = (datetime.timedelta(**{name: 1})
+                     for name in ("days", "hours", "minutes"))
+_IMPLAUSIBLE = 180 * DAY  # between a deadline and any other time of its lab
+_NUMBERS = {"grace_minutes": 0.0, "percent_a_day": 0.0, "most_percent": 100.0,
+            "closed_after_days": math.inf, "free_days": 0.0}
+_KEYS = ("due", "zone", "extensions", "submitted", "times", "earlier",
+         *_NUMBERS)
 
 
 @dataclass(frozen=True)
 class Late:
-    """late.json."""
+    """A late policy."""
 
     due: datetime.datetime
     grace_minutes: float
@@ -51,10 +46,12 @@ class Late:
     closed_after_days: float
     free_days: float = 0.0
     times: str = LISTED
-    extensions: Mapping[str, datetime.datetime] = field(default_factory=dict)
-    submitted: Mapping[str, datetime.datetime] = field(default_factory=dict)
+    extensions: Mapping[str, Time] = field(default_factory=dict)
+    submitted: Mapping[str, Time] = field(default_factory=dict)
+    earlier: Sequence[str] = ()  # results directories
     used: Mapping[str, int] = field(default_factory=dict)  # free days, before
     has_zone: bool = False  # else days are of 24 hours
+    where: str = store.LATE
 
     @property
     def zone(self) -> datetime.tzinfo:
@@ -63,86 +60,220 @@ class Late:
         return self.due.tzinfo
 
 
-def read_late(path: pathlib.Path) -> Optional[Late]:
-    """None if there is no such file. Trouble."""
-    data = store.read_json(path)
-    if data is None:
-        return None
-    where = path.name
+@dataclass
+class Penalty:
+    """What being late costs one student."""
+
+    days: int = 0
+    free_days: int = 0
+    percent: float = 0.0
+    step: str = ""         # the explanation for the student
+    warnings: List[str] = field(default_factory=list)
+    is_timed: bool = True  # False: no submission time is known
+
+
+def read_late(path: pathlib.Path, zone: str = "") -> Optional[Late]:
+    """None if there is no such file. zone is the course's. Trouble."""
+    data = store.read_json(path, strict=True)
+    return None if data is None else parse_late(data, path.name, zone)
+
+
+def parse_late(data: Any, where: str, default_zone: str = "") -> Late:
+    """Checks a policy in the form of late.json. Trouble starts with where."""
     if not isinstance(data, dict):
-        raise Trouble(f"{where}: it must be an object, {{\"due\": ...}}")
-    _known(data, _LATE_NAMES, where)
+        raise Trouble(f'{where} must be an object: {{"due": ...}}')
+    check_keys(data, _KEYS, where)
     if "due" not in data:
-        raise Trouble(f"{where}: it must say when work is \"due\"")
-    numbers = {name: _number(data.get(name, usual), f"{where}: {name}")
-               for name, usual in _LATE_NUMBERS.items()}
-    zone = _zone(data.get("zone"), where)
+        raise Trouble(f'{where} needs a "due" date')
+    numbers = {name: number(data[name], f"{where}: {name}") if name in data
+               else usual for name, usual in _NUMBERS.items()}
+    if max(numbers["most_percent"], numbers["percent_a_day"]) > 100:
+        raise Trouble(f"{where}: a penalty cannot be more than 100 percent")
+    if numbers["free_days"] % 1:
+        raise Trouble(f"{where}: free_days must be a whole number")
+    zone = _zone(data.get("zone") or default_zone, where)
     if data.get("times", LISTED) not in (LISTED, FILES):
-        raise Trouble(f'{where}: "times" is "{LISTED}" or "{FILES}"')
-    due = _time(data["due"], f"{where}: due", zone)
-    return Late(due=due.astimezone(zone) if zone else due, **numbers,
-                has_zone=zone is not None, times=data.get("times", LISTED),
-                extensions=_times(data, "extensions", where, zone),
-                submitted=_times(data, "submitted", where, zone),
-                used=_used(data.get("earlier", []), path.parent, where))
-
-
-def _used(folders: Any, here: pathlib.Path, where: str) -> Dict[str, int]:
-    """Free days that students have used in earlier results."""
-    if not isinstance(folders, list):
-        raise Trouble(f'{where}: "earlier" must be a list of folders')
-    used: Dict[str, int] = {}
-    for name in folders:
-        students = here / str(name) / store.STUDENTS
-        if not students.is_dir():
-            raise Trouble(f"{where}: earlier: {name} holds no results (it is "
-                          f"looked for from {here})")
-        found: Dict[str, int] = {}
-        for grade in sorted(students.glob(f"*/{store.GRADE}")):
-            meta = store.read_json(grade.with_name(store.META)) or {}
-            who = lasting(grade.parent.name, str(meta.get("submission", "")))
-            days = int((store.read_json(grade) or {}).get("free_days", 0))
-            # Two of one name: neither pays for the other.
-            found[who] = min(days, found.get(who, days))
-        for who, days in found.items():
-            used[who] = used.get(who, 0) + days
-    return used
+        raise Trouble(f'{where}: "times" must be "{LISTED}" or "{FILES}"')
+    if not isinstance(data.get("earlier", []), list):
+        raise Trouble(f'{where}: "earlier" must be a list of directories')
+    due = times.latest(_time(data["due"], f"{where}: due", zone), zone)
+    return Late(
+        due.astimezone(zone) if zone else due, numbers["grace_minutes"],
+        numbers["percent_a_day"], numbers["most_percent"],
+        numbers["closed_after_days"], numbers["free_days"],
+        data.get("times", LISTED), _times(data, "extensions", where, zone),
+        _times(data, "submitted", where, zone),
+        [str(one) for one in data.get("earlier", [])],
+        has_zone=zone is not None, where=where)
 
 
 def _zone(name: Any, where: str) -> Optional[datetime.tzinfo]:
-    """The course's time zone, if it is named."""
-    if name is None:
-        return None
     try:
-        return zoneinfo.ZoneInfo(str(name))
+        return zoneinfo.ZoneInfo(str(name)) if name else None
     except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
-        raise Trouble(f"{where}: zone: there is no time zone '{name}' here: names "
-                      "are like Europe/Berlin, and the package tzdata has "
-                      "them") from None
+        raise Trouble(f"{where}: unknown time zone '{name}'; use a name such "
+                      "as Europe/Berlin (they come from the package tzdata)"
+                      ) from None
 
 
 def _times(data: Mapping[str, Any], name: str, where: str,
-           zone: Optional[datetime.tzinfo]) -> Dict[str, datetime.datetime]:
-    """A table of student -> time."""
+           zone: Optional[datetime.tzinfo]) -> Dict[str, Time]:
     table = data.get(name, {})
     if not isinstance(table, dict):
-        raise Trouble(f'{where}: "{name}" must be an object: student and time')
+        raise Trouble(f'{where}: "{name}" must be an object such as '
+                      '{"bob": "2026-10-08 23:59"}')
     return {str(student): _time(when, f"{where}: {name}: {student}", zone)
             for student, when in table.items()}
 
 
-def _time(text: Any, where: str, zone: Optional[datetime.tzinfo]
-          ) -> datetime.datetime:
-    """An ISO time with its zone, or in the course's."""
+def _time(text: Any, where: str, zone: Optional[datetime.tzinfo]) -> Time:
     try:
-        when = datetime.datetime.fromisoformat(
-            str(text).strip().replace("Z", "+00:00"))
-    except ValueError:
-        raise Trouble(f"{where}: '{text}' is no time such as "
-                      "2026-10-01T23:59:00+02:00") from None
-    if when.tzinfo is None and zone is not None:
-        return when.replace(tzinfo=zone)
-    if when.tzinfo is None:
-        raise Trouble(f"{where}: '{text}' has no time zone: add one, such as "
-                      'a "zone" for all, Europe/Berlin, or +02:00')
+        when = times.read(str(text))
+    except times.BadTime as error:
+        raise Trouble(f"{where}: {error}") from None
+    if zone is None and getattr(when, "tzinfo", None) is None:
+        raise Trouble(f"{where}: '{text}' has no time zone; set the course's "
+                      "zone, such as Europe/Berlin, or add an offset such as "
+                      "+02:00")
     return when
+
+
+def resolved(late: Late, graded: Sequence[Graded], has_roster: bool,
+             results: pathlib.Path) -> Tuple[Late, List[str]]:
+    """The policy with exact student names and used free days, and warnings.
+    Without a roster, an unknown student may not have submitted yet, so that is
+    only a warning. Trouble."""
+    directory = identity.Directory(graded)
+    warnings: List[str] = []
+    tables: Dict[str, Dict[str, Time]] = {"extensions": {}, "submitted": {}}
+    for name, table in tables.items():
+        for text, when in getattr(late, name).items():
+            try:
+                student = directory.find(text, f"{late.where}: {name}")
+            except identity.Unknown as error:
+                if has_roster:
+                    raise
+                warnings.append(f"{error} (the entry was not used)")
+                continue
+            if table.setdefault(student, when) != when:
+                raise Trouble(f"{late.where}: {name}: '{text}' is {student}, "
+                              "who already has a different time there")
+    used: Dict[str, int] = {}
+    for name in dict.fromkeys(late.earlier):
+        warnings += _count_used(results, name, graded, used, late.where)
+    return dataclasses.replace(
+        late, extensions=tables["extensions"], submitted=tables["submitted"],
+        used=used), warnings
+
+
+def _count_used(results: pathlib.Path, name: str, graded: Sequence[Graded],
+                used: Dict[str, int], where: str) -> List[str]:
+    """Adds the free days that students used in one earlier lab; warnings."""
+    students = results / name / store.STUDENTS
+    if not students.is_dir() or (results / name).samefile(results):
+        raise Trouble(f"{where}: earlier: {name} is not the results directory "
+                      f"of another lab (paths start at {results})")
+    before, unknown = [], []
+    for folder in sorted(students.iterdir()):
+        grade = store.read_json(folder / store.GRADE)
+        meta = {**(store.read_json(folder / store.META) or {}),
+                **(grade or {}).get("identity", {})}
+        before.append(Graded(folder.name, folder, meta, grade or {}))
+        unknown += [folder.name] * (not grade or bool(grade.get("pending")))
+    same, doubts = across_labs.pair(graded, before, name)
+    for student, one in same.items():
+        used[student] = used.get(student, 0) + one.result.get("free_days", 0)
+    lost = [identity.label(one) for one in before
+            if one.result.get("free_days")
+            and not any(one is other for other in same.values())]
+    return [f"{one}; their free days there were not counted"
+            for one in doubts] + [
+        f"free days used in {name} were not counted for {'; '.join(lost)}: no "
+        "student here has that name or id"] * bool(lost) + [
+        f"free days used in {name} are not known yet for {', '.join(unknown)};"
+        f" finish grading it and run --report {name}"] * bool(unknown)
+
+
+def submitted(one: Graded, late: Late) -> Optional[Time]:
+    """The submission time, from the first source that has one."""
+    if one.student in late.submitted:
+        return late.submitted[one.student]
+    partner = late.submitted.get(one.meta.get("with", ""))
+    text = one.meta.get("when") or \
+        late.times == FILES and one.meta.get("handed_in")
+    return partner or (times.from_iso(str(text)) if text else None)
+
+
+def penalty_of(one: Graded, late: Late) -> Penalty:
+    """One student's penalty under a resolved policy."""
+    time = submitted(one, late)
+    if time is None:
+        is_late = bool(one.meta.get("late"))
+        return Penalty(is_timed=is_late, warnings=[
+            "Canvas flags the submission as late but gives no time, so no "
+            "penalty was applied; give the time in a --roster, or under "
+            '"submitted" in late.json'] * is_late)
+    due, warnings = _deadline(one, late)
+    when = times.earliest(time, late.zone)
+    penalty = _penalty(one, when, due, late)
+    if _penalty(one, times.latest(time, late.zone), due, late).days != \
+            penalty.days:
+        warnings.append(f"the submission time {time} has no time of day, and "
+                        "the penalty depends on it; 00:00 was assumed")
+    if abs(when - late.due) > _IMPLAUSIBLE:
+        warnings.append(f"the submission time {when:%Y-%m-%d} is far from the "
+                        f"deadline {late.due:%Y-%m-%d}; check both dates")
+    if one.meta.get("late") and not penalty.days and not penalty.step:
+        warnings.append("Canvas flags the submission as late, but it counts "
+                        f"as on time ({when:%Y-%m-%d %H:%M}); check the time")
+    penalty.warnings += warnings
+    return penalty
+
+
+def _deadline(one: Graded, late: Late) -> Tuple[datetime.datetime, List[str]]:
+    """The student's own deadline, and warnings."""
+    own = late.extensions.get(one.student)
+    listed = one.meta.get("until")
+    if own is None and not listed:
+        return late.due, []
+    due = times.latest(own or times.from_iso(str(listed)), late.zone)
+    due = due.astimezone(late.zone)
+    if due - late.due > _IMPLAUSIBLE or due < late.due - MINUTE:
+        return max(due, late.due), [
+            f"the extension to {due:%Y-%m-%d %H:%M} is "
+            + ("before the deadline and was not used" if due < late.due
+               else "far from the deadline") + "; check the date"]
+    return max(due, late.due), []
+
+
+def _penalty(one: Graded, when: datetime.datetime, due: datetime.datetime,
+             late: Late) -> Penalty:
+    grace = late.grace_minutes * MINUTE
+    utc = when.astimezone(datetime.timezone.utc)
+    if utc - due <= grace:
+        return Penalty(step=f"on time: extended until {due:%Y-%m-%d %H:%M}"
+                       * (utc - late.due > grace))
+    # By the calendar: a day on which clocks change has 23 or 25 hours.
+    over = when.astimezone(late.zone).replace(tzinfo=None) - \
+        due.replace(tzinfo=None)
+    found = Penalty(days=max(1, math.ceil(over / DAY)))
+    rest = over - (found.days - 1) * DAY
+    if found.days > 1 and rest <= HOUR and not late.has_zone:
+        found.warnings.append(
+            f"{found.days} days late, the last of them by "
+            f"{math.ceil(rest / MINUTE)} min. If clocks were changed in "
+            f'between, set "zone", such as Europe/Berlin, in {late.where}')
+    left = max(0, int(late.free_days) - late.used.get(one.student, 0))
+    found.free_days = min(found.days, left)
+    if found.days > late.closed_after_days:
+        found.percent = 100.0
+        why = f"closed after {late.closed_after_days:g} days"
+    else:
+        found.percent = min(late.most_percent, late.percent_a_day
+                            * (found.days - found.free_days))
+        why = f"-{found.percent:g} %"
+    if late.free_days:
+        why = (f"{found.free_days} of them free ({left - found.free_days} of "
+               f"{late.free_days:g} left){f', {why}' * (found.percent > 0)}")
+    found.step = f"{found.days} day{'s' * (found.days != 1)} late, {why}"
+    return found

@@ -1,37 +1,30 @@
-"""From results to marks: the grader's verdict, then overrides, then lateness.
+"""From results to grades, in this order: the grader's verdicts, manual points,
+overrides of tests, overrides of labs, the late penalty, overrides of the total.
 
-Every step is kept, so that a mark can be explained. Nothing here looks at a
-clock or a submission: the same folder of results gives the same marks.
+Every step is kept, so that a grade can be explained. Nothing here looks at a
+clock or a submission: the same results directory gives the same grades.
 """
 
 from __future__ import annotations
 
-import datetime
-import math
-import pathlib
 import re
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Dict, List, Mapping, Optional, Sequence
 
-from adapters import shown
-
-from ..common.decoded import decode
 from ..common.trouble import Trouble
 from ..intake.content import AS_HANDED_OUT
-from ..intake.platforms import lasting
-from ..results import store
-from ..results.for_student import at_home
+from ..results import summary
 from ..results.store import Graded
-from .lateness import FILES, Late, read_late
-from .overrides import (EVERYBODY, LAB, TEST, TOTAL, Override, priced,
-                        read_overrides)
+from . import lateness
+from .lateness import Late
+from .manual import Manual
+from .overrides import EVERYBODY, LAB, TEST, TOTAL, Override, counts, priced
 
-DAY, HOUR, MINUTE = (datetime.timedelta(**{name: 1})
-                     for name in ("days", "hours", "minutes"))
-# What the grader says of a submission's files where that costs points.
-_COSTS = re.compile(f"{AS_HANDED_OUT}$|: it is damaged$|; it was left out$| was "
-                    "left out, since |calls \\w+\\(\\)| was left out: it "
-                    "defines | missing: ")
+# Notes on a submission's files that explain lost points, in any kit's words.
+_COSTS = re.compile(
+    f"{AS_HANDED_OUT}$|is as it was handed out: |is damaged|"
+    r"; it was (left out|ignored)$|does not compile|calls \w+\(\)|"
+    r" was (left out|ignored)(, since |: it defines )| missing: ")
 
 
 @dataclass
@@ -49,7 +42,7 @@ class Mark:
     student: str
     graded: float                  # what the grader gave
     max_score: float
-    labs: Dict[str, LabMark]
+    labs: Dict[str, LabMark]       # and the columns of manual points
     earned: float = 0.0            # with overrides of tests and labs
     days_late: int = 0
     free_days: int = 0             # of those: they cost nothing
@@ -59,8 +52,13 @@ class Mark:
     notices: List[str] = field(default_factory=list)  # to be looked at
     undecided: List[str] = field(default_factory=list)  # of those: provisional
     why: str = ""                  # it is not full, in a sentence
+    pending: str = ""              # why this is not a grade yet
+    is_timed: bool = True          # False: counted as on time without a time
+    is_missing: bool = False       # no submission, and no points by hand
 
     def as_json(self) -> Dict[str, Any]:
+        if self.pending:
+            return {"student": self.student, "pending": self.pending}
         return {
             "student": self.student, "graded": self.graded,
             "max_score": self.max_score,
@@ -70,6 +68,15 @@ class Mark:
             "free_days": self.free_days, "lost": self.lost,
             "final": self.final, "why": self.why, "steps": self.steps,
             "notices": self.notices}
+
+
+@dataclass(frozen=True)
+class Policy:
+    """Everything that the instructor adds to results, with exact names."""
+
+    late: Optional[Late] = None
+    overrides: Sequence[Override] = ()
+    manual: Mapping[str, Manual] = field(default_factory=dict)
 
 
 def full_marks(graded: Sequence[Graded]) -> Dict[str, float]:
@@ -82,240 +89,170 @@ def full_marks(graded: Sequence[Graded]) -> Dict[str, float]:
     return most
 
 
-def mark_all(graded: Sequence[Graded], late: Optional[Late],
-             overrides: Sequence[Override]) -> List[Mark]:
-    """All marks, in the order of the results."""
-    graded = priced(graded, overrides)
+def mark_all(graded: Sequence[Graded], policy: Policy = Policy()
+             ) -> List[Mark]:
+    """All marks, in the order of the results. Trouble."""
+    graded = priced(graded, policy.overrides)
     most = full_marks(graded)
-    return [_mark(one, most, late,
-                  [over for over in overrides
-                   if over.student in (EVERYBODY, one.student)])
-            for one in graded]
+    for name in set(policy.manual) & set(most):
+        raise Trouble(f"the column of manual points '{name}' has the name of "
+                      "a lab; give it another heading")
+    tests = {test["name"]: (lab, test["max_score"]) for one in graded
+             for lab, test in one.tests()} if policy.overrides else {}
+    return [_mark(one, most, tests, policy) for one in graded]
 
 
-def _mark(one: Graded, most: Dict[str, float], late: Optional[Late],
-          overrides: Sequence[Override]) -> Mark:
-    labs = {str(lab["name"]): LabMark(float(lab["score"]),
-                                      float(lab["max_score"]))
-            for lab in one.labs}
-    for name, points in most.items():
-        labs.setdefault(name, LabMark(0.0, points))
-    mark = Mark(one.student, one.score,
-                sum(lab.max_score for lab in labs.values()),
-                {name: labs[name] for name in most})
-    # A share of a lab is one of all that its tests came to.
-    for over in sorted(overrides, key=lambda one: (one.worth is None,
-                                                   one.what == LAB)):
-        if over.worth is not None:
-            what = f"counts {_points(over.worth)}" if over.worth else \
-                "does not count"
-            mark.steps.append(f"{over.name} {what} for everybody: "
-                              f"{over.because}")
-        elif over.what == TEST:
-            _override_test(mark, one, over)
-        elif over.what == LAB:
-            _override_lab(mark, over)
-    mark.earned = mark.final = _round(
-        sum(lab.score for lab in mark.labs.values()))
-    if late is not None:
-        _take_lateness(mark, one, late)
-    for over in overrides:
-        if over.what == TOTAL:
-            _override_total(mark, over)
-    decided = {over.name for over in overrides if over.what == TEST}
+def _mark(one: Graded, most: Dict[str, float], tests: Mapping[str, Any],
+          policy: Policy) -> Mark:
+    overrides = [over for over in policy.overrides
+                 if over.student in (EVERYBODY, one.student)]
+    own = [over for over in overrides if over.student != EVERYBODY]
+    labs = {name: LabMark(0.0, points) for name, points in most.items()}
+    labs.update({str(lab["name"]): LabMark(
+        float(lab["score"]), float(lab["max_score"])) for lab in one.labs})
+    mark = Mark(one.student, one.score, 0.0, labs,
+                pending=str(one.meta.get("pending") or ""),
+                is_missing=bool(one.meta.get("absent")) and not own)
+    _add_manual(mark, one, policy.manual)
+    if mark.is_missing:  # a bonus for everyone is for those who submitted
+        overrides = [over for over in overrides if over.worth is not None]
+    _override_tests(mark, one, tests, overrides)
+    for over in (over for over in overrides if over.what == LAB):
+        lab = labs[over.name]
+        lab.score = _apply(mark, over, f"lab {over.name}", lab.score,
+                           lab.max_score)
+    mark.max_score = _round(sum(lab.max_score for lab in labs.values()))
+    mark.earned = mark.final = _round(sum(lab.score for lab in labs.values()))
+    if policy.late is not None and not one.meta.get("absent"):
+        _take_lateness(mark, lateness.penalty_of(one, policy.late))
+    for over in (over for over in overrides if over.what == TOTAL):
+        mark.final = _apply(mark, over, "the total", mark.final,
+                            mark.max_score)
+        if over in own and not over.score.is_relative and mark.pending:
+            mark.notices.append(f"{mark.pending}; the override is the grade")
+            mark.pending = ""
+    decided = {test for over in overrides for test in over.tests}
     mark.undecided = [str(sentence) for sentence in one.meta.get("look", ())
                       if str(sentence).split(" ")[0] not in decided]
-    for sentence in (one.meta.get("trouble"), one.meta.get("refused"),
-                     *mark.undecided):
-        if sentence:
-            mark.notices.append(str(sentence))
-    if mark.final < mark.max_score or not mark.max_score:
+    if one.meta.get("refused") and not one.meta.get("absent"):
+        mark.notices.append(f"refused: {one.meta['refused']}")
+    mark.notices += mark.undecided
+    if not mark.pending and (mark.final < mark.max_score
+                             or not mark.max_score):
         mark.why = _why(one, mark)
     return mark
 
 
+def _add_manual(mark: Mark, one: Graded, manual: Mapping[str, Manual]) -> None:
+    """Partners without a row of their own get the submitter's points."""
+    for name, column in manual.items():
+        given = column.points.get(one.student) or \
+            column.points.get(one.meta.get("with", ""))
+        points, comment = given or (0.0, "")
+        mark.labs[name] = LabMark(points, column.most)
+        mark.is_missing = mark.is_missing and not points
+        if comment:
+            mark.steps.append(f"{name}: {points:g} of {column.most:g}: "
+                              f"{comment}")
+        if given is None and not one.meta.get("absent"):
+            mark.pending = mark.pending or \
+                f"no manual points for '{name}' yet (--manual)"
+
+
+def _override_tests(mark: Mark, one: Graded, tests: Mapping[str, Any],
+                    overrides: Sequence[Override]) -> None:
+    """An entry for several tests sets their sum. Later entries build on
+    earlier ones."""
+    if not overrides:
+        return
+    mine = {test["name"]: test for _, test in one.tests()}
+    scores = {name: float(test["score"]) for name, test in mine.items()}
+    uncounted = {name for name, test in mine.items() if not counts(test)}
+    for over in sorted((over for over in overrides if over.what == TEST),
+                       key=lambda over: over.worth is None):
+        if over.worth is not None:
+            what = f"is worth {over.worth:g}" if over.worth else \
+                "does not count"
+            mark.steps.append(f"{over.name} {what} for all students: "
+                              f"{over.because}")
+            continue
+        if over.student == EVERYBODY and not mine:
+            continue
+        points = {name: mine[name]["max_score"] if name in mine
+                  else tests[name][1] for name in over.tests}
+        most = sum(points.values())
+        after = _apply(
+            mark, over, over.name,
+            sum(scores.get(name, 0.0) for name in points), most,
+            sum(mine[name].get("given", mine[name]["score"])
+                for name in points if name in mine))
+        for name, worth in points.items():
+            lab = mark.labs[tests[name][0]]
+            share = after * (worth / most if most else 1 / len(points))
+            lab.score += share - scores.get(name, 0.0)
+            scores[name] = share
+            if name in uncounted:  # it counts now
+                uncounted.remove(name)
+                lab.max_score += worth
+    for lab in mark.labs.values():
+        lab.score = _round(lab.score)
+
+
+def _apply(mark: Mark, over: Override, what: str, before: float, most: float,
+           given: Optional[float] = None) -> float:
+    """The points after an override. given: before any other decision."""
+    after = over.score.of(before, most)
+    mark.steps.append(f"{what}: {after:g} instead of {before:g}: "
+                      f"{over.because}")
+    given = before if given is None else given
+    if over.was is not None and abs(over.was - given) > 0.005:
+        mark.notices.append(
+            f"the override of {what} was written for a score of {over.was:g}, "
+            f'but the score is now {given:g}; review it and update "was"')
+    if after > most + 0.005 and after > before:
+        mark.notices.append(
+            f"the override of {what} gives {after:g} of {most:g} points. To "
+            "add points that also raise the maximum, use --manual")
+    return after
+
+
+def _take_lateness(mark: Mark, penalty: lateness.Penalty) -> None:
+    mark.days_late, mark.free_days = penalty.days, penalty.free_days
+    mark.is_timed = penalty.is_timed
+    mark.notices += penalty.warnings
+    mark.lost = _round(mark.earned * penalty.percent / 100.0)
+    mark.final = _round(mark.earned - mark.lost)
+    if penalty.step:
+        mark.steps.append(penalty.step + (mark.lost > 0)
+                          * f": {mark.final:g} instead of {mark.earned:g}")
+
+
 def _why(one: Graded, mark: Mark) -> str:
-    """What its owner could act on first, where a mark is not full."""
+    """What the student should look at first. It reveals nothing hidden."""
     if one.meta.get("refused") or one.meta.get("trouble"):
         return str(one.meta.get("refused") or one.meta["trouble"])
     if mark.final <= 0 < mark.earned:
         return mark.steps[-1]
-    # A student reads it: it is made of what students are shown.
-    view = shown.look(at_home({"labs": [], **one.result}))
-    tests = [test for lab in view.result["labs"] for test in lab["tests"]]
-    failed = [test for test in tests
-              if test["status"] not in ("passed", "grader_error")]
-    public = [test for test in failed if not test.get("hidden")]
-    if not tests or failed and not public:
-        return "only hidden tests failed: the report says what they claim" \
-            if tests else "no test was run"
-    if not failed:
-        return ""
-    if all(test["status"] == "not_built" for test in public):
-        return f"it does not build: {public[0]['observed']}"
-    told = next(filter(_COSTS.search, (
+    count = sum(bool(test["max_score"]) for _, test in one.tests())
+    failed, first = summary.failed(one), summary.first_failure(one)
+    if not count:
+        return "no test was run"
+    if first is None:
+        return "only hidden tests failed; the report has their titles" \
+            * bool(failed)
+    if all(test["status"] == "not_built"
+           for test in summary.failed_public(one)):
+        return f"the code does not build: {first['observed']}"
+    note = next(filter(_COSTS.search, (
         str(sentence) for name in ("findings", "notes")
         for sentence in one.meta.get(name, ()))), "")
-    if told and mark.final <= 0:
-        return told
-    first = public[0]
-    return f"{told}; " * bool(told) + (
-        f"{len(failed)} of {len(tests)} tests did not pass; the first, "
-        f"{first['name']} ({first['title']}), saw: "
+    if note and mark.final <= 0:
+        return note
+    return f"{note}; " * bool(note) + (
+        f"{len(failed)} of {count} tests did not pass. The first was "
+        f"{first['name']} ({first['title']}): "
         f"{str(first['observed'] or first['status']).splitlines()[0]}")
-
-
-def _override_test(mark: Mark, one: Graded, over: Override) -> None:
-    """A test's points within its lab's."""
-    for lab_name, test in one.tests():
-        if test["name"] == over.name:
-            before = float(test["score"])
-            most = float(test["max_score"])
-            after = over.score.of(before, most)
-            lab = mark.labs[lab_name]
-            lab.score = _round(lab.score + after - before)
-            if test["status"] in ("grader_error", "not_run") and \
-                    not test.get("provisional"):
-                mark.labs[lab_name].max_score += most  # it counts now
-                mark.max_score += most
-            if after > most:
-                mark.notices.append(f"the override of {over.name} gives "
-                                    f"{_points(after)} of {_points(most)}")
-            _note(mark, over, over.name, before, after,
-                  float(test.get("given", before)))
-            return
-    mark.notices.append(f"the override of {over.name} met no such test here: "
-                        "it was left out")
-
-
-def _override_lab(mark: Mark, over: Override) -> None:
-    lab = mark.labs.get(over.name)
-    if lab is None:
-        mark.notices.append(f"the override of lab {over.name} met no such lab: "
-                            "it was left out")
-        return
-    before = lab.score
-    lab.score = over.score.of(before, lab.max_score)
-    _note(mark, over, f"lab {over.name}", before, lab.score)
-
-
-def _override_total(mark: Mark, over: Override) -> None:
-    before = mark.final
-    mark.final = over.score.of(before, mark.max_score)
-    _note(mark, over, "the total", before, mark.final)
-
-
-def _note(mark: Mark, over: Override, what: str, before: float, after: float,
-          given: Optional[float] = None) -> None:
-    """given: before other decisions, where there may have been some."""
-    mark.steps.append(f"{what}: {_points(after)} instead of {_points(before)}: "
-                      f"{over.because}")
-    given = before if given is None else given
-    if over.was is not None and over.was != given:
-        mark.notices.append(
-            f"the override of {what} was made when {_points(over.was)} was "
-            f"given; now it is {_points(given)}: decide anew")
-
-
-def submitted(one: Graded, mark: Mark, late: Late
-              ) -> Optional[datetime.datetime]:
-    """When it was handed in, by the best that is known."""
-    when = late.submitted.get(one.student)
-    text = one.meta.get("when")
-    if when is None and text:
-        when = _in_course(str(text), late)
-    if when is None and late.times == FILES and one.meta.get("handed_in"):
-        when = datetime.datetime.fromisoformat(str(one.meta["handed_in"]))
-    if when is None and one.meta.get("late"):
-        mark.notices.append("the platform marks it as late and does not say by "
-                            'how much: put the time into late.json, "submitted"')
-    return when
-
-
-def _in_course(text: str, late: Late) -> datetime.datetime:
-    """A time that a platform or a list has, in the course's zone if in none."""
-    when = datetime.datetime.fromisoformat(text)
-    return when if when.tzinfo is not None else when.replace(tzinfo=late.zone)
-
-
-def _days(due: datetime.datetime, when: datetime.datetime, late: Late) -> int:
-    """Days begun after the due time, by the course's calendar: a day on which
-    clocks change has 23 or 25 hours."""
-    ours = [one.astimezone(late.zone).replace(tzinfo=None) for one in (due, when)]
-    return max(1, math.ceil((ours[1] - ours[0]) / DAY))
-
-
-def _take_lateness(mark: Mark, one: Graded, late: Late) -> None:
-    when = submitted(one, mark, late)
-    if when is None:
-        return
-    due = late.extensions.get(one.student, late.due)
-    if one.meta.get("until") and one.student not in late.extensions:
-        due = max(due, _in_course(str(one.meta["until"]), late))
-    grace = datetime.timedelta(minutes=late.grace_minutes)
-    over = when - due
-    if over <= grace:
-        if when - late.due > grace:
-            mark.steps.append(f"in time: extended until {due:%Y-%m-%d %H:%M}")
-        return
-    mark.days_late = _days(due, when, late)
-    rest = over - (mark.days_late - 1) * DAY
-    if mark.days_late > 1 and rest <= HOUR and not late.has_zone:
-        mark.notices.append(
-            f"{mark.days_late} days late, the last by {math.ceil(rest / MINUTE)} "
-            'min: if clocks were changed in between, put the course\'s "zone", such '
-            "as Europe/Berlin, into late.json")
-    who = lasting(one.student, str(one.meta.get("submission", "")))
-    left = max(0, int(late.free_days) - late.used.get(who, 0))
-    mark.free_days = min(mark.days_late, left)
-    days = mark.days_late - mark.free_days
-    if mark.days_late > late.closed_after_days:
-        percent, why = 100.0, f"closed after {late.closed_after_days:g} days"
-    else:
-        percent = min(late.most_percent, days * late.percent_a_day)
-        why = f"-{percent:g} %"
-    if late.free_days:
-        why = (f"{mark.free_days} of them free ({left - mark.free_days} of "
-               f"{late.free_days:g} left){f', {why}' * (percent > 0)}")
-    mark.lost = _round(mark.earned * percent / 100.0)
-    mark.final = _round(mark.earned - mark.lost)
-    told = f": {_points(mark.final)} instead of {_points(mark.earned)}"
-    mark.steps.append(f"{mark.days_late} day{'s' * (mark.days_late != 1)} "
-                      f"late, {why}{told * (mark.lost > 0)}")
-
-
-def strangers(graded: Sequence[Graded], late: Optional[Late],
-              overrides: Sequence[Override]) -> List[str]:
-    """Names in the two files that no result is of: a typing error?"""
-    known = {one.student for one in graded} | {EVERYBODY}
-    named: List[Tuple[str, str]] = [("overrides.json", over.student)
-                                    for over in overrides]
-    if late is not None:
-        named += [("late.json", name)
-                  for name in (*late.extensions, *late.submitted)]
-    return [f"{file} names {name}, of whom there are no results"
-            for file, name in dict.fromkeys(named) if name not in known]
 
 
 def _round(points: float) -> float:
     return round(points + 1e-9, 2)
-
-
-def _points(points: float) -> str:
-    return f"{points:g}"
-
-
-def take_over(results: pathlib.Path, late: Optional[pathlib.Path],
-              overrides: Optional[pathlib.Path]) -> None:
-    """Checks what was named, and keeps it with the results. Trouble."""
-    for path, name, reader in ((late, store.LATE, read_late),
-                               (overrides, store.OVERRIDES, read_overrides)):
-        if path is not None:
-            if not path.is_file():
-                raise Trouble(f"there is no file {path}")
-            reader(path)
-            results.mkdir(parents=True, exist_ok=True)
-            store.write_text(results / name, decode(path.read_bytes()).text
-                             .lstrip("\ufeff"))
-        else:
-            reader(results / name)

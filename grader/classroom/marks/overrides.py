@@ -1,47 +1,40 @@
-"""overrides.json: a list; each holds one of "test", "lab", "total" and "with".
+"""The instructor's decisions: overrides.json, a list of entries.
 
-    [
-     {"student": "alice", "test": "election/swarm", "score": 8,
-      "was": 0, "reason": "Her proof in the office hour", "by": "M. K."},
-     {"student": "*", "test": "kv/odd_one", "worth": 0,
-      "reason": "The text of the task was wrong"},
-     {"student": "bob", "lab": "rpc", "score": "-10 %", "reason": "Questions"},
-     {"student": "bob", "total": 120, "reason": "Illness; final"},
-     {"student": "carla", "with": "bob", "reason": "Partners"}
-    ]
+    {"student": "alice", "test": "election/swarm", "score": 8, "was": 0,
+     "reason": "Showed the proof in office hours", "by": "M. K."}
+    {"student": "*", "test": "rpc/A", "worth": 0, "reason": "We skip part A"}
+    {"student": "bob", "lab": "rpc", "score": "-10 %", "reason": "Style"}
+    {"student": "bob", "total": 120, "reason": "Illness"}
+    {"student": "carla", "with": "bob", "reason": "Partners"}
 
-A score is a number, "full", or relative to what there is: "+2", "-5", "-10 %".
-"worth" sets a test's points for everybody: 0 leaves it out; with "total_stays",
-the lab's other tests fill the gap. Tests are set first, then labs; lateness takes
-its part, and "total" comes last. "was" is optional: what was given when you
-decided; if a regrade gives something else, you are told.
-
-Results with other points for some tests, for everybody: what a test turned
-out to be worth when the class had tried it. Nothing is graded for that.
-
-    graded = priced(graded, overrides)
-
-A test that is worth nothing is left out. What it gave is kept as "given". If the total is to stay, the points of
-the lab's other tests grow or shrink by one factor.
+read_overrides() checks the form. resolved() then checks every name against the
+results: an entry that would do nothing is an error. docs/instructor.md has the
+meaning of each key.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import fnmatch
+import math
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
+
+from conclave.course.course_file import suggest
 
 from ..common.trouble import Trouble
 from ..results import store
 from ..results.store import Graded
+from ..roster.identity import Directory
 
 EVERYBODY, FULL = "*", "full"
-TEST, LAB, TOTAL, WITH = _WHAT = ("test", "lab", "total", "with")
-_OVERRIDE_NAMES = ("student", *_WHAT, "score", "worth", "total_stays", "was",
-                   "reason", "by", "date")
+TEST, PART, LAB, TOTAL, WITH = _WHAT = ("test", "part", "lab", "total", "with")
+_KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
+         "by", "date")
 _RELATIVE = re.compile(r"(?P<by>[+-] ?\d+(?:\.\d+)?) ?(?P<percent>%?)")
+Lab = Dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -68,107 +61,185 @@ class Override:
     """One entry of overrides.json."""
 
     student: str                  # or EVERYBODY
-    what: str                     # TEST, LAB, TOTAL or WITH
-    name: str                     # of the test, the lab or the partner
+    what: str                     # TEST (also parts), LAB, TOTAL or WITH
+    name: str                     # of the tests, the lab or the partner
     score: Score
     was: Optional[float]
     reason: str
     by: str
-    worth: Optional[float] = None  # a test's points for everybody
+    worth: Optional[float] = None  # the tests' points for everybody
     total_stays: bool = False
+    where: str = ""               # the file and the entry, for messages
+    tests: Tuple[str, ...] = ()   # that name selects; set by resolved()
 
     @property
     def because(self) -> str:
         return f"{self.reason} ({self.by})" if self.by else self.reason
 
 
-def _number(value: Any, where: str) -> float:
+def number(value: Any, where: str) -> float:
+    """A JSON number that is not negative. Trouble."""
     if isinstance(value, bool) or not isinstance(value, (int, float)) or \
-            value < 0:
-        raise Trouble(f"{where}: '{value}' must be a number from 0 up")
+            not 0 <= value < math.inf:
+        raise Trouble(f"{where}: {value!r} must be a number, 0 or more, "
+                      "without quotes")
     return float(value)
 
 
-def _score(value: Any, where: str) -> Score:
-    """A number, FULL, "+2", "-10 %"."""
-    if value == FULL:
-        return Score(is_full=True)
-    found = _RELATIVE.fullmatch(value.strip()) if isinstance(value, str) \
-        else None
-    if found is not None:
-        return Score(float(found["by"].replace(" ", "")), is_relative=True,
-                     is_share=bool(found["percent"]))
-    return Score(_number(value, where))
-
-
-def _known(data: Mapping[str, Any], names: Any, where: str) -> None:
-    unknown = sorted(set(data) - set(names))
-    if unknown:
-        raise Trouble(f"{where}: nothing is called '{unknown[0]}' there: take "
-                      f"{', '.join(names)}")
+def check_keys(data: Mapping[str, Any], known: Sequence[str], where: str
+               ) -> None:
+    for key in data:
+        if key not in known:
+            raise Trouble(f"{where}: unknown key '{key}'; "
+                          f"{suggest(key, known)}")
 
 
 def read_overrides(path: pathlib.Path) -> List[Override]:
     """[] if there is no such file. Trouble."""
-    data = store.read_json(path)
+    data = store.read_json(path, strict=True)
     if data is None:
         return []
     if not isinstance(data, list):
-        raise Trouble(f"{path.name}: it must be a list of overrides")
-    return [_override(one, f"{path.name}: entry {number}")
-            for number, one in enumerate(data, 1)]
+        raise Trouble(f"{path.name} must be a list of overrides: [{{...}}]")
+    return [_override(one, f"{path.name}: entry {count}")
+            for count, one in enumerate(data, 1)]
 
 
 def _override(data: Any, where: str) -> Override:
     if not isinstance(data, dict):
-        raise Trouble(f"{where}: it must be an object")
-    _known(data, _OVERRIDE_NAMES, where)
+        raise Trouble(f"{where} must be an object: {{...}}")
+    check_keys(data, _KEYS, where)
     whats = [name for name in _WHAT if name in data]
     if len(whats) != 1:
-        raise Trouble(f"{where}: it must hold just one of test, lab, total and "
-                      "with")
-    what = whats[0]
+        raise Trouble(f"{where} must have exactly one of the keys "
+                      f"{', '.join(_WHAT)}")
+    what = TEST if whats == [PART] else whats[0]
     for name in ("student", "reason"):
-        if not str(data.get(name, "")).strip():
-            raise Trouble(f'{where}: it must name its "{name}"')
+        if not str(data.get(name) or "").strip():
+            raise Trouble(f'{where} needs a "{name}"')
     score, worth = _points(data, what, where)
-    was = data.get("was")
+    was, stays = data.get("was"), data.get("total_stays", False)
+    if not isinstance(stays, bool) or stays and worth is None:
+        raise Trouble(f'{where}: "total_stays" must be true or false, and '
+                      'requires "worth"')
     return Override(
-        student=str(data["student"]), what=what,
-        name="" if what == TOTAL else str(data[what]), score=score,
-        was=None if was is None else _number(was, f"{where}: was"),
+        student=str(data["student"]).strip(), what=what,
+        name="" if what == TOTAL else str(data[whats[0]]).strip(), score=score,
+        was=None if was is None else number(was, f'{where}: "was"'),
         reason=str(data["reason"]).strip(), by=str(data.get("by", "")),
-        worth=worth, total_stays=bool(data.get("total_stays", False)))
+        worth=worth, total_stays=stays, where=where)
 
 
 def _points(data: Mapping[str, Any], what: str, where: str
-            ) -> Tuple[Score, Union[float, None]]:
-    """The score that an entry gives, or what it makes a test worth."""
+            ) -> Tuple[Score, Optional[float]]:
+    """The score that an entry gives, or what it makes tests worth."""
+    if "worth" in data:
+        if what != TEST or data["student"] != EVERYBODY or "score" in data:
+            raise Trouble(f'{where}: "worth" requires "test" or "part", and '
+                          '"student": "*"; omit "score"')
+        return Score(), number(data["worth"], f'{where}: "worth"')
+    if what in (WITH, TOTAL) and "score" in data:
+        raise Trouble(f'{where}: "{what}" takes no "score"')
     if what == WITH:
         if data["student"] == EVERYBODY:
-            raise Trouble(f"{where}: it must name one student")
+            raise Trouble(f'{where}: "with" requires one student, not "*"')
         return Score(), None
-    if "worth" not in data:
-        value = data["total"] if what == TOTAL else data.get("score")
-        return _score(value, f"{where}: its score"), None
-    if what != TEST or data["student"] != EVERYBODY or "score" in data:
-        raise Trouble(f'{where}: "worth" is of a test, for everybody ("*"), '
-                      "and without a score")
-    return Score(), _number(data["worth"], f"{where}: worth")
+    key = TOTAL if what == TOTAL else "score"
+    return _score(data.get(key), f'{where}: "{key}"'), None
 
 
-Lab = Dict[str, Any]
+def _score(value: Any, where: str) -> Score:
+    """A number, FULL, "+2" or "-10 %"."""
+    if value == FULL:
+        return Score(is_full=True)
+    found = _RELATIVE.fullmatch(str(value).strip())
+    if found is not None and isinstance(value, str):
+        return Score(float(found["by"].replace(" ", "")), is_relative=True,
+                     is_share=bool(found["percent"]))
+    if found is not None:
+        raise Trouble(f"{where}: a plain number sets the score, so it cannot "
+                      f'be negative. To deduct points, write "{value}" with '
+                      "quotes")
+    if not isinstance(value, (int, float)):
+        raise Trouble(f'{where} must be a number without quotes, "full", or '
+                      'a change in quotes such as "+2", "-5" or "-10 %"')
+    return Score(number(value, where))
+
+
+def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
+             directory: Directory, more_labs: Sequence[str] = ()
+             ) -> List[Override]:
+    """The entries that change points, with the exact names of their students,
+    labs and tests. Trouble if a name matches nothing."""
+    parts = {test["name"]: f"{lab}/{test.get('part', '')}"
+             for one in graded for lab, test in one.tests()}
+    labs = [*dict.fromkeys(lab["name"] for one in graded for lab in one.labs),
+            *more_labs]
+    found = []
+    priced: Dict[str, Override] = {}
+    for over in (one for one in overrides if one.what != WITH):
+        if over.student != EVERYBODY:
+            over = dataclasses.replace(
+                over, student=directory.find(over.student, over.where))
+        if over.what == LAB:
+            over = dataclasses.replace(over, name=_lab(over, labs))
+        if over.what == TEST:
+            over = dataclasses.replace(over, tests=_tests(over, parts))
+        for test in over.tests if over.worth is not None else ():
+            if priced.setdefault(test, over) is not over:
+                raise Trouble(f'{over.where} sets the "worth" of {test} '
+                              f"again, after {priced[test].where}")
+        found.append(over)
+    return found
+
+
+def _lab(over: Override, labs: Sequence[str]) -> str:
+    name = over.name if over.name in labs else re.sub(r"^\d+-", "", over.name)
+    if name not in labs:
+        raise Trouble(f"{over.where}: these results have no lab "
+                      f"'{over.name}'; {suggest(name, labs)}")
+    return name
+
+
+def _tests(over: Override, parts: Mapping[str, str]) -> Tuple[str, ...]:
+    """A test, a part or a pattern. The lab may be omitted if there is one."""
+    labs = {part.partition("/")[0] for part in parts.values()}
+    name = over.name if "/" in over.name or len(labs) != 1 else \
+        f"{min(labs)}/{over.name}"
+    found = [test for test in parts if fnmatch.fnmatchcase(test, name)] or \
+        [test for test, part in parts.items() if part.lower() == name.lower()
+         and not name.endswith("/")]
+    if not found:
+        known = [*parts, *dict.fromkeys(parts.values())]
+        raise Trouble(f"{over.where}: no test or part in these results "
+                      f"matches '{over.name}'; {suggest(name, known)}")
+    return tuple(found)
 
 
 def priced(graded: Sequence[Graded], overrides: Sequence[Override]
            ) -> List[Graded]:
-    """The same results, as if tests had been worth that all along."""
-    prices = {over.name: over for over in overrides if over.worth is not None}
-    if not prices:
+    """The results as if the tests had always had their new "worth". Several
+    tests share it in proportion to their points. What a test gave before is
+    kept as "given"."""
+    entries = [over for over in overrides if over.worth is not None]
+    if not entries:
         return list(graded)
+    most = {test["name"]: test["max_score"]
+            for one in graded for _, test in one.tests()}
+    prices: Dict[str, Tuple[float, bool]] = {}
+    for over in entries:
+        whole = sum(most[test] for test in over.tests)
+        for test in over.tests:
+            share = most[test] / whole if whole else 1 / len(over.tests)
+            prices[test] = (share * (over.worth or 0.0), over.total_stays)
     found = []
+    shared: Dict[Any, Dict[str, Any]] = {}  # as in summary.py
     for one in graded:
         labs = [_priced(lab, prices) for lab in one.labs]
+        labs = [{**lab, "tests": [shared.setdefault(
+            (test["name"], test["status"], test["score"], test["max_score"],
+             test.get("provisional")), test) for test in lab["tests"]]}
+            for lab in labs]
         found.append(dataclasses.replace(one, result={
             **one.result, "labs": labs,
             "score": sum(lab["score"] for lab in labs),
@@ -176,7 +247,7 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
     return found
 
 
-def _priced(lab: Lab, prices: Dict[str, Override]) -> Lab:
+def _priced(lab: Lab, prices: Mapping[str, Tuple[float, bool]]) -> Lab:
     mine = [prices[test["name"]] for test in lab["tests"]
             if test["name"] in prices]
     if not mine:
@@ -186,17 +257,22 @@ def _priced(lab: Lab, prices: Dict[str, Override]) -> Lab:
         if test["name"] not in prices:
             tests.append(test)
             continue
-        worth = prices[test["name"]].worth or 0.0
+        worth = prices[test["name"]][0]
         share = test["score"] / test["max_score"] if test["max_score"] else 0.0
-        if test["status"] not in ("grader_error", "not_run") or \
-                test.get("provisional"):
+        if counts(test):
             most += worth - test["max_score"]
         score += share * worth - test["score"]
         tests.append({**test, "score": share * worth, "max_score": worth})
-    if most > 0 and any(over.total_stays for over in mine):
+    if most > 1e-9 and any(stays for _, stays in mine):
         factor = lab["max_score"] / most
         score, most = score * factor, lab["max_score"]
         tests = [{**test, "score": test["score"] * factor,
                   "max_score": test["max_score"] * factor} for test in tests]
-    return {**lab, "tests": tests, "score": round(score, 2),
-            "max_score": round(most, 2)}
+    return {**lab, "tests": tests, "score": abs(round(score, 2)),
+            "max_score": abs(round(most, 2))}
+
+
+def counts(test: Mapping[str, Any]) -> bool:
+    """Whether a test's points are part of its lab's maximum."""
+    return test["status"] not in ("grader_error", "not_run") or \
+        bool(test.get("provisional"))

@@ -1,55 +1,76 @@
-"""Who shares a submission, and so has its results: partners.
+"""Gives partners the results of the submission that they share.
 
-    graded = with_partners(results, graded, overrides)
-
-Gradescope says who handed in together; for others, overrides.json does. Each
-partner has a row, a mark and a folder for-student of their own; lateness, free
-days and overrides are each one's.
+Gradescope's download names partners; otherwise overrides.json does. Each
+partner has a separate row and grade, with separate extensions, slip days and
+overrides. (roster/enrollment.py handles Moodle's groups.)
 """
 
 from __future__ import annotations
 
 import dataclasses
-import pathlib
-from typing import Dict, List, Sequence, Tuple
+import re
+from typing import Any, Dict, List, Sequence, Tuple
 
+from ..common.trouble import Trouble
+from ..intake import entries
 from ..results import store
 from ..results.store import Graded
+from ..roster import identity
 from .overrides import WITH, Override
 
 
-def with_partners(results: pathlib.Path, graded: Sequence[Graded],
-                  overrides: Sequence[Override]
-                  ) -> Tuple[List[Graded], List[str]]:
-    """All who have results, by name; and what there is to say."""
-    found: Dict[str, Graded] = {one.student: one for one in graded}
-    shared = [(partner, one.student) for one in graded
-              for partner in one.meta.get("partners", ())]
-    shared += [(over.student, over.name) for over in overrides
-               if over.what == WITH]
-    notices: List[str] = []
-    for partner, student in shared:
-        whose = found.get(student)
-        if whose is None or student == partner:
-            notices.append(f"{partner} should have the results of {student}, "
-                           "of whom there are none")
-            continue
-        own = found.get(partner)
-        if own is not None and not own.meta.get("refused"):
-            notices.append(f"{partner} handed in, too, and has the results of "
-                           f"{student}")
-        found[partner] = dataclasses.replace(
-            whose, student=partner, folder=results / store.STUDENTS / partner,
-            meta={**whose.meta, "student": partner, "id": _id(own, partner),
-                  "with": student, "findings": [],
-                  "paths": own.meta.get("paths", ()) if own else (),
-                  "submission": own.meta["submission"] if own else ""})
-    return [found[name] for name in sorted(found)], notices
+def from_platform(graded: Sequence[Graded]) -> Tuple[List[Graded], List[str]]:
+    """With the partners that the download names, and warnings."""
+    rows = {one.student: one for one in graded}
+    warnings: List[str] = []
+    for one in graded:
+        for partner in one.meta.get("partners", ()):
+            known = one.meta.get("partner_ids", {}).get(partner) or {
+                # Kits 1.1 and 1.2 kept only NAME-ID.
+                "id": "".join(re.findall(r"-([^-]*[\d@][^-]*)\Z", partner))}
+            warnings += _share(rows, one, partner, known)
+    return [rows[name] for name in sorted(rows)], warnings
 
 
-def _id(own: "Graded | None", partner: str) -> str:
-    """The platform's id: it stands behind the name."""
+def from_overrides(graded: Sequence[Graded], overrides: Sequence[Override],
+                   has_roster: bool) -> Tuple[List[Graded], List[str]]:
+    """With the partners that overrides.json names, and warnings. Without a
+    roster, a partner who submitted nothing is new to us. Trouble."""
+    rows = {one.student: one for one in graded}
+    pairs: Dict[str, Override] = {}
+    directory = identity.Directory(graded)
+    for over in (one for one in overrides if one.what == WITH):
+        try:
+            partner = directory.find(over.student, over.where)
+        except identity.Unknown:
+            if has_roster:
+                raise
+            partner = entries.plain(over.student)
+        submitter = directory.find(over.name, over.where)
+        if partner in pairs and pairs[partner].name != submitter:
+            raise Trouble(f"{over.where}: {over.student} already has the "
+                          f"results of {pairs[partner].name}")
+        pairs[partner] = dataclasses.replace(over, name=submitter)
+    warnings: List[str] = []
+    for partner, over in pairs.items():
+        whose = rows[over.name]
+        if over.name in pairs or whose.meta.get("absent"):
+            raise Trouble(f'{over.where}: "with" must name the partner whose '
+                          f"submission counts, and {identity.label(whose)} "
+                          "has no such submission")
+        warnings += _share(rows, whose, partner,
+                           {} if partner in rows else {"name": over.student})
+    return [rows[name] for name in sorted(rows)], warnings
+
+
+def _share(rows: Dict[str, Graded], whose: Graded, partner: str,
+           known: Dict[str, Any]) -> List[str]:
+    own = rows.get(partner)
     if own is not None:
-        return str(own.meta.get("id", ""))
-    _, dash, number = partner.rpartition("-")
-    return number if dash and number.isdigit() else ""
+        known = {**known, **{name: own.meta[name] for name in (
+            *store.PERSONAL, "when") if own.meta.get(name)}}
+    rows[partner] = store.shared(whose, partner, known)
+    if own is None or own.meta.get("refused"):
+        return []
+    return [f"{identity.label(own)} also submitted, but gets the results of "
+            f"partner {identity.label(whose)}"]

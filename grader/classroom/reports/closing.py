@@ -1,226 +1,191 @@
-"""Writes all that follows from a folder of results, without any grading.
+"""Writes all that follows from a results directory, without any grading.
 
-    RESULTS/index.html            the class: look here first
-    RESULTS/marks.csv             a line a student: labs, lateness, the mark
-    RESULTS/items.csv             a line a test: how hard, how telling
-    RESULTS/changes.txt           what the last grade changed
-    RESULTS/differences.txt       what a decision about everybody changed
-    RESULTS/stuck.html            where the class is: to be shown, no names
-    RESULTS/feedback-CANVAS.zip   for the platform that it came from
-    RESULTS/students/NAME/grade.json              the mark, and how it came
-    RESULTS/students/NAME/lost.txt                a line to replay each loss
-    RESULTS/students/NAME/for-student/grade.txt   the same, to be sent
+    RESULTS/index.html            the class page: look here first
+    RESULTS/marks.csv             a row per student: labs, late penalty, grade
+    RESULTS/items.csv             a row per test: difficulty, discrimination
+    RESULTS/changes.txt           what the last regrade changed
+    RESULTS/differences.txt       what each override for all students changed
+    RESULTS/stuck.html            where the class is stuck, without names
+    RESULTS/answers/              the written answers, by lab
+    RESULTS/feedback-PLATFORM.zip for the platform that the work came from
+    RESULTS/students/NAME/grade.json              the grade and its steps
+    RESULTS/students/NAME/lost.txt                a replay command per failure
+    RESULTS/students/NAME/for-student/grade.txt   the grade, for the student
 """
 
 from __future__ import annotations
 
 import pathlib
-from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Tuple
-
-from packing.archive import replace
+import shutil
+from typing import Dict, List
 
 from adapters import shown
+
 from ..common import sheet
 from ..grading import flakiness, grading
-from ..marks import lateness, marks
-from ..marks.overrides import Override, read_overrides
-from ..marks.partners import with_partners
+from ..marks.marks import Mark
 from ..results import for_student, lost, store
 from ..results.store import Graded
-from ..roster import matching
-from . import feedback, grade_changes, items, similarity
+from ..roster import identity
+from ..roster.identity import label
+from . import feedback, grade_changes, items, page, similarity
+from .standing import Class
+
+POINTS_TEMPLATE = "points.csv"
+BAKE_OFF = "bake-off"  # the directory for its page among class results
 
 
-@dataclass
-class Class:
-    """Everything about a class."""
-
-    graded: List[Graded]
-    marks: List[marks.Mark]
-    items: List[items.Item]
-    pairs: List[flakiness.Pair]
-    changes: List[grade_changes.Change]
-    alphas: Dict[str, Optional[float]]
-    late: Optional[lateness.Late]
-    differences: List[grade_changes.Difference]
-    notices: List[str] = field(default_factory=list)  # to be looked at
-    remarks: List[str] = field(default_factory=list)  # good to know
-
-    def mark_of(self, student: str) -> marks.Mark:
-        return next(one for one in self.marks if one.student == student)
-
-    def present(self) -> List[marks.Mark]:
-        """Of those who handed in."""
-        absent = {one.student for one in self.graded if one.meta.get("absent")}
-        return [mark for mark in self.marks if mark.student not in absent]
-
-
-def read(results: pathlib.Path) -> Class:
-    """Reads it all. Trouble if one of the instructor's files is wrong."""
-    late = lateness.read_late(results / store.LATE)
-    overrides = read_overrides(results / store.OVERRIDES)
-    graded, notices = with_partners(results, store.read_all(results),
-                                    overrides)
-    graded, more = matching.with_people(results, graded)
-    notices += more
-    most = marks.full_marks(graded)
-    told = Class(graded, marks.mark_all(graded, late, overrides),
-                 items.items(graded), flakiness.pairs(results),
-                 grade_changes.find(results),
-                 {lab: items.alpha(graded, lab) for lab in most}, late,
-                 grade_changes.differences(graded, late, overrides))
-    told.notices = notices + _notices(results, told, overrides)
-    told.remarks = _remarks(told)
-    return told
-
-
-def _notices(results: pathlib.Path, told: Class,
-             overrides: List[Override]) -> List[str]:
-    """What the instructor should know of the whole."""
-    found = marks.strangers(told.graded, told.late, overrides)
-    for name, what in (("grader", "kits"), ("options", "options"),
-                       ("sandbox", "sandboxes")):
-        seen = sorted({str(one.meta.get(name)) for one in told.graded
-                       if not one.meta.get("absent")})
-        if len(seen) > 1:
-            found.append(f"graded with different {what}: "
-                         f"{'; '.join(seen)}: grade again what is old")
-    listed: Any = store.read_json(results / store.CLASS) or {}
-    found += [twin.sentence for twin in similarity.find(
+def write(results: pathlib.Path, told: Class) -> List[str]:
+    """Writes it all, and adds to told's warnings and notes. Returns a summary
+    for the terminal."""
+    tested = told.tested()
+    extras = page.Extras(
+        tested, items.items(tested), flakiness.pairs(results),
+        grade_changes.find(results),
+        grade_changes.differences(told.graded, told.policy))
+    for one in told.rows:
+        _write_student(one, told.mark_of(one.student))
+    _remove_old_rows(results, told)
+    told.warnings += [
+        f"{pair.student} was graded twice with different results: "
+        f"{'; '.join(pair.tests)}" for pair in extras.pairs if not pair.same]
+    told.warnings += feedback.write(results, told)
+    told.notes += [twin.sentence for twin in similarity.find(
         told.graded, grading.ROOT.glob("labs/*/*.c"))]
-    names = {one.student for one in told.graded if not one.meta.get("absent")}
-    alone = {one.student for one in told.graded
-             if one.student in names and not one.meta.get("with")}
-    expected = set(listed.get("submissions", names))
-    for missing, what in ((expected - names, "no results yet: the same "
-                           "command goes on"),
-                          (alone - expected, "results, but no submission any "
-                           "more")):
-        if missing:
-            found.append(f"{', '.join(sorted(missing))}: {what}")
-    found += [str(one) for one in listed.get("refused", [])]
-    for pair in told.pairs:
-        if not pair.same:
-            found.append(f"{pair.student}, graded twice, did not get the same: "
-                         f"{'; '.join(compare_first(pair.tests))}")
-    for mark in told.marks:
-        found += [f"{mark.student}: {notice}" for notice in mark.notices
-                  if notice != matching.ABSENT]
-    return found + _untimed(told)
+    for name, text in (
+            ("marks.csv", sheet.table(_marks_table(told), told.comma)),
+            ("items.csv", sheet.table(_items_table(extras), told.comma)),
+            ("changes.txt", grade_changes.text(extras.changes)),
+            ("differences.txt",
+             grade_changes.differences_text(extras.differences)),
+            ("stuck.html", page.stuck_page(told, tested))):
+        store.write_text(results / name, text)
+    if (results / "matrix.json").is_file():  # a bake-off came here first
+        (results / BAKE_OFF).mkdir(exist_ok=True)
+        for name in ("index.html", "matrix.json"):
+            if (results / name).is_file():
+                (results / name).replace(results / BAKE_OFF / name)
+    store.write_text(results / "index.html", page.page(told, extras))
+    return _summary(results, told, extras) + _collect_answers(results, told)
 
 
-def _remarks(told: Class) -> List[str]:
-    """What was dealt with, and asks for nothing."""
-    return [f"{one.student}: the grader itself failed in "
-            f"{', '.join(one.meta['tried_twice'])}; run again, it came to a "
-            "verdict, which counts"
-            for one in told.graded if one.meta.get("tried_twice")]
+def _write_student(one: Graded, mark: Mark) -> None:
+    place = one.folder / store.FOR_STUDENT
+    before = store.read_json(one.folder / store.GRADE) or {}
+    partner = str(one.meta.get("with", ""))
+    place.mkdir(parents=True, exist_ok=True)
+    store.write_json(one.folder / store.GRADE, {
+        **mark.as_json(), "with": partner, "identity": {
+            name: one.meta[name] for name in store.PERSONAL
+            if name in one.meta and name != "names"}})
+    store.write_text(place / for_student.GRADE, grade_text(one, mark))
+    if mark.pending:
+        return
+    is_stale = partner or before.get("with") or not one.labs or \
+        not (place / for_student.REPORT).exists()
+    full = one.full() if is_stale or one.score < one.max_score else {}
+    if is_stale:
+        for_student.write(one.folder, full, one.meta.get("refused", ""),
+                          one.source)
+    text = lost.text(Graded(one.student, one.source or one.folder, one.meta,
+                            full))
+    if text:
+        store.write_text(one.folder / lost.NAME, text)
+    else:
+        (one.folder / lost.NAME).unlink(missing_ok=True)
 
 
-def _untimed(told: Class) -> List[str]:
-    """Who counts as in time only because nobody knows better."""
-    if told.late is None:
-        return []
-    late = told.late
-    names = [one.student for one in told.graded
-             if not one.meta.get("absent") and not one.meta.get("late")
-             and marks.submitted(one, told.mark_of(one.student), late) is None]
-    return [f"nobody says when {similarity.listed(names)} handed in: they count as in "
-            "time. --roster or --moodle FILE, or \"submitted\" in late.json, says it"
-            ] if names else []
+def _remove_old_rows(results: pathlib.Path, told: Class) -> None:
+    """Deletes what earlier reports wrote for rows that are gone."""
+    for path in (results / store.STUDENTS).glob(f"*/{store.GRADE}"):
+        if path.parent.name not in told.all_marks:
+            if path.with_name(store.META).exists():  # a Moodle group's
+                path.unlink()
+                (path.parent / store.FOR_STUDENT / for_student.GRADE).unlink(
+                    missing_ok=True)
+            else:
+                shutil.rmtree(path.parent)
 
 
-def compare_first(sentences: List[str]) -> List[str]:
-    return sentences[:3] + ["..."] * (len(sentences) > 3)
-
-
-def write(results: pathlib.Path) -> Tuple[List[str], bool]:
-    """Writes it all: a few lines for the person at the terminal, and whether
-    nothing has to be looked at."""
-    from . import page
-    told = read(results)
-    comma = matching.comma(results)
-    for name, table in (("marks.csv", _marks_table(told)),
-                        ("items.csv", _items_table(told))):
-        store.write_text(results / name, sheet.table(table, comma))
-    store.write_text(results / "changes.txt", grade_changes.text(told.changes))
-    store.write_text(results / "differences.txt",
-                     grade_changes.differences_text(told.differences))
-    for one in told.graded:
-        mark = told.mark_of(one.student)
-        one.folder.mkdir(exist_ok=True)  # a partner's
-        store.write_json(one.folder / store.GRADE, mark.as_json())
-        said = lost.text(one)
-        if said:
-            store.write_text(one.folder / lost.NAME, said)
-        else:
-            (one.folder / lost.NAME).unlink(missing_ok=True)
-        if one.meta.get("with") or not (
-                one.folder / store.FOR_STUDENT / for_student.REPORT).exists():
-            for_student.write(one.folder, one.result)
-        store.write_text(one.folder / store.FOR_STUDENT / for_student.GRADE,
-                         grade_text(one, mark))
-    store.write_text(results / "index.html", page.page(told))
-    store.write_text(results / "stuck.html", page.stuck_page(told))
-    for name, data in feedback.packages(
-            told.graded, {mark.student: mark for mark in told.marks}).items():
-        replace(results / name, data)
-    return _said(results, told), not told.notices
-
-
-def _said(results: pathlib.Path, told: Class) -> List[str]:
+def _summary(results: pathlib.Path, told: Class, extras: page.Extras
+             ) -> List[str]:
     finals = [mark.final for mark in told.present()]
-    absent = len(told.marks) - len(finals)
-    lines = [f"{len(finals)} students"]
+    lines = [f"{len(finals)} student{'s' * (len(finals) != 1)}"]
     if finals:
         most = max(mark.max_score for mark in told.marks)
         lines[0] += (f": median {items.median(finals):g}, best "
                      f"{max(finals):g} of {most:g} points")
-    if absent:
-        lines.append(f"{absent} of the course handed in nothing")
-    if told.pairs:
-        same = sum(pair.same for pair in told.pairs)
-        lines.append(f"graded twice: {len(told.pairs)}, of which {same} came "
-                     "out the same to the last trace hash")
+    for count, what in ((len(told.pending), "not graded yet"),
+                        (len(told.marks) - len(finals), "submitted nothing")):
+        lines += [f"{count} more {what}"] * bool(count)
+    if extras.pairs:
+        lines.append(f"{len(extras.pairs)} graded twice, "
+                     f"{sum(pair.same for pair in extras.pairs)} of them with "
+                     "identical verdicts and trace hashes")
     found = sum(len(one.meta["findings"]) for one in told.graded)
     if found:
-        lines.append(f"{found} findings about what submissions tried")
-    if told.changes:
-        lines.append(f"{grade_changes.headline(told.changes)}: "
+        lines.append(f"{found} findings about unexpected files or actions in "
+                     "submissions; see the class page")
+    if extras.changes:
+        lines.append(f"{grade_changes.headline(extras.changes)}: "
                      f"{results / 'changes.txt'}")
-    lines += [f"note: {one}" for one in told.remarks]
-    lines += [f"look at this: {one}" for one in told.notices[:10]]
-    if len(told.notices) > 10:
-        lines.append(f"... and at {len(told.notices) - 10} more on the page")
-    return lines + [f"The class: {results / 'index.html'}"]
+    return lines + [f"Class page: {results / 'index.html'}"]
+
+
+def _collect_answers(results: pathlib.Path, told: Class) -> List[str]:
+    """Copies the written answers to answers/LAB/NAME.md, for reading."""
+    top = results / store.ANSWERS
+    files: Dict[pathlib.Path, pathlib.Path] = {
+        top / path.stem / f"{one.source.name}.md": path
+        for one in told.rows if one.source
+        for path in (one.source / store.ANSWERS).glob("*.md")}
+    for path in set(top.glob("*/*.md")) - set(files):
+        path.unlink()
+    for path, source in files.items():
+        path.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source, path)
+    if not files:
+        return []
+    # The instructor may fill in this file, so it is written only once.
+    if not (top / POINTS_TEMPLATE).exists():
+        store.write_text(top / POINTS_TEMPLATE, sheet.table([
+            ["name", "id", "Questions (20)", "comment"],
+            *([identity.real_name(one), one.student, "", ""]
+              for one in told.rows if not one.meta.get("absent"))],
+            told.comma))
+    count = len({path.name for path in files})
+    return [f"Written answers from {count} submission{'s' * (count != 1)}: "
+            f"{top}"]
 
 
 def _marks_table(told: Class) -> List[List[object]]:
-    labs = list(marks.full_marks(told.graded))
+    labs = told.columns()
     table: List[List[object]] = [[
         "student", "id", *labs, "graded", "earned", "days late", "free days",
         "lost", "final", "out of", "percent", "why", "findings", "steps",
-        "notices", "name", "handed in"]]
-    for one in told.graded:
+        "notices", "name", "handed in", "status"]]
+    for one in told.rows:
         mark = told.mark_of(one.student)
-        percent = round(100 * mark.final / mark.max_score, 2) \
-            if mark.max_score else None
+        numbers: List[object] = [
+            *(mark.labs[lab].score for lab in labs), mark.graded, mark.earned,
+            mark.days_late, mark.free_days, mark.lost, mark.final,
+            mark.max_score, round(100 * mark.final / mark.max_score, 2)
+            if mark.max_score else None]
         table.append([
-            one.student, one.meta.get("id", ""),
-            *(mark.labs[lab].score for lab in labs), mark.graded,
-            mark.earned, mark.days_late, mark.free_days, mark.lost, mark.final,
-            mark.max_score, percent, mark.why, len(one.meta["findings"]),
-            " | ".join(mark.steps), " | ".join(mark.notices),
-            one.meta.get("name", ""), str(one.meta.get("when") or "")])
+            one.student, identity.main_id(one),
+            *(None if mark.pending else number for number in numbers),
+            mark.pending or mark.why, len(one.meta["findings"]),
+            " | ".join(mark.steps) * (not mark.pending),
+            " | ".join(mark.notices), identity.real_name(one),
+            str(one.meta.get("when") or ""), page.status(one, mark)])
     return table
 
 
-def _items_table(told: Class) -> List[List[object]]:
+def _items_table(extras: page.Extras) -> List[List[object]]:
     table: List[List[object]] = [[
         "lab", "test", "title", "points", "students", "passed", "pass rate",
         "difficulty", "discrimination", "spread", "remark"]]
-    for item in told.items:
+    for item in extras.items:
         table.append([
             item.lab, item.name, item.title, item.max_score, item.count,
             item.passed, *(None if one is None else round(one, 3) for one in (
@@ -229,29 +194,31 @@ def _items_table(told: Class) -> List[List[object]]:
     return table
 
 
-def grade_text(one: Graded, mark: marks.Mark) -> str:
+def grade_text(one: Graded, mark: Mark) -> str:
     """grade.txt: what a student is sent."""
-    view = shown.look({"labs": [], **one.result})
-    lines = [f"{one.student}: {mark.final:g} of {mark.max_score:g} points", ""]
+    if mark.pending:
+        return f"{label(one)}: not graded yet\n"
+    view = shown.names_only({"labs": one.labs})
+    lines = [f"{label(one)}: {mark.final:g} of {mark.max_score:g} points", ""]
     for name, lab in mark.labs.items():
         lines.append(f"  {name:<14} {lab.score:>7g} of {lab.max_score:g}")
     if mark.steps:
-        lines += ["", "By your instructor's rules and decisions:"]
+        lines += ["", "Adjustments by your instructor:"]
         lines += [f"  {view.without_secrets(step)}" for step in mark.steps]
     if one.meta.get("with"):
-        lines += ["", f"Handed in together with {one.meta['with']}."]
+        lines += ["", f"Submitted together with {one.meta['with_name']}."]
     if mark.why:
         heading = "Why it is 0" if mark.final <= 0 else "Look at this first"
         lines += ["", f"{heading}: {view.without_secrets(mark.why)}"]
-    for name, heading in (("notes", "Of the files:"),
-                          ("findings", "Found in it or on it:")):
+    for name, heading in (("notes", "Notes on your files:"),
+                          ("findings", "Unexpected files or actions:")):
         found = [sentence for sentence in view.public(one.meta.get(name, ()))
                  if sentence != mark.why and f"  {sentence}" not in lines]
         if found:
             lines += ["", heading, *(f"  {sentence}" for sentence in found)]
     if mark.undecided:
         lines += ["", "Provisional: the grader itself failed in some tests. "
-                  "They give no points until", "your instructor has looked at "
+                  "They give no points until", "your instructor has reviewed "
                   "them."]
     if not one.meta["sha256"]:
         return "\n".join(lines) + "\n"

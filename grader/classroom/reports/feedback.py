@@ -1,129 +1,205 @@
-"""Feedback as the platforms take it back: RESULTS/feedback-PLATFORM.zip, if what
-was handed in came from there.
+"""Feedback archives that the platforms accept: RESULTS/feedback-PLATFORM.zip.
 
-    Canvas       Assignment, "Upload submissions": a file for each student, called
-                 like the one that they handed in
-    Moodle       "Upload multiple feedback files in a zip": folders that are
-                 called like those of the download
-    Gradescope   "Configure autograder", then "Regrade all": an autograder that
-                 grades nothing, and hands out what stands here
-    others       feedback-others.zip has a folder for each student whom none of
-                 them reaches
+    Canvas       "Re-Upload Submissions": a file per student, named like the
+                 file that the student submitted
+    Moodle       "Upload multiple feedback files in a zip": directories named
+                 like those of the download
+    Gradescope   "Configure Autograder", then "Regrade All": an autograder that
+                 grades nothing and publishes these results
+    others       a directory for each student whom none of these reaches
 
-Canvas shows a file under the name of what it answers, whatever it is called here.
-So what was a zip file is answered by one, with the same two texts in it.
-
-Each student gets grade.txt and report.txt, and nothing that is not for students.
+Each student gets grade.txt, report.txt and timelines.zip, and nothing that is
+only for staff. Students who are not graded yet get nothing. Archives are
+streamed, so their size does not affect memory use.
 """
 
 from __future__ import annotations
 
 import json
+import pathlib
 import re
-from typing import Dict, Iterator, List, Tuple
-
-from packing.archive import Entry, tar_gz_bytes, zip_bytes
+import textwrap
+import zipfile
+from contextlib import ExitStack
+from typing import Dict, List, Set, Tuple
 
 from adapters import gradescope, shown
+from packing.archive import Entry, tar_gz_bytes, zip_bytes
+
 from ..intake import platforms
 from ..marks.marks import Mark
 from ..results import for_student, store
 from ..results.store import Graded
+from ..roster.identity import label
+from .standing import Class
 
+CANVAS, MOODLE, GRADESCOPE, OTHERS = PLATFORMS = (
+    "canvas", "moodle", "gradescope", "others")
 _MOODLE = re.compile(r"(.+?_\d+)_assignsubmission_[a-z]+(_.*)?", re.DOTALL)
 _GRADESCOPE = re.compile(r"submission_(\d+)\Z")
 _TAR = (".tar.gz", ".tgz")
-_TEXT = (".txt", ".c", ".h", ".md", ".log", ".csv")
-OTHERS = "others"
+_TEXT = (".txt", ".c", ".h", ".md", ".log", ".csv", ".cpp", ".py")
+# Programs that open these files recognize a zip by its content.
+_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".xz", ".bz2", ".zst", ".txz")
+_PDF_LINES = 60
 _SETUP = "#!/usr/bin/env bash\n"
 # Gradescope says which submission it is; python3 is in each of its images.
 _RUN = """\
 #!/usr/bin/env bash
-# Hands out the results that were graded elsewhere.
+# Publishes results that were graded elsewhere. Without one, it writes nothing,
+# so that Gradescope shows an autograder error instead of a score of 0.
 number=$(python3 -c 'import json
 print(json.load(open("/autograder/submission_metadata.json"))["id"])')
 result=/autograder/source/results/$number.json
-if [ -f "$result" ]; then
-    cp "$result" /autograder/results/results.json
-else
-    echo '{"score": 0, "output": "This submission was not graded yet."}' \\
-        >/autograder/results/results.json
+if [ ! -f "$result" ]; then
+    echo "Submission $number has not been graded yet." >&2
+    exit 1
 fi
+cp "$result" /autograder/results/results.json
 """
-Files = Iterator[Tuple[str, bytes]]
+Files = Dict[str, bytes]
 
 
-def packages(graded: "list[Graded]", marks: Dict[str, Mark]
-             ) -> Dict[str, bytes]:
-    """Name -> zip file, of each platform that anybody's work came from."""
-    found: Dict[str, Dict[str, Entry]] = {}
-    for one in graded:
-        names = [str(name) for name in one.meta.get("paths", ())] or \
-            [str(one.meta.get("submission", ""))]
-        for platform, files in (
-                ("canvas", _canvas(one, names)), ("moodle", _moodle(one, names)),
-                ("gradescope", _gradescope(one, marks[one.student], names)),
-                (OTHERS, ((f"{one.student}/{name}", content)
-                          for name, content in _texts(one)))):
-            put = dict(files)
-            for name, content in put.items():
-                found.setdefault(platform, {})[name] = Entry(content)
-            if put:
-                break
-    if "gradescope" in found:
-        found["gradescope"].update({
-            "setup.sh": Entry(_SETUP.encode(), True),
-            "run_autograder": Entry(_RUN.encode(), True)})
-    return {f"feedback-{platform}.zip": zip_bytes(files)
-            for platform, files in found.items()}
+def path_of(results: pathlib.Path, platform: str) -> pathlib.Path:
+    return results / f"feedback-{platform}.zip"
 
 
-def _texts(one: Graded) -> Files:
-    """What a student may read, by name."""
-    for name in (for_student.GRADE, for_student.REPORT):
-        path = one.folder / store.FOR_STUDENT / name
-        if path.is_file():
-            yield name, path.read_bytes()
+def write(results: pathlib.Path, told: Class) -> List[str]:
+    """Replaces all archives; returns warnings."""
+    # "Regrade All" would take away the scores of those who are left out.
+    withheld = any(_GRADESCOPE.match(_names(one)[0]) for one in told.pending)
+    archives: Dict[str, zipfile.ZipFile] = {}
+    written: Set[Tuple[str, str]] = set()
+    with ExitStack() as stack:
+        for one in told.graded:
+            for platform, files in _of(one, told.mark_of(one.student)):
+                if platform == GRADESCOPE and withheld:
+                    continue
+                if platform not in archives:
+                    archives[platform] = stack.enter_context(zipfile.ZipFile(
+                        path_of(results, platform).with_suffix(".part"), "w"))
+                for name, content in files.items():
+                    if (platform, name) not in written:  # a group's: once
+                        written.add((platform, name))
+                        _add(archives[platform], name, content)
+        if GRADESCOPE in archives:
+            _add(archives[GRADESCOPE], "run_autograder", _RUN.encode(), 0o755)
+            _add(archives[GRADESCOPE], "setup.sh", _SETUP.encode(), 0o755)
+    for platform in PLATFORMS:
+        path = path_of(results, platform)
+        if platform in archives:
+            path.with_suffix(".part").replace(path)
+        else:
+            path.unlink(missing_ok=True)
+    if withheld:
+        return [f"{path_of(results, GRADESCOPE).name} was not written, "
+                "because some students are not graded yet"]
+    return _unequal_partners(told) if GRADESCOPE in archives else []
 
 
-def _canvas(one: Graded, names: List[str]) -> Files:
-    """An answer to the file that can best be answered."""
-    files = {name: file for name, file in
-             ((name, platforms.canvas_file(name)) for name in names) if file}
-    texts = dict(_texts(one))
-    for ends, packed in (((".zip",), _zipped), (_TAR, _tarred),
-                         (_TEXT, _joined)):
-        for name, file in sorted(files.items()):
-            if texts and file.lower().endswith(ends):
-                yield name, packed(texts)
-                return
+def _unequal_partners(told: Class) -> List[str]:
+    return [f"{label(one)} has {told.mark_of(one.student).final:g} points, "
+            f"but Gradescope will show the score of {one.meta['with_name']}, "
+            "who submitted; correct it there by hand" for one in told.graded
+            if one.meta.get("with") in told.all_marks and
+            told.mark_of(one.student).final
+            != told.mark_of(one.meta["with"]).final]
 
 
-def _zipped(texts: Dict[str, bytes]) -> bytes:
-    return zip_bytes({name: Entry(text) for name, text in texts.items()})
+def _add(archive: zipfile.ZipFile, name: str, content: bytes, mode: int = 0o644
+         ) -> None:
+    is_packed = content.startswith((b"PK", b"\x1f\x8b"))
+    archive.writestr(for_student.zip_member(name, mode), content,
+                     zipfile.ZIP_STORED if is_packed else zipfile.ZIP_DEFLATED)
 
 
-def _tarred(texts: Dict[str, bytes]) -> bytes:
-    return tar_gz_bytes({name: Entry(text) for name, text in texts.items()})
+def _names(one: Graded) -> List[str]:
+    """What the student's files were called in the download."""
+    return [str(name) for name in one.meta.get("paths", ())] or \
+        [str(one.meta.get("submission", ""))]
 
 
-def _joined(texts: Dict[str, bytes]) -> bytes:
-    return b"\n".join(texts.values())
+def _of(one: Graded, mark: Mark) -> List[Tuple[str, Files]]:
+    """The files for one student, by platform."""
+    place = one.folder / store.FOR_STUDENT
+    files = {path.name: path.read_bytes() for path in (
+        place / for_student.GRADE, place / for_student.REPORT,
+        for_student.timelines(one.folder)) if path and path.is_file()}
+    names = _names(one)
+    for platform, found in ((CANVAS, _canvas(files, names)),
+                            (MOODLE, _moodle(files, names))):
+        if found:
+            return [(platform, found)]
+    own = (OTHERS, {f"{one.student}/{name}": content
+                    for name, content in files.items()})
+    number = _GRADESCOPE.match(names[0])
+    if number is not None:  # it shows only text, so timelines go to others
+        return [(GRADESCOPE, {f"results/{number[1]}.json": _gradescope(
+            one, mark, files)}), *[own] * (store.TIMELINES in files)]
+    # Every member of a Moodle group sees its files, but not the others' grades.
+    group = _moodle({name: files[name] for name in files
+                     if name != for_student.GRADE},
+                    one.meta.get("group_paths", ()))
+    return [own, *[(MOODLE, group)] * bool(group)]
 
 
-def _moodle(one: Graded, names: List[str]) -> Files:
+def _canvas(files: Files, names: List[str]) -> Files:
+    """Canvas shows feedback under the name of the file that it answers, so the
+    content must fit that name."""
+    own = sorted(name for name in names if platforms.canvas_file(name))
+    for ends, pack in (((".zip",), _zipped), (_TAR, _tarred), (_TEXT, _joined),
+                       (_ARCHIVES, _zipped), ((".pdf",), _pdf),
+                       (("",), _joined)):
+        for name in own:
+            if name.lower().endswith(ends):
+                return {name: pack(files)}
+    return {}
+
+
+def _zipped(files: Files) -> bytes:
+    return zip_bytes({name: Entry(one) for name, one in files.items()})
+
+
+def _tarred(files: Files) -> bytes:
+    return tar_gz_bytes({name: Entry(one) for name, one in files.items()})
+
+
+def _joined(files: Files) -> bytes:
+    return b"\n".join(one for name, one in files.items()
+                      if name.endswith(".txt"))
+
+
+def _pdf(files: Files) -> bytes:
+    """grade.txt on one page, for a student who submitted a PDF."""
+    lines = [part for line in files[for_student.GRADE].decode().splitlines()
+             for part in textwrap.wrap(line, 80) or [""]][:_PDF_LINES]
+    text = "".join("(" + re.sub(r"[\\()]", r"\\\g<0>", line) + ") '\n"
+                   for line in lines)
+    stream = f"BT /F 10 Tf 12 TL 50 760 Td\n{text}ET".encode("cp1252",
+                                                             "replace")
+    objects = [
+        b"<</Type/Catalog/Pages 2 0 R>>",
+        b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
+        b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 612 792]/Contents 4 0 R"
+        b"/Resources<</Font<</F 5 0 R>>>>>>",
+        b"<</Length %d>>\nstream\n%s\nendstream" % (len(stream), stream),
+        b"<</Type/Font/Subtype/Type1/BaseFont/Courier"
+        b"/Encoding/WinAnsiEncoding>>"]
+    data, table = b"%PDF-1.4\n", b"xref\n0 6\n0000000000 65535 f \n"
+    for number, one in enumerate(objects, 1):
+        table += b"%010d 00000 n \n" % len(data)
+        data += b"%d 0 obj\n%s\nendobj\n" % (number, one)
+    return data + table + (b"trailer\n<</Size 6/Root 1 0 R>>\nstartxref\n%d\n"
+                           b"%%%%EOF\n" % len(data))
+
+
+def _moodle(files: Files, names: List[str]) -> Files:
     found = next(filter(None, map(_MOODLE.fullmatch, names)), None)
-    if found is not None:  # whatever was handed in, files come back
-        for name, content in _texts(one):
-            yield f"{found[1]}_assignsubmission_file_/{name}", content
+    return {f"{found[1]}_assignsubmission_file_/{name}": content
+            for name, content in files.items()} if found else {}
 
 
-def _gradescope(one: Graded, mark: Mark, names: List[str]) -> Files:
-    found = _GRADESCOPE.match(names[0])
-    if found is None:
-        return
-    texts = dict(_texts(one))
-    told = gradescope.results(shown.look(one.result)) if one.labs else {}
-    told.update(score=mark.final,
-                output=texts.get(for_student.GRADE, b"").decode())
-    yield f"results/{found[1]}.json", json.dumps(told, indent=1).encode()
+def _gradescope(one: Graded, mark: Mark, files: Files) -> bytes:
+    told = gradescope.results(shown.look(one.full())) if one.labs else {}
+    told.update(score=mark.final, output=files[for_student.GRADE].decode())
+    return json.dumps(told).encode()

@@ -2,20 +2,21 @@
 
 What the instructor's decisions for everybody have done to the class.
 
-Each of them is taken away once: the marks without it are what they were before.
+Each is taken away once: the marks without it are what they were before.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import pathlib
 from dataclasses import dataclass
-from typing import List, Optional, Sequence, Tuple
+from typing import List, Sequence, Tuple
 
 from ..marks import marks
-from ..marks.lateness import Late
-from ..marks.overrides import EVERYBODY, Override
+from ..marks.overrides import EVERYBODY
 from ..results import compare, store
 from ..results.store import Graded
+from ..roster.identity import label
 from .items import median
 
 
@@ -38,9 +39,9 @@ class Change:
 def find(results: pathlib.Path) -> List[Change]:
     """Those whose points or verdicts moved."""
     changes = []
-    for now in store.read_all(results):
-        before = store.read(results / store.EARLIER / now.student)
-        if before is None:
+    for before in store.each(results, store.EARLIER):
+        now = store.read(results / store.STUDENTS / before.student)
+        if now is None:
             continue
         tests = compare.differences(before.result, now.result, hashes=False)
         if tests or before.score != now.score or \
@@ -53,26 +54,27 @@ def find(results: pathlib.Path) -> List[Change]:
 def _why(before: store.Graded, now: store.Graded) -> str:
     """What the two grades did not have in common."""
     parts = []
-    for name, words in (("sha256", "another submission"),
-                        ("grader", "another kit"),
-                        ("options", "other options"),
-                        ("sandbox", "another sandbox")):
+    for name, words in (("sha256", "a new submission"),
+                        ("grader", "a different kit"),
+                        ("options", "different options"),
+                        ("sandbox", "a different sandbox")):
         if before.meta.get(name) != now.meta.get(name):
             parts.append(words)
     if before.meta.get("trouble"):
-        parts.append("the one before had come to no verdict")
-    return ", ".join(parts) or "the same submission, kit and options!"
+        parts.append("the earlier run did not finish")
+    return ", ".join(parts) or ("no known cause: same submission, kit and "
+                                "options")
 
 
 def headline(changes: List[Change]) -> str:
-    return ("1 grade differs" if len(changes) == 1 else
-            f"{len(changes)} grades differ") + " from the one before"
+    return (f"{len(changes)} result{'s' * (len(changes) != 1)} changed in the "
+            "last regrade")
 
 
 def text(changes: List[Change]) -> str:
     """changes.txt."""
     if not changes:
-        return "No grade differs from the one before it.\n"
+        return "No result changed in the last regrade.\n"
     lines = [f"{headline(changes)}:", ""]
     for change in changes:
         lines += change.lines() + [""]
@@ -85,31 +87,31 @@ class Difference:
 
     what: str
     moved: List[Tuple[str, str, str]]      # student, before, after
-    median: Tuple[float, float]            # of the share of points, in per cent
+    median: Tuple[float, float]            # of the points, in per cent
 
     def lines(self) -> List[str]:
-        return [f"{self.what}: {len(self.moved)} mark"
-                f"{'s' * (len(self.moved) != 1)} moved, the median from "
-                f"{self.median[0]:.1f} % to {self.median[1]:.1f} %",
+        return [f"{self.what}: {len(self.moved)} "
+                f"grade{'s' * (len(self.moved) != 1)} changed; the median "
+                f"went from {self.median[0]:.1f} % to {self.median[1]:.1f} %",
                 *(f"    {student}: {before} -> {after}"
                   for student, before, after in self.moved)]
 
 
-def differences(graded: Sequence[Graded], late: Optional[Late],
-                overrides: Sequence[Override]) -> List[Difference]:
+def differences(graded: Sequence[Graded], policy: marks.Policy
+                ) -> List[Difference]:
     """One for each decision about everybody."""
-    after = marks.mark_all(graded, late, overrides)
+    general = [over for over in policy.overrides if over.student == EVERYBODY]
+    after = marks.mark_all(graded, policy) if general else []
     found = []
-    for over in overrides:
-        if over.student != EVERYBODY:
-            continue
-        before = marks.mark_all(graded, late,
-                                [one for one in overrides if one is not over])
-        moved = [(old.student, _mark(old), _mark(new))
-                 for old, new in zip(before, after)
-                 if (old.final, old.max_score) != (new.final, new.max_score)]
-        what = f"{over.name or 'the total'} ({over.because})"
-        found.append(Difference(what, moved, (_median(before), _median(after))))
+    for over in general:
+        before = marks.mark_all(graded, dataclasses.replace(policy, overrides=[
+            one for one in policy.overrides if one is not over]))
+        moved = [(label(one), _mark(old), _mark(new))
+                 for one, old, new in zip(graded, before, after)
+                 if (old.final, old.max_score) != (new.final, new.max_score)
+                 and not new.is_missing]
+        found.append(Difference(f"{over.name or 'the total'} ({over.because})",
+                                moved, (_median(before), _median(after))))
     return found
 
 
@@ -119,10 +121,10 @@ def _mark(mark: marks.Mark) -> str:
 
 def _median(found: Sequence[marks.Mark]) -> float:
     return median([100 * mark.final / mark.max_score for mark in found
-                   if mark.max_score] or [0.0])
+                   if mark.max_score and not mark.is_missing] or [0.0])
 
 
 def differences_text(found: Sequence[Difference]) -> str:
     """differences.txt."""
     return "\n\n".join("\n".join(one.lines()) for one in found) + "\n" \
-        if found else "No decision is about everybody.\n"
+        if found else "There are no overrides for all students.\n"

@@ -55,9 +55,11 @@ def items(graded: Sequence[Graded]) -> List[Item]:
     for one in graded:
         mine: Dict[str, Row] = {}
         for lab, test in one.tests():
-            item = found.setdefault(test["name"], Item(
-                test["name"], lab, test["title"], float(test["max_score"]),
-                0, 0, 0.0, None, None))
+            if test["name"] not in found:
+                found[test["name"]] = Item(
+                    test["name"], lab, test["title"], float(test["max_score"]),
+                    0, 0, 0.0, None, None)
+            item = found[test["name"]]
             status = str(test["status"])
             item.statuses[status] = item.statuses.get(status, 0) + 1
             if status in ("grader_error", "not_run"):
@@ -67,14 +69,17 @@ def items(graded: Sequence[Graded]) -> List[Item]:
             mine.setdefault(lab, {})[item.name] = float(test["score"])
         for lab, row in mine.items():
             rows.setdefault(lab, []).append(row)
+    totals = {lab: [sum(row.values()) for row in some]
+              for lab, some in rows.items()}
     for item in found.values():
-        _measure(item, rows.get(item.lab, []))
+        _measure(item, rows.get(item.lab, []), totals.get(item.lab, []))
     return list(found.values())
 
 
-def _measure(item: Item, rows: Sequence[Row]) -> None:
-    mine = [(row[item.name], sum(row.values()) - row[item.name])
-            for row in rows if item.name in row]
+def _measure(item: Item, rows: Sequence[Row], totals: Sequence[float]
+             ) -> None:
+    mine = [(row[item.name], total - row[item.name])
+            for row, total in zip(rows, totals) if item.name in row]
     if not mine or not item.max_score:
         return
     item.difficulty = _mean([one for one, _ in mine]) / item.max_score
@@ -88,13 +93,13 @@ def _remark(item: Item) -> str:
     if item.count < _FEW:
         return ""
     if item.discrimination is not None and item.discrimination < 0:
-        return "those who are good at the rest fail it: is it right?"
+        return "strong students fail this test; review it"
     if item.difficulty >= _EASY:
-        return "everybody has it"
+        return "almost all students pass"
     if item.difficulty <= _HARD:
-        return "hardly anybody has it"
+        return "almost no student passes"
     if item.discrimination is not None and item.discrimination < _WEAK:
-        return "says little about the rest"
+        return "weakly correlated with the other tests"
     return ""
 
 

@@ -1,7 +1,8 @@
-"""The class page: one file of HTML that needs nothing else.
+"""The class page and stuck.html: single HTML files that need nothing else.
 
-Whatever a submission may have had a say in (names, findings, sentences) is
-escaped; the page runs no script but the one that sorts tables.
+Whatever a submission may have influenced (names, findings, messages) is
+escaped. The only script sorts and filters tables. Every count comes from
+status(), so the figures of both pages and marks.csv agree.
 """
 
 from __future__ import annotations
@@ -9,29 +10,71 @@ from __future__ import annotations
 import html
 import pathlib
 import re
-from typing import TYPE_CHECKING, Any, Callable, List, Optional, Sequence
+import urllib.parse
+from collections import Counter
+from dataclasses import dataclass
+from typing import Any, List, Optional, Sequence, Tuple
 
-from ..marks import marks
+from ..grading.flakiness import Pair
+from ..marks.marks import Mark
 from ..results import compare, lost
 from ..results.store import Graded
+from ..roster import identity
 from . import items, stuck
+from .grade_changes import Change, Difference
 from .items import Item
+from .standing import Class
 
-if TYPE_CHECKING:
-    from .closing import Class
-
+GRADED, REFUSED, PENDING, MISSING = \
+    "graded", "refused", "pending", "no submission"
 _PARTS = pathlib.Path(__file__).resolve().parent / "page"
 _BINS = 10          # of a distribution
 _MAX_FINDINGS = 200
+Figure = Tuple[str, Any]  # a caption and its value
 
 
-def page(told: "Class") -> str:
-    """The whole of it."""
-    sections: Sequence[Callable[["Class"], str]] = (
-        _notices, _distribution, _students, _differences, _hardest, _tests,
-        _twice, _findings, _changes)
-    return _filled(ABOUT=_about(told), FIGURES=_figures(told),
-                   SECTIONS="".join(section(told) for section in sections))
+@dataclass
+class Extras:
+    """What the page shows besides the grades."""
+
+    tested: List[Graded]
+    items: List[Item]
+    pairs: List[Pair]
+    changes: List[Change]
+    differences: List[Difference]
+
+
+def status(one: Graded, mark: Mark) -> str:
+    """The one group that a student belongs to."""
+    if mark.pending:
+        return PENDING
+    if mark.is_missing:
+        return MISSING
+    return REFUSED if one.meta.get("refused") and not one.meta.get("absent") \
+        else GRADED
+
+
+def page(told: Class, extras: Extras) -> str:
+    """index.html."""
+    sections = [
+        _distribution(told), _list("Warnings", told.warnings,
+                                   "These may affect grades."),
+        _students(told), _list("Notes", told.notes + _retried(told)),
+        _differences(extras), _hardest(extras), _tests(told, extras),
+        _twice(told, extras), _findings(told), _changes(told, extras)]
+    links = "".join(f'<a href="#{name}">{title}</a>' for name, title in
+                    re.findall(r'<section id="(.*?)"><h2>(.*?)</h2>',
+                               "".join(sections)))
+    return _filled(
+        TITLE=_title(told, "Class results"), ABOUT=_about(told),
+        FIGURES=_summary(told) + f'<nav>{links}<a href="stuck.html">Where the '
+        "class is stuck</a></nav>", SECTIONS="".join(sections))
+
+
+def _title(told: Class, title: str) -> str:
+    labs = [name for name in told.columns() if name not in told.policy.manual]
+    return _e(f"{told.course}: " * bool(told.course) + title
+              + f" ({', '.join(labs)})" * (0 < len(labs) < 4))
 
 
 def _filled(**parts: str) -> str:
@@ -39,68 +82,108 @@ def _filled(**parts: str) -> str:
     parts.update(STYLE=(_PARTS / "class.css").read_text(encoding="utf-8"),
                  SCRIPT=(_PARTS / "class.js").read_text(encoding="utf-8"))
     text = (_PARTS / "class.html").read_text(encoding="utf-8")
-    return re.sub(r"@(STYLE|SCRIPT|ABOUT|FIGURES|SECTIONS)@",
+    return re.sub(r"@(STYLE|SCRIPT|TITLE|ABOUT|FIGURES|SECTIONS)@",
                   lambda found: parts[found.group(1)], text)
 
 
-def stuck_page(told: "Class") -> str:
+def stuck_page(told: Class, tested: Sequence[Graded]) -> str:
     """Where the class is stuck: no names, no hidden tests."""
     rows = [[_e(part.lab), _e(part.name), str(part.begun), str(part.whole),
              _share(part.points / part.most if part.most else 0.0)]
-            for part in stuck.parts(told.graded)]
+            for part in stuck.parts(tested)]
+    places = stuck.places(tested)
     where = [[str(place.students), _e(place.name), _e(place.title),
-              "".join(f"<p>{count} saw: {_e(seen)}</p>" for seen, count
+              "".join(f"<p>{count} &times; {_e(seen)}</p>" for seen, count
                       in place.seen.most_common(stuck.MAX_SEEN)),
-              _e(place.hint)] for place in stuck.places(told.graded)]
+              _e(place.hint)] for place in places[:stuck.MAX_PLACES]]
+    rest = places[stuck.MAX_PLACES:]
+    if rest:
+        where.append([str(sum(place.students for place in rest)),
+                      f"{len(rest)} other tests", "", "", ""])
+    failing = sum(place.students for place in places)
     return _filled(
-        ABOUT=f"{len(told.graded)} submissions", FIGURES="", SECTIONS=_section(
-            "Where people are", _table(
-                ["#students", "first test that does not pass", "claim",
-                 "what they saw", "hint"], where))
-        + _section("Parts", _table(
-            ["Lab", "part", "#begun by", "#whole for", "#points, %"], rows)))
+        TITLE=_title(told, "Where the class is stuck"),
+        ABOUT="This page has no names and no hidden tests, so it can be shown "
+              "in class.",
+        FIGURES=_figures(_counts(told)) + _figures([
+            ("pass all public tests", len(tested) - failing),
+            ("fail a public test", failing)]),
+        SECTIONS=_section("First failing test", _table(
+            ["#Students", "Test", "Title", "Most common failures", "Hint"],
+            where)) + _section("Progress by part", _table(
+                ["Lab", "Part", "#Students with some points",
+                 "#With all points", "#Points earned, %"], rows)))
 
 
 def _e(text: Any) -> str:
     return html.escape(str(text))
 
 
-def _about(told: "Class") -> str:
-    """What was graded how, in a line; the last time of a grade."""
+def _about(told: Class) -> str:
+    """How the class was graded, and when."""
+    own = [one for one in told.graded
+           if not one.meta.get("absent") and not one.meta.get("with")] or \
+        [one for one in told.graded if not one.meta.get("absent")]
+    if not own:
+        return "No submission is graded yet."
+
     def seen(name: str) -> str:
-        return " / ".join(sorted({str(one.meta.get(name, ""))
-                                  for one in told.graded
-                                  if not one.meta.get("absent")}))
-    times = [str(one.meta.get("graded_at", "")) for one in told.graded]
-    last = max(times, default="").replace("T", " ").replace("+00:00", " UTC")
-    return _e(f"{seen('options')}; kit {seen('kit')}; sandbox "
-              f"{seen('sandbox')}; last grade {last}")
+        return " / ".join(sorted({str(one.meta.get(name, "")) for one in own}))
+
+    last = max(str(one.meta.get("graded_at", "")) for one in own)
+    minutes = sum(float(one.meta.get("cpu_seconds", 0)) for one in own) / 60
+    late = told.policy.late
+    return _e((f"Due {late.due:%Y-%m-%d %H:%M %Z}. " if late else "")
+              + f"Graded {last[:16].replace('T', ' ')} UTC with kit "
+              f"{seen('kit')} in {minutes:.1f} CPU minutes. Sandbox: "
+              f"{seen('sandbox')}. Options: {seen('options')}.")
 
 
-def _figures(told: "Class") -> str:
-    finals = [mark.final for mark in told.present()]
-    cells: List["tuple[str, str]"] = [("students", str(len(finals)))]
-    if finals:
-        most = max(mark.max_score for mark in told.marks)
-        cells += [("points to be had", f"{most:g}"),
-                  ("median", f"{items.median(finals):g}"),
-                  ("mean", f"{sum(finals) / len(finals):.1f}"),
-                  ("best", f"{max(finals):g}"),
-                  ("handed in nothing", str(len(told.marks) - len(finals))),
-                  ("full marks", str(sum(
-                      mark.final >= mark.max_score > 0
-                      for mark in told.marks)))]
-    hours = sum(float(one.meta.get("cpu_seconds", 0)) for one in told.graded)
-    cells.append(("processor time", f"{hours / 60:.0f} min"))
-    return "".join(f"<div><b>{_e(value)}</b>{_e(name)}</div>"
-                   for name, value in cells)
+def _counts(told: Class) -> List[Figure]:
+    counts = Counter(status(one, told.mark_of(one.student))
+                     for one in told.rows)
+    return [("students", len(told.rows)), (GRADED, counts[GRADED]),
+            *((name, counts[name]) for name in (REFUSED, PENDING, MISSING)
+              if counts[name])]
+
+
+def _summary(told: Class) -> str:
+    present = told.present()
+    finals = [mark.final for mark in present]
+    first = _counts(told) + [("warnings", len(told.warnings))] \
+        * bool(told.warnings)
+    if not finals:
+        return _figures(first)
+    return _figures(first) + _figures([
+        ("maximum", f"{max(mark.max_score for mark in present):g}"),
+        ("median", f"{items.median(finals):g}"),
+        ("mean", f"{sum(finals) / len(finals):.1f}"),
+        ("best", f"{max(finals):g}"),
+        ("with full points", sum(mark.final >= mark.max_score > 0
+                                 for mark in present)),
+        *[("late", sum(mark.days_late > 0 for mark in present))]
+        * bool(told.policy.late)])
+
+
+def _figures(figures: Sequence[Figure]) -> str:
+    return '<div class="figures">' + "".join(
+        "<div" + ' class="alert"' * (name in (PENDING, "warnings"))
+        + f"><b>{_e(value)}</b>{_e(name)}</div>"
+        for name, value in figures) + "</div>"
 
 
 def _section(title: str, body: str, about: str = "") -> str:
     if not body:
         return ""
     about = f'<p class="about">{about}</p>' if about else ""
-    return f"<section><h2>{_e(title)}</h2>{about}{body}</section>\n"
+    name = title.lower().replace(" ", "-")
+    return (f'<section id="{name}"><h2>{_e(title)}</h2>{about}{body}'
+            "</section>\n")
+
+
+def _search(what: str) -> str:
+    return (f'<p class="find"><input type="search" placeholder="{what}" '
+            f'aria-label="{what}"><output></output></p>')
 
 
 def _table(heads: Sequence[str], rows: Sequence[Sequence[str]], kind: str = ""
@@ -119,28 +202,35 @@ def _table(heads: Sequence[str], rows: Sequence[Sequence[str]], kind: str = ""
 
 # Sections
 
-def _notices(told: "Class") -> str:
-    listed = "".join(f"<li>{_e(one)}"
-                     for one in [*told.notices, *told.remarks])
-    return _section("To be looked at", f'<ul class="look">{listed}</ul>'
-                    if listed else "")
+def _list(title: str, lines: Sequence[str], about: str = "") -> str:
+    listed = "".join(f"<li>{_e(one)}" for one in lines)
+    return _section(title, f'<ul class="look">{listed}</ul>' * bool(listed),
+                    about)
 
 
-def _distribution(told: "Class") -> str:
+def _retried(told: Class) -> List[str]:
+    return [f"{identity.label(one)}: the grader itself failed in "
+            f"{', '.join(one.meta['tried_twice'])}; the second attempt "
+            "produced a verdict, which counts"
+            for one in told.graded if one.meta.get("tried_twice")]
+
+
+def _distribution(told: Class) -> str:
     """The total, and each lab, as bars of a share of the points."""
-    if not told.marks:
+    present, labs = told.present(), told.columns()
+    if not present:
         return ""
-    present = told.present()
-    charts = [_bars("All labs", [mark.final / mark.max_score
-                                 for mark in present if mark.max_score])]
-    most = marks.full_marks(told.graded)
-    if len(most) > 1:
+    charts = [_bars("Final grade", [
+        mark.final / mark.max_score if mark.max_score else 0.0
+        for mark in present])]
+    if len(labs) > 1:
         charts += [_bars(name, [
             mark.labs[name].score / mark.labs[name].max_score
             for mark in present if mark.labs[name].max_score])
-            for name in most]
+            for name in labs]
     return _section("Distribution", f'<div class="charts">{"".join(charts)}'
-                    "</div>", "Students by their share of the points.")
+                    "</div>", "The charts, median and mean cover graded and "
+                    "refused submissions. A refused submission counts as 0.")
 
 
 def _bars(title: str, shares: Sequence[float]) -> str:
@@ -165,50 +255,54 @@ def _bars(title: str, shares: Sequence[float]) -> str:
     return (f'<figure><svg viewBox="0 -14 {width} 132" role="img" '
             f'aria-label="{_e(title)}"><line x1="2" x2="{width - 2}" y1="100" '
             f'y2="100"/>{"".join(bars)}</svg><figcaption>{_e(title)} '
-            f"<span>{len(shares)} students, in per cent</span></figcaption>"
+            f"<span>{len(shares)} students, by percent of the maximum</span></figcaption>"
             "</figure>")
 
 
-def _students(told: "Class") -> str:
-    labs = list(marks.full_marks(told.graded))
+def _students(told: Class) -> str:
+    labs = told.columns()
     rows = []
-    for one in told.graded:
+    for one in sorted(told.rows, key=lambda one: identity.words_of(
+            identity.real_name(one))):
         mark = told.mark_of(one.student)
-        rows.append([
-            _links(one),
-            *(f"{mark.labs[lab].score:g}" for lab in labs),
-            f"{mark.graded:g}", _steps(mark),
+        state = status(one, mark)
+        find = " ".join((one.student, *identity.names_of(one), state,
+                         *identity.ids_of(one), "late" * (mark.days_late > 0)))
+        numbers = [
             f'<b class="{_shade(mark)}">{mark.final:g}</b>',
             f"{100 * mark.final / mark.max_score:.0f}"
             if mark.max_score else "",
-            str(len(one.meta["findings"]) or ""),
-            f"{float(one.meta.get('seconds', 0)):.0f}"])
-    return _section("Students", _table(
-        ["Student", *(f"#{lab}" for lab in labs), "#graded",
-         "how it came about", "#final", "#%", "#findings", "#seconds"], rows,
-        "sorts"),
-        "Click on a heading to sort. What a student may be sent is in "
+            *(f"{mark.labs[lab].score:g}" for lab in labs),
+            str(mark.days_late or "")]
+        kind = "warn" * (state != GRADED)
+        rows.append([
+            f'<span data-find="{_e(find)}">{_e(identity.real_name(one))}'
+            "</span>", _e(identity.main_id(one)),
+            f'<span class="{kind}">{state}</span>',
+            *([""] * len(numbers) if mark.pending else numbers),
+            "".join(f"<p>{_e(line)}</p>" for line in (
+                [mark.pending] if mark.pending else [*mark.steps, mark.why])
+                if line), _links(one, mark)])
+    return _section("Students", rows and _search(
+        "Search by name, id, email or status") + _table(
+        ["Name", "Id", "Status", "#Final", "#%", *(f"#{lab}" for lab in labs),
+         "#Days late", "Explanation", "Files"], rows, "sorts") or "",
+        "Click a heading to sort. Send students only the files in "
         "students/NAME/for-student.")
 
 
-def _links(one: Graded) -> str:
-    base = f"students/{html.escape(one.student, quote=True)}"
-    pages = f' <a href="{base}/pages/index.html">tests</a>' \
-        if (one.folder / "pages" / "index.html").is_file() else ""
-    text = f' <a href="{base}/result.txt">report</a>' \
-        if (one.folder / "result.txt").is_file() else ""
-    if (one.folder / lost.NAME).is_file():
-        text += f' <a href="{base}/{lost.NAME}">lost points</a>'
-    return (f'<a href="{base}/for-student/grade.txt">{_e(one.student)}</a>'
-            f"<small>{pages}{text}</small>")
+def _links(one: Graded, mark: Mark) -> str:
+    source = one.source or one.folder
+    links = [(one.folder, "for-student/grade.txt", "grade"),
+             (source, "pages/index.html", "tests"),
+             (source, "result.txt", "log"), (one.folder, lost.NAME, "replay")]
+    return '<span class="links">' + "".join(
+        f'<a href="students/{urllib.parse.quote(folder.name)}/{name}">{text}'
+        "</a>" for folder, name, text in links
+        if not mark.is_missing and (folder / name).is_file()) + "</span>"
 
 
-def _steps(mark: marks.Mark) -> str:
-    why = [mark.why] * bool(mark.why)
-    return "".join(f"<p>{_e(step)}</p>" for step in mark.steps + why)
-
-
-def _shade(mark: marks.Mark) -> str:
+def _shade(mark: Mark) -> str:
     share = mark.final / mark.max_score if mark.max_score else 0.0
     return "good" if share >= 0.9 else "bad" if share < 0.5 else ""
 
@@ -220,32 +314,37 @@ def _share(share: float) -> str:
             f"{percent:.0f}")
 
 
-def _hardest(told: "Class") -> str:
+def _hardest(extras: Extras) -> str:
     return _section("Hardest tests", _table(
-        ["Test", "Claim", "#passed by %", "how it went"],
+        ["Test", "Title", "#Passed, %", "Verdicts"],
         [[_e(item.name), _e(item.title), _share(item.pass_rate),
-          _e(_went(item))] for item in items.hardest(told.items)]))
+          _e(_went(item))] for item in items.hardest(extras.items)
+         if item.passed < item.count]))
 
 
 def _went(item: Item) -> str:
-    return ", ".join(f"{count} {status.replace('_', ' ')}" for status, count
-                     in sorted(item.statuses.items(), key=lambda one: -one[1]))
+    return ", ".join(
+        f"{count} {name.replace('_', ' ')}" for name, count
+        in sorted(item.statuses.items(), key=lambda one: -one[1]))
 
 
-def _tests(told: "Class") -> str:
-    rows = [[_e(item.name), f"{item.max_score:g}", str(item.count),
-             _share(item.pass_rate), _number(item.difficulty),
+def _tests(told: Class, extras: Extras) -> str:
+    rows = [[f'<span title="{_e(item.title)}" data-find="'
+             f'{_e(item.name)} {_e(item.title)} {_e(item.remark)}">'
+             f"{_e(item.name)}</span>", f"{item.max_score:.3g}",
+             str(item.count), _share(item.pass_rate), _number(item.difficulty),
              _number(item.discrimination), _number(item.spread),
-             _e(item.remark)] for item in told.items]
-    alphas = "; ".join(f"{_e(lab)} {_number(value)}"
-                       for lab, value in told.alphas.items()
-                       if value is not None)
-    return _section("All tests", _table(
-        ["Test", "#points", "#graded", "#passed by %", "#difficulty",
-         "#discrimination", "#spread", "remark"], rows, "sorts"),
-        "Difficulty: the mean share of the points. Discrimination: how a test "
-        "goes with the rest of its lab, from -1 to 1. Spread: the mean of the "
-        "best 27 % of the class less that of the last 27 %."
+             _e(item.remark)] for item in extras.items]
+    alphas = "; ".join(
+        f"{_e(lab)} {_number(value)}" for lab in told.columns()
+        for value in [items.alpha(extras.tested, lab)] if value is not None)
+    return _section("All tests", rows and _search("Search tests") + _table(
+        ["Test", "#Points", "#Graded", "#Passed, %", "#Difficulty",
+         "#Discrimination", "#Spread", "Remark"], rows, "sorts") or "",
+        "Difficulty is the mean fraction of a test's points earned (1 is "
+        "easy). Discrimination is its correlation with the rest of its lab, "
+        "from -1 to 1. Spread is the mean fraction earned by the top 27 % of "
+        "the class minus that of the bottom 27 %."
         + (f" Cronbach's alpha: {alphas}." if alphas else ""))
 
 
@@ -253,44 +352,49 @@ def _number(value: Optional[float]) -> str:
     return "" if value is None else f"{value:.2f}"
 
 
-def _twice(told: "Class") -> str:
-    rows = [[_e(pair.student), f"{pair.score:g}", f"{pair.again:g}",
-             '<b class="good">the same</b>' if pair.same else "".join(
+def _names(told: Class) -> "dict[str, str]":
+    return {one.student: identity.label(one) for one in told.rows}
+
+
+def _twice(told: Class, extras: Extras) -> str:
+    names = _names(told)
+    rows = [[_e(names.get(pair.student, pair.student)), f"{pair.score:g}",
+             f"{pair.again:g}",
+             '<b class="good">identical</b>' if pair.same else "".join(
                  f'<p class="bad">{_e(one)}</p>'
                  for one in compare.shown(pair.tests))]
-            for pair in told.pairs]
+            for pair in extras.pairs]
     return _section("Graded twice", _table(
-        ["Student", "#first", "#second", "verdicts and trace hashes"], rows),
-        "A sample, to see whether anything but the submission has a say.")
+        ["Student", "#First", "#Second", "Verdicts and trace hashes"], rows),
+        "A sample of submissions is graded twice to detect flaky tests.")
 
 
-def _findings(told: "Class") -> str:
-    rows = [[_e(one.student), _e(sentence)] for one in told.graded
+def _findings(told: Class) -> str:
+    rows = [[_e(identity.label(one)), _e(sentence)] for one in told.graded
             for sentence in one.meta["findings"]]
     more = len(rows) - _MAX_FINDINGS
-    return _section("Findings", _table(["Student", "What"],
-                                       rows[:_MAX_FINDINGS])
-                    + (f"<p>... and {more} more, in each student's "
-                       "meta.json.</p>" if more > 0 else ""),
-                    "What submissions held or tried that no lab asks for. "
-                    "Points are not taken for it: that is yours to decide "
-                    "(overrides.json).")
+    return _section(
+        "Findings", _table(["Student", "Finding"], rows[:_MAX_FINDINGS])
+        + (f"<p>{more} more are in the students' meta.json files.</p>"
+           if more > 0 else ""),
+        "Files or actions in submissions that no lab asks for. They cost no "
+        "points unless you add an entry to overrides.json.")
 
 
-def _differences(told: "Class") -> str:
+def _differences(extras: Extras) -> str:
     rows = [[_e(one.what), str(len(one.moved)), f"{one.median[0]:.1f}",
-             f"{one.median[1]:.1f}"] for one in told.differences]
-    return _section("Your decisions about everybody", _table(
-        ["Decision", "#marks moved", "#median before, %", "#after"], rows)
-        if rows else "", "Student by student in differences.txt.")
+             f"{one.median[1]:.1f}"] for one in extras.differences]
+    return _section("Overrides for all students", _table(
+        ["Override", "#Grades changed", "#Median before, %", "#After"], rows),
+        "differences.txt lists the changes per student.")
 
 
-def _changes(told: "Class") -> str:
-    rows: List[List[str]] = []
-    for change in told.changes:
-        rows.append([_e(change.student), f"{change.before:g}",
-                     f"{change.after:g}", _e(change.why),
-                     "".join(f"<p>{_e(one)}</p>"
-                             for one in compare.shown(change.tests))])
-    return _section("Changed by the last grade", _table(
-        ["Student", "#before", "#after", "because of", "what"], rows))
+def _changes(told: Class, extras: Extras) -> str:
+    names = _names(told)
+    rows = [[_e(names.get(change.student, change.student)),
+             f"{change.before:g}", f"{change.after:g}", _e(change.why),
+             "".join(f"<p>{_e(one)}</p>"
+                     for one in compare.shown(change.tests))]
+            for change in extras.changes]
+    return _section("Changed by the last regrade", _table(
+        ["Student", "#Before", "#After", "Cause", "Tests"], rows))

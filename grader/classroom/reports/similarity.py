@@ -30,12 +30,13 @@ from ..common import sheet
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from ..grading import grading
-from ..results import store
+from ..results import store, summary
 from ..results.store import Graded
+from ..roster.identity import label
 
 MAX_SHOWN = 5    # names in a sentence
 MIN_BYTES = 200  # of code: shorter files are alike by themselves
-_NOISE = re.compile(rb"//[^\n]*|/\*.*?\*/|\s+", re.DOTALL)
+_COMMENTS = re.compile(rb"//[^\n]*|/\*.*?\*/", re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -47,8 +48,8 @@ class Twin:
 
     @property
     def sentence(self) -> str:
-        return (f"{listed(self.students)} have the same "
-                f"{listed(self.names)}, but for blanks and comments")
+        return (f"possible plagiarism: {listed(self.students)} have the same "
+                f"{listed(self.names)}, apart from whitespace and comments")
 
 
 def listed(names: Sequence[str]) -> str:
@@ -60,13 +61,14 @@ def listed(names: Sequence[str]) -> str:
 
 def digest(content: bytes) -> str:
     """Of what a compiler reads; "" if that is too little."""
-    code = _NOISE.sub(b"", content)
+    code = _COMMENTS.sub(b"", content).translate(None, b" \t\n\r\f\v")
     return hashlib.sha256(code).hexdigest() if len(code) >= MIN_BYTES else ""
 
 
 def files_of(one: Graded) -> Dict[str, str]:
     """Digest -> name of a student's C files."""
-    top = one.folder / store.SUBMISSION / str(one.meta.get("top", ""))
+    top = (one.source or one.folder) / store.SUBMISSION / \
+        str(one.meta.get("top", ""))
     found: Dict[str, str] = {}
     for path in sorted(top.rglob("*.c")):
         code = digest(path.read_bytes())
@@ -80,16 +82,15 @@ def find(graded: Sequence[Graded], given: Iterable[pathlib.Path]
     """All twins of a class; given are the files that everybody has."""
     known = {digest(path.read_bytes()) for path in given}
     owners: Dict[str, List[Tuple[str, str]]] = {}
-    for one in graded:
-        if one.meta.get("with"):
-            continue
+    for one in {one.source or one.folder: one for one in sorted(
+            graded, key=lambda one: not one.meta.get("with"))}.values():
         for code, name in files_of(one).items():
             if code not in known:
-                owners.setdefault(code, []).append((one.student, name))
+                owners.setdefault(code, []).append((label(one), name))
     shared: Dict[Tuple[str, ...], List[str]] = {}
     for found in owners.values():
         if len(found) > 1:
-            shared.setdefault(tuple(student for student, _ in found), []) \
+            shared.setdefault(tuple(sorted(who for who, _ in found)), []) \
                 .append(found[0][1])
     return [Twin(tuple(sorted(names)), students) for students, names in
             sorted(shared.items(), key=lambda one: -len(one[1]))]
@@ -108,17 +109,17 @@ Files = Dict[str, str]  # name -> text
 
 def export(results: pathlib.Path, kind: str, out: pathlib.Path) -> int:
     """Writes OUT anew; the exit status. Trouble."""
-    graded = [one for one in store.read_all(results)
+    graded = [one for one in summary.read_all(results)
               if (one.folder / store.SUBMISSION).is_dir()]
     if not graded:
-        raise Trouble(f"{results} holds no graded submission: name a folder "
-                      "of results")
+        raise Trouble(f"{results} has no graded submissions; name a results "
+                      "directory")
     if out.exists() and any(out.iterdir()):
-        raise Trouble(f"{out} is not empty: name a new folder")
+        raise Trouble(f"{out} is not empty; name a new directory")
     inside = results.resolve()
     if inside == out.resolve() or inside in out.resolve().parents:
-        raise Trouble(f"{out} lies in {results}, where the names are: take "
-                      "another folder")
+        raise Trouble(f"{out} is inside {results}, which has the students' "
+                      "real names; choose another --out")
     names = _names(results / KEY, [one.student for one in graded])
     stages = sorted(path.name for path in (grading.ROOT / "labs").iterdir()
                     if path.is_dir())
@@ -135,8 +136,9 @@ def export(results: pathlib.Path, kind: str, out: pathlib.Path) -> int:
         count += len(works)
     out.mkdir(parents=True, exist_ok=True)
     (out / "COMMANDS.txt").write_text("\n".join(lines) + "\n")
-    print(f"{count} stages of {len(graded)} students are in {out}, what to "
-          f"type in {out / 'COMMANDS.txt'}; who is who in {results / KEY}")
+    print(f"Exported {count} labs of {len(graded)} students to {out}.\nThe "
+          f"commands to run are in {out / 'COMMANDS.txt'}.\nThe real names "
+          f"are in {results / KEY}.")
     return 0
 
 

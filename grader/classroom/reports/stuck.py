@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Sequence
+from typing import Dict, List, Sequence
 
+from ..results import summary
 from ..results.store import Graded
 
 MAX_PLACES = 12   # tests at which people are
@@ -44,7 +45,7 @@ def places(graded: Sequence[Graded]) -> List[Place]:
     """Where people are, most first."""
     found: Dict[str, Place] = {}
     for one in graded:
-        first = _first_failure(one)
+        first = summary.first_failure(one)
         if first is None:
             continue
         place = found.setdefault(first["name"], Place(
@@ -52,15 +53,7 @@ def places(graded: Sequence[Graded]) -> List[Place]:
         place.students += 1
         seen = str(first.get("observed") or first["status"]).split("\n")[0]
         place.seen[seen] += 1
-    return sorted(found.values(),
-                  key=lambda one: (-one.students, one.name))[:MAX_PLACES]
-
-
-def _first_failure(one: Graded) -> "Dict[str, Any] | None":
-    """Of labs that were begun; of those that were not, the first test."""
-    tests = [test for lab in one.labs for test in lab["tests"]
-             if not test.get("hidden")]
-    return next((test for test in tests if test["status"] != "passed"), None)
+    return sorted(found.values(), key=lambda one: (-one.students, one.name))
 
 
 def parts(graded: Sequence[Graded]) -> List[Part]:
@@ -69,7 +62,7 @@ def parts(graded: Sequence[Graded]) -> List[Part]:
     for one in graded:
         mine: Dict[str, List[float]] = {}
         for lab, test in one.tests():
-            if test.get("hidden"):
+            if test.get("hidden") or not test["max_score"]:
                 continue
             key = f"{lab} {test.get('part', '')}".strip()
             found.setdefault(key, Part(lab, str(test.get("part", ""))))

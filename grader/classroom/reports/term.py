@@ -3,71 +3,136 @@
     grader/grade-class --term lab1-results=20 lab2-results=30 --drop 1 \\
         --out term.csv
 
-Each lab counts as a share of its points, by its weight; each student's worst
-ones can be dropped. Who handed in nothing has 0 there. People are the same if
-an id or an address is, or else the name, where nobody else of a lab has it.
+Each lab counts as a percentage of its points, times its weight. A student who
+submitted nothing has 0 there. A student who is not graded yet, or who cannot
+be told from a namesake, is an error: the table has no provisional rows.
 """
 
 from __future__ import annotations
 
+import itertools
 import pathlib
-from collections import Counter
 from dataclasses import dataclass, field
-from typing import Dict, List, Optional, Sequence, Set, Tuple
+from typing import Dict, List, Sequence, Tuple
+
+from conclave.course.course_file import CourseFile
 
 from ..common import sheet
-from ..common.times import plain
+from ..common.calendars import plain
 from ..common.trouble import Trouble
-from ..intake.platforms import lasting, numbers_itself
-from ..marks.marks import Mark
 from ..results import store
 from ..results.store import Graded
-from ..roster import matching
-from . import closing
+from ..roster import across_labs, identity
+from . import standing
+from .standing import Class
+
+Lab = Tuple[pathlib.Path, float]  # a results directory and its weight
 
 
 @dataclass
 class _Row:
-    """Somebody's term."""
+    """One student's term."""
 
-    name: str
-    ids: List[str]
+    who: Graded  # with the names and ids from all labs so far
     shares: Dict[int, float] = field(default_factory=dict)  # lab -> per cent
 
 
-def write(words: Sequence[str], drop: int, out: pathlib.Path) -> List[str]:
-    """The table; what there is to say. Trouble."""
-    labs = [_lab(word) for word in words]
+def write(words: Sequence[str], drop: int, out: pathlib.Path,
+          plan: CourseFile = CourseFile(), encoding: str = "", order: str = ""
+          ) -> Tuple[List[str], List[str]]:
+    """Writes the table; returns warnings and a summary. Without words, the
+    labs are the course file's. Trouble."""
+    labs, warnings = ([_lab(word) for word in words], []) if words else \
+        _planned(plan)
     if drop >= len(labs):
         raise Trouble(f"--drop {drop} leaves none of {len(labs)} labs")
-    if out.is_dir() or out.suffix.lower() != ".csv":
-        raise Trouble(f"{out}: --out is the table to be written, such as "
-                      "term.csv")
+    if out.is_dir() or out.suffix.lower() != ".csv" or not out.parent.is_dir():
+        raise Trouble(f"{out}: with --term, --out must be a CSV file in an "
+                      "existing directory, such as term.csv")
+    if len({results for results, _ in labs}) < len(labs):
+        raise Trouble("--term names one results directory twice")
     rows: List[_Row] = []
-    by_key: Dict[str, _Row] = {}
+    comma = ""
     for at, (results, _) in enumerate(labs):
-        told = closing.read(results)
-        names = Counter(_name(one) for one in told.graded)
-        for one in told.graded:
-            _enter(at, one, told.mark_of(one.student), rows, by_key,
-                   names[_name(one)] == 1)
-    rows.sort(key=lambda row: plain(row.name))
+        told = _read(results, plan, encoding, order)
+        _enter(at, told, rows, results.name)
+        warnings += [f"{results.name}: {one}" for one in told.warnings]
+        warnings += _stale_free_days(results, told)
+        comma = comma or told.comma
+    rows.sort(key=lambda row: plain(identity.real_name(row.who)))
+    for at, (results, _) in enumerate(labs):
+        names = [identity.label(row.who) for row in rows
+                 if at not in row.shares]
+        warnings += [f"{results.name} has no row for {'; '.join(names)}, who "
+                     "got 0 for it"] * bool(names)
+    store.write_text(out, sheet.table(_table(labs, rows, drop), comma))
+    return warnings, [f"{len(rows)} students in {len(labs)} labs: {out}"]
+
+
+def _read(results: pathlib.Path, plan: CourseFile, encoding: str, order: str
+          ) -> Class:
+    try:
+        inputs = standing.Inputs.kept(results, plan)
+        inputs.read_rosters((), encoding, order, {})
+        told = standing.read(results, inputs)
+    except Trouble as error:
+        raise Trouble(f"{results.name}: {error}") from None
+    if told.pending:
+        raise Trouble(
+            f"{results.name} is not completely graded, so no table was "
+            "written. Finish grading it, or set these students' \"total\" in "
+            "its overrides.json:" + "".join(
+                f"\n  {line}" for line in told.pending_lines()))
+    return told
+
+
+def _stale_free_days(results: pathlib.Path, told: Class) -> List[str]:
+    """Later labs count the free days that the last report recorded."""
+    if not told.policy.late or not told.policy.late.free_days or all(
+            (store.read_json(one.folder / store.GRADE) or {}).get("free_days")
+            == told.mark_of(one.student).free_days for one in told.graded):
+        return []
+    return [f"the free days used in {results.name} have changed since its "
+            "last report; run --report on it and on each later lab, then "
+            "--term again"]
+
+
+def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
+           ) -> List[List[object]]:
     weights = [weight for _, weight in labs]
-    table: List[List[object]] = [[
-        "name", "id", *(results.name for results, _ in labs), "dropped",
-        "total, %"], ["weight", "", *weights, "", ""]]
+    table: List[List[object]] = [
+        ["name", "id", *(results.name for results, _ in labs), "dropped",
+         "total, %"], ["weight", "", *weights, "", ""]]
     for row in rows:
         shares = [row.shares.get(at, 0.0) for at in range(len(labs))]
         dropped = _dropped(shares, weights, drop)
-        table.append([row.name, " ".join(row.ids), *shares, ", ".join(
-            labs[at][0].name for at in dropped), _total(shares, weights,
-                                                        dropped)])
-    store.write_text(out, sheet.table(table, matching.comma(labs[0][0])))
-    return [f"{len(rows)} students in {len(labs)} labs: {out}"]
+        table.append([
+            identity.real_name(row.who),
+            " ".join(across_labs.lasting_ids(row.who)), *shares,
+            ", ".join(labs[at][0].name for at in dropped),
+            _total(shares, weights, dropped)])
+    return table
 
 
-def _lab(word: str) -> Tuple[pathlib.Path, float]:
-    """A folder of results and its weight: "lab1-results=20"."""
+def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
+    done = [one for one in plan.labs.values()
+            if (one.results / store.STUDENTS).is_dir()]
+    if not done:
+        raise Trouble("--term needs results directories; name them, or grade "
+                      "the labs that course.ini lists")
+    weighted = [one for one in done if one.weight is not None]
+    if weighted and len(weighted) < len(done):
+        raise Trouble(f"{plan.path}: give every lab a weight, or none")
+    left = [name for name, one in plan.labs.items() if one not in done]
+    labs = [(one.results.resolve(), one.weight or 1.0) for one in done
+            if one.weight != 0]
+    return labs, [f"the table leaves out {', '.join(left)}, which "
+                  f"{'has' if len(left) == 1 else 'have'} no results yet"
+                  ] * bool(left)
+
+
+def _lab(word: str) -> Lab:
+    """A results directory and its weight: "lab1-results=20"."""
     name, sign, text = word.rpartition("=")
     if not sign or (pathlib.Path(word) / store.STUDENTS).is_dir():
         name, text = word, "1"
@@ -76,56 +141,39 @@ def _lab(word: str) -> Tuple[pathlib.Path, float]:
     except ValueError:
         weight = -1.0
     if not 0 < weight < 1e6:
-        raise Trouble(f"{word}: the weight is a number above 0, such as "
+        raise Trouble(f"{word}: the weight must be a number above 0, such as "
                       f"{name}=20")
-    folder = pathlib.Path(name)
-    if not (folder / store.STUDENTS).is_dir():
-        raise Trouble(f"{name} holds no results: there is no folder "
-                      f"{store.STUDENTS}/ in it")
-    return folder.resolve(), weight
+    store.check(pathlib.Path(name))
+    return pathlib.Path(name).resolve(), weight
 
 
-def _name(one: Graded) -> str:
-    """What somebody is called, whatever the order of the words."""
-    name = str(one.meta.get("name") or lasting(
-        one.student, str(one.meta.get("submission", ""))))
-    return " ".join(sorted(plain(name).replace(",", " ").replace("_", " ")
-                           .split()))
-
-
-def _enter(at: int, one: Graded, mark: Mark, rows: List[_Row],
-           by_key: Dict[str, _Row], is_alone: bool) -> None:
-    """Puts a mark into its owner's row."""
-    ids = [str(each) for each in one.meta.get("ids", ())]
-    if one.meta.get("id") and not numbers_itself(
-            str(one.meta.get("submission", ""))) \
-            and not one.meta.get("absent"):
-        ids.append(str(one.meta["id"]))
-    keys = [f"id {each.lower()}" for each in ids]
-    name = [f"name {_name(one)}"] * is_alone
-    row: Optional[_Row] = next(
-        (by_key[key] for key in keys + name if key in by_key
-         and at not in by_key[key].shares), None)
-    if row is None:
-        row = _Row(str(one.meta.get("name") or one.student), [])
-        rows.append(row)
-    known: Set[str] = set(row.ids)
-    row.ids += [each for each in dict.fromkeys(ids) if each not in known]
-    for key in keys + name:
-        by_key.setdefault(key, row)
-    row.shares[at] = round(100 * mark.final / mark.max_score, 2) \
-        if mark.max_score else 0.0
+def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
+    """Puts each grade of one lab into its student's row."""
+    same, doubts = across_labs.pair(told.graded, [row.who for row in rows],
+                                    "an earlier lab")
+    if doubts:
+        raise Trouble(f"{name}: " + "\n  ".join(doubts))
+    by_student = {id(row.who): row for row in rows}
+    for one in told.graded:
+        if one.student in same:
+            row = by_student[id(same[one.student])]
+        else:
+            row = _Row(Graded(one.student, one.folder, dict(one.meta)))
+            rows.append(row)
+        row.who.meta.update(
+            ids=[*identity.ids_of(row.who), *across_labs.lasting_ids(one)],
+            names=[*identity.names_of(row.who), *identity.names_of(one)])
+        mark = told.mark_of(one.student)
+        row.shares[at] = round(100 * mark.final / mark.max_score, 2) \
+            if mark.max_score else 0.0
 
 
 def _dropped(shares: Sequence[float], weights: Sequence[float], drop: int
              ) -> List[int]:
-    """Those without which the total is best: one after the other."""
-    dropped: List[int] = []
-    for _ in range(drop):
-        dropped.append(max(
-            (at for at in range(len(shares)) if at not in dropped),
-            key=lambda at: (_total(shares, weights, [*dropped, at]), at)))
-    return sorted(dropped)
+    """The labs without which the total is highest."""
+    _, dropped = max((_total(shares, weights, some), some) for some
+                     in itertools.combinations(range(len(shares)), drop))
+    return list(dropped)
 
 
 def _total(shares: Sequence[float], weights: Sequence[float],

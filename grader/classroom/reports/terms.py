@@ -16,19 +16,20 @@ from ..common import sheet
 from ..common.trouble import Trouble
 from ..grading import grading
 from ..marks import marks
-from ..results import store
+from ..results import store, summary
 from ..results.store import Graded
 from . import items, similarity
 
 
 def write(results: pathlib.Path, other: pathlib.Path) -> List[str]:
     """terms.csv, and a few lines for the terminal. Trouble."""
-    now, then = store.read_all(results), store.read_all(other)
+    now, then = summary.read_all(results), summary.read_all(other)
     if not then:
-        raise Trouble(f"{other} holds no results to compare with")
+        raise Trouble(f"{other} has no results to compare with")
     path = results / "terms.csv"
     store.write_text(path, _table(now, then))
-    said = [f"then {_share(then)}, now {_share(now)}: test by test in {path}"]
+    said = [f"The other term had {_share(then)}; this one has {_share(now)}. "
+            f"Pass rates per test: {path}"]
     return said + _copied(now, then)
 
 
@@ -53,7 +54,7 @@ def _table(now: Sequence[Graded], then: Sequence[Graded]) -> str:
 def _share(graded: Sequence[Graded]) -> str:
     """The median of a class, as a share of its points."""
     shares = [100 * mark.earned / mark.max_score
-              for mark in marks.mark_all(graded, None, []) if mark.max_score]
+              for mark in marks.mark_all(graded) if mark.max_score]
     return (f"{len(graded)} students with a median of "
             f"{items.median(shares or [0.0]):.0f} %")
 
@@ -74,7 +75,8 @@ def _copied(now: Sequence[Graded], then: Sequence[Graded]) -> List[str]:
                     not any(_is_same(one, other) for other in whose):
                 found.setdefault((one.student, whose[0].student), []).append(
                     name)
-    return [f"{student} has the {similarity.listed(names)} that {other} had then"
+    return [f"possible plagiarism: {student} has the same "
+            f"{similarity.listed(names)} as {other} in the other term"
             for (student, other), names in found.items()]
 
 

@@ -32,23 +32,21 @@ def _differences(first: Result, second: Result, hashes: bool
         name = key[0] + (" (on the reference)" if key[1] == "reference" else "")
         one, other = ours.get(key), theirs.get(key)
         if one is None or other is None:
-            yield f"{name}: {'not there' if one is None else 'there'} the " \
-                  f"first time, {'not there' if other is None else 'there'} " \
-                  "the second"
+            yield f"{name}: run only the {'first' if one else 'second'} time"
         elif (one["status"], one["score"]) != (other["status"],
                                                other["score"]):
-            yield (f"{name}: {one['status']} in the {_world(one)}, then "
-                   f"{other['status']} in the {_world(other)}")
+            yield (f"{name}: {one['status']} in {_world(one)}, then "
+                   f"{other['status']} in {_world(other)}")
         elif hashes and one.get("trace_hash", "") != \
                 other.get("trace_hash", ""):
-            yield (f"{name}: {one['status']} both times, but the nodes did "
-                   "different things in the simulated world")
+            yield (f"{name}: {one['status']} both times, but the nodes "
+                   "behaved differently in the simulator")
 
 
 def _world(test: Dict[str, Any]) -> str:
     """Where a test broke, or passed last."""
-    return {"sim": "simulated world", "real": "real world"}.get(
-        str(test.get("world")), "two worlds")
+    return {"sim": "the simulator", "real": "real processes"}.get(
+        str(test.get("world")), "both modes")
 
 
 def shown(sentences: List[str]) -> List[str]:

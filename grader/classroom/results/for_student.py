@@ -16,6 +16,9 @@ import json
 import pathlib
 import shlex
 import shutil
+import zipfile
+from typing import Optional
+
 from conclave.course.results import replace_file
 from conclave.reports import timeline
 
@@ -26,22 +29,50 @@ from . import lost, store
 REPORT, GRADE = "report.txt", "grade.txt"
 
 
-def write(folder: pathlib.Path, result: shown.Result) -> None:
-    """Makes it anew from a student's folder; all but grade.txt."""
-    place = folder / store.FOR_STUDENT
-    place.mkdir(exist_ok=True)
+def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
+          source: Optional[pathlib.Path] = None) -> None:
+    """Makes it anew from a student's folder; all but grade.txt. A partner's
+    pages come from source."""
+    place, source = folder / store.FOR_STUDENT, source or folder
+    place.mkdir(parents=True, exist_ok=True)
     there = str(result.get("submission", ""))
     result = at_home(result)
     view = shown.look(result)
     told = view.result
-    replace_file(place / REPORT, text.render(view) if told["labs"]
-                 else "Nothing could be graded.\n")
-    store.write_json(place / store.RESULT, told)
+    replace_file(place / REPORT, text.render(view) if told["labs"] else
+                 f"Nothing was graded{': ' * bool(refused)}{refused}.\n")
+    replace_file(place / store.RESULT,
+                 json.dumps(told, ensure_ascii=False) + "\n")
     shutil.rmtree(place / store.PAGES, ignore_errors=True)
-    if told["labs"] and (folder / store.PAGES).is_dir():
+    (folder / store.TIMELINES).unlink(missing_ok=True)
+    if told["labs"] and (source / store.PAGES).is_dir():
         (place / store.PAGES).mkdir()
-        _take_pages(folder, place, view, result, there)
+        _take_pages(source, place, view, result, there)
         write_index(place / store.PAGES, told)
+        timelines(folder)
+
+
+def timelines(folder: pathlib.Path) -> Optional[pathlib.Path]:
+    """The student's pages as a zip file; None if no test has a timeline."""
+    path = folder / store.TIMELINES
+    if path.is_file():
+        return path
+    pages = sorted((folder / store.FOR_STUDENT / store.PAGES).glob("*.html"))
+    if len(pages) < 2:
+        return None
+    partial = path.with_suffix(".part")
+    with zipfile.ZipFile(partial, "w") as archive:
+        for page in pages:
+            archive.writestr(zip_member(page.name), page.read_bytes(),
+                             zipfile.ZIP_DEFLATED, 1)
+    return partial.replace(path)
+
+
+def zip_member(name: str, mode: int = 0o644) -> zipfile.ZipInfo:
+    """With a fixed time, so that equal content gives an equal archive."""
+    member = zipfile.ZipInfo(name, (2026, 1, 1, 0, 0, 0))
+    member.external_attr = (0o100000 | mode) << 16
+    return member
 
 
 def write_index(pages: pathlib.Path, result: shown.Result) -> None:
@@ -62,7 +93,7 @@ def at_home(result: shown.Result) -> shown.Result:
 def _home(text: str, path: str) -> str:
     """JSON, or a page with some in it, as if typed in the student's own copy."""
     text = lost.bare(text)
-    for name in (shlex.quote(path), path):
+    for name in (shlex.quote(path), path) if path else ():
         text = text.replace(json.dumps(name)[1:-1], "labs")
     return text
 

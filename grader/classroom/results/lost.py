@@ -56,7 +56,6 @@ def text(one: Graded) -> str:
     if not lines:
         return ""
     return "\n".join([
-        f"{one.student} lost {points:g} points. Each line, typed in the kit's "
-        "folder, runs that test", "again with the files that were graded, "
-                                  "behind a "
-        "sandbox.", *lines]) + "\n"
+        f"{one.student} lost {points:g} points. To rerun a test in the "
+        "sandbox on the graded "
+        "files,", "run its command in the kit's directory.", *lines]) + "\n"

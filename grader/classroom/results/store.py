@@ -10,10 +10,15 @@
         for-student/        the same without what students must not see, and
                             the mark (for_student.py)
         submission/         the files that were graded
+        answers/            the written answers: 1-rpc.md, ...
+        timelines.zip       for-student/pages, packed for the feedback archives
       again/NAME/         the sample that was graded twice, the second time
       earlier/NAME/       what students/NAME was before its last regrade
-      class.json          who handed in, and what was left out
-      people.json         who is in the course, if somebody has said it
+      class.json          which results are expected (pending.py)
+      people.json         the rosters, if any were given
+      manual.json         manually graded points, if any were given
+      posted.json         the grades that were written into gradebook files
+      course-late.json    the course file's late policy at the last report
       late.json           the policy and times of submission, if there are any
       overrides.json      the instructor's own verdicts, if there are any
       .equal/             whose result is also that of others' same files
@@ -26,10 +31,12 @@ is not there. All else in RESULTS is written from these.
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
 import pathlib
 import shutil
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
@@ -41,7 +48,11 @@ from ..common.trouble import Trouble
 STUDENTS, AGAIN, EARLIER, WORK = "students", "again", "earlier", ".work"
 HANDED_IN = ".handed-in"
 CLASS, LATE, OVERRIDES = "class.json", "late.json", "overrides.json"
-PEOPLE = "people.json"
+PEOPLE, MANUAL, POSTED = "people.json", "manual.json", "posted.json"
+COURSE_LATE, ANSWERS, TIMELINES = "course-late.json", "answers", "timelines.zip"
+# The keys of a row's meta that describe the student, not the graded work.
+PERSONAL = ("name", "names", "id", "ids", "numbers", "platform", "until",
+            "submission", "paths", "partners", "partner_ids", "group_paths")
 META, RESULT, TEXT = "meta.json", "result.json", "result.txt"
 GRADE = "grade.json"
 PAGES, SUBMISSION, FOR_STUDENT = "pages", "submission", "for-student"
@@ -55,6 +66,12 @@ class Graded:
     folder: pathlib.Path
     meta: Dict[str, Any]
     result: Dict[str, Any] = field(default_factory=dict)
+    source: Optional[pathlib.Path] = None  # of the result, if that is a summary
+
+    def full(self) -> Dict[str, Any]:
+        """The complete result. For a summary, this reads the file."""
+        found = self.source and read_json(self.source / RESULT)
+        return {"labs": [], **(found or self.result)}
 
     @property
     def labs(self) -> List[Dict[str, Any]]:
@@ -75,14 +92,63 @@ class Graded:
                 yield str(lab["name"]), test
 
 
-def read_json(path: pathlib.Path) -> Any:
-    """Trouble if it is no JSON; None if it is not there."""
+def shared(whose: Graded, student: str, personal: Dict[str, Any]) -> Graded:
+    """The row of a partner, who has the results of another row."""
+    meta = {name: value for name, value in whose.meta.items()
+            if name not in (*PERSONAL, "when_from", "until_from")}
+    meta.update({"submission": "", **personal, "student": student,
+                 "with": whose.student, "findings": [],
+                 "with_name": whose.meta.get("name") or whose.student})
+    return Graded(student, whose.folder.with_name(student), meta, whose.result,
+                  whose.source)
+
+
+def read_json(path: pathlib.Path, strict: bool = False) -> Any:
+    """Trouble if it is no JSON; None if it is not there. strict is for files
+    that people write: a repeated key is an error."""
     try:
-        return json.loads(decode(path.read_bytes()).text.lstrip("\ufeff"))
-    except FileNotFoundError:
+        return json.loads(decode(path.read_bytes()).text.lstrip("\ufeff"),
+                          object_pairs_hook=_unique if strict else None)
+    except (FileNotFoundError, NotADirectoryError):
         return None
-    except (OSError, ValueError) as error:
+    except (OSError, ValueError, RecursionError) as error:
         raise Trouble(f"{path} cannot be read as JSON: {error}") from None
+
+
+def _unique(pairs: List[Tuple[str, Any]]) -> Dict[str, Any]:
+    found: Dict[str, Any] = {}
+    for key, value in pairs:
+        if key in found:
+            raise ValueError(f'the key "{key}" appears twice in one object')
+        found[key] = value
+    return found
+
+
+@contextmanager
+def locked(folder: pathlib.Path, name: str) -> Iterator[None]:
+    """Waits until no other process holds the lock of that name."""
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / f".lock-{name}", "a") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+def check(results: pathlib.Path) -> None:
+    """Trouble if this is no results directory."""
+    if not (results / STUDENTS).is_dir():
+        raise Trouble(f"{results} is not a results directory: it has no "
+                      f"{STUDENTS}/ subdirectory")
+
+
+def create(results: pathlib.Path) -> None:
+    """Makes a results directory that git ignores, wherever it is."""
+    try:
+        results.mkdir(parents=True, exist_ok=True)
+        if not any((results / name).exists() for name in
+                   (".git", ".gitignore", "Makefile")):
+            write_text(results / ".gitignore", "# Grades are private.\n*\n")
+    except OSError as error:
+        raise Trouble(f"cannot write to {results}: {error.strerror}") from None
 
 
 def write_text(path: pathlib.Path, text: str) -> None:
@@ -105,14 +171,18 @@ def read(folder: pathlib.Path) -> Optional[Graded]:
                   result if isinstance(result, dict) else {})
 
 
-def read_all(results: pathlib.Path, kind: str = STUDENTS) -> List[Graded]:
-    """All of a kind, by name."""
+def each(results: pathlib.Path, kind: str = STUDENTS) -> Iterator[Graded]:
+    """All of a kind, by name, one at a time."""
     folder = results / kind
-    if not folder.is_dir():
-        return []
-    found = [read(path) for path in sorted(folder.iterdir())
-             if path.is_dir()]
-    return [one for one in found if one is not None]
+    for path in sorted(folder.iterdir()) if folder.is_dir() else ():
+        one = read(path)
+        if one is not None:
+            yield one
+
+
+def read_all(results: pathlib.Path, kind: str = STUDENTS) -> List[Graded]:
+    """All of a kind, by name. For a whole class, see summary.py."""
+    return list(each(results, kind))
 
 
 def settle(made: pathlib.Path, place: pathlib.Path,

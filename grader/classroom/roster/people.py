@@ -1,79 +1,55 @@
-"""Who is in a course: a roster, Moodle's grading worksheet, or Canvas's
-gradebook.
+"""Reads a list of students: a plain roster, Moodle's grading worksheet, or
+Canvas's gradebook.
 
     roster = read(path)          Trouble
-    roster.people               everybody, with times of hand-in if it has them
+    roster.people                with submission times, if the file has them
+    roster.description()         which columns were used for what
 
-A plain roster is a table whose header says which column is what, in words that
-people use; only a name or an id is needed. What Moodle and Canvas export is
-known by its form, in whatever language the site speaks.
+Moodle's and Canvas's files are recognized by their form, in any language.
 """
 
 from __future__ import annotations
 
-import datetime
 import pathlib
 import re
 from dataclasses import dataclass, field
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
 from ..common import times
 from ..common.sheet import Row, Sheet
 from ..common.trouble import Trouble
+from . import columns
+from .columns import EXTENSION, FIRST, ID, LAST, NAME, ROLES, SUBMITTED
 
 PLAIN, MOODLE, CANVAS = "roster", "moodle", "canvas"
-# What columns of a plain roster are called, in small letters alone.
-_WORDS: Dict[str, str] = {
-    "first": "first firstname givenname given forename vorname prenom nombre "
-             "nombres nome primeironome voornaam fornavn fornamn imie jmeno "
-             "krestnijmeno ad имя",
-    "last": "last lastname surname familyname nachname zuname familienname "
-            "apellido apellidos cognome sobrenome apelido achternaam "
-            "etternavn efternavn efternamn nazwisko prijmeni soyad фамилия",
-    "name": "name fullname student studentname names students "
-            "vollstandigername studierende nomcomplet nometprenom "
-            "nombrecompleto nomecompleto naam "
-            "navn namn imieinazwisko nazwiskoiimie jmenoaprijmeni adsoyad фио "
-            "姓名 氏名 名前 이름",
-    "id": "id ids studentid studentnumber number sid uid userid username "
-          "login user loginid account matriculationnumber matriculation "
-          "matrikelnummer matrikelnr matrnr matrikel kennung benutzername "
-          "numero numeroetudiant matricula dni usuario matricola "
-          "studentnummer nralbumu email emailaddress "
-          "mail emailadresse courriel correo correoelectronico "
-          "direcciondecorreo github githubusername sisloginid sisuserid 学号 "
-          "学籍番号",
-    "when": "submitted submittedat submissiontime submissiondate handedin "
-            "handedinat timeofhandin time date timestamp turnedin abgegeben "
-            "abgegebenam abgabe abgabezeit abgabezeitpunkt remis remisle "
-            "entregado entrega consegnato consegna ingeleverd",
-    "until": "extension extendeduntil extended extendedto deadline due "
-             "dueuntil verlangertbis verlangerung fristverlangerung "
-             "prolongation prorroga proroga",
-}
-_KIND = {word: kind for kind, words in _WORDS.items()
-         for word in words.split()}
 _PARTICIPANT = re.compile(r"\D+?\s?(\d+)")  # Moodle's "Participant 4711"
-
-_DASH = re.compile(" [-–—] ")
+_DASH = re.compile(r"\s[-–—](?=\s|\Z)")     # between the parts of its status
+_YEAR = re.compile(r"(?<!\d)20\d\d(?!\d)")
+_STATUS = ("status statut estado estat stato stav stanje stare statusz durum "
+           "tila статус κατασταση ステータス 状态 狀態 상태").split()
+_MARKER = ("marker bewerter bewerterin evaluateur corrector avaliador "
+           "valutatore beoordelaar").split()
+_CANVAS_IDS = ("SIS Login ID", "SIS User ID", "Integration ID")
 
 
 @dataclass
 class Person:
-    """Somebody in the course."""
+    """One student on a list."""
 
     name: str
     row: Row = field(default_factory=lambda: Row([], ""))
     line: int = 0
-    number: str = ""          # that the platform gave; files have it, too
+    number: str = ""          # from the platform; file names have it, too
     ids: List[str] = field(default_factory=list)  # logins, addresses, ...
-    when: str = ""            # handed in at: ISO
-    until: str = ""           # has an extension until: ISO
+    when: str = ""            # submission time: ISO, maybe only a date
+    until: str = ""           # extension: the same
+    group: str = ""           # in a Moodle assignment with group submissions
+    label: str = ""           # "Participant 4711": the name in blind grading
 
 
 @dataclass
 class Roster:
-    """A file of people, and where things stand in it."""
+    """A list of students, and where things are in its file."""
 
     name: str                                 # of the file
     kind: str
@@ -81,106 +57,164 @@ class Roster:
     sheet: Optional[Sheet] = None
     header: int = 0                           # its row
     columns: Dict[str, int] = field(default_factory=dict)
-    notes: List[str] = field(default_factory=list)
+    uses: Dict[int, str] = field(default_factory=dict)  # column -> purpose
+    warnings: List[str] = field(default_factory=list)
+    chosen: Mapping[str, str] = field(default_factory=dict)  # heading -> role
 
     def most(self) -> float:
-        """The most points that Moodle takes."""
+        """The maximum grade in a Moodle worksheet."""
         return float(_usual([one.row.value(self.columns["most"])
                              for one in self.people]).replace(",", "."))
 
+    def headings(self) -> List[str]:
+        return self.sheet.rows[self.header].values if self.sheet else []
 
-def read(path: pathlib.Path, encoding: str = "", order: str = "") -> Roster:
-    """Any of them. order: of days and months, where the file does not tell."""
+    def description(self) -> List[str]:
+        """Lines that say how the file was understood."""
+        headings = self.headings()
+        ignored = [f"'{one}'" for at, one in enumerate(headings)
+                   if one and at not in self.uses]
+        counts = [f"{len(self.people)} student{'s' * (len(self.people) != 1)}"]
+        for name, what in (("when", "a submission time"),
+                           ("until", "an extension")):
+            count = sum(bool(getattr(one, name)) for one in self.people)
+            counts += [f"{count} with {what}"] * bool(count)
+        used = ", ".join(f"'{headings[at]}' as {use}"
+                         for at, use in sorted(self.uses.items()))
+        return [f"{self.name}: {', '.join(counts)}",
+                f"  columns used: {used}",
+                *[f"  columns ignored: {', '.join(ignored)}"] * bool(ignored)]
+
+
+def read(path: pathlib.Path, encoding: str = "", order: str = "",
+         roles: Optional[Mapping[str, str]] = None, strict: bool = True
+         ) -> Roster:
+    """Any kind of list. order is from --dates, roles from --roster-column.
+    Unless strict, roles may name columns that the file no longer has."""
     sheet = Sheet(path, encoding)
-    roster = _moodle(sheet) or _canvas(sheet) or _plain(sheet)
-    return _checked(roster, path, order)
+    if roles and not strict:
+        cells = {columns.letters(cell) for row in sheet.rows[:40]
+                 for cell in row.values}
+        roles = {heading: role for heading, role in roles.items()
+                 if columns.letters(heading) in cells}
+    roster = _moodle(sheet) or _canvas(sheet)
+    if roster is not None and roles:
+        raise Trouble(f"--roster-column does not apply to {path}, which "
+                      f"{roster.kind.title()} exported; remove the option")
+    return _checked(roster or plain_roster(sheet, roles or {}), order)
 
 
 def read_as(kind: str, path: pathlib.Path, encoding: str = "", order: str = ""
             ) -> Roster:
-    """A file of Moodle's or of Canvas's. Trouble if it is none."""
+    """A file that will be uploaded to Moodle or Canvas again. Trouble."""
     sheet = Sheet(path, encoding)
+    if sheet.sheet_names:
+        raise Trouble(f"{path} is a workbook, but {kind.title()} imports only "
+                      "CSV; use the CSV file that it exported")
     roster = (_moodle if kind == MOODLE else _canvas)(sheet)
     if roster is None:
         raise Trouble(
-            f"{path} is no export of Canvas's gradebook: no line of it names "
+            f"{path} is not a Canvas gradebook export: it has no header with "
             "the columns Student, ID and Section" if kind == CANVAS else
-            f"{path} is no grading worksheet of Moodle's: download it where "
-            "all submissions are listed ('Download grading worksheet')")
-    return _checked(roster, path, order)
+            f"{path} is not a Moodle grading worksheet; use 'Download grading "
+            "worksheet' on the assignment's list of submissions")
+    return _checked(roster, order)
 
 
-def _checked(roster: Roster, path: pathlib.Path, order: str) -> Roster:
-    """With its times read, if it names anybody."""
+def _checked(roster: Roster, order: str) -> Roster:
     sheet = roster.sheet
     assert sheet is not None
     if not roster.people:
-        raise Trouble(f"{path} names nobody below its header")
+        raise Trouble(f"{sheet.path} has no students below its header")
     for one in roster.people:
         one.name = " ".join(one.name.split())  # also at no-break spaces
-    _read_times(roster, path, order)
+    _read_times(roster, sheet.path, order)
+    _merge_repeated(roster, sheet.path)
     odd = next((one.name for one in roster.people
                 if not one.name.isascii()), "")
     if sheet.decoded.is_guess and odd:
-        roster.notes.append(
-            f"{path.name} does not say how it is encoded, and was read as "
-            f"{sheet.decoded.name} ('{odd}'): if that is wrong, name it with "
-            "--encoding, or save the file as 'CSV UTF-8'")
+        roster.warnings.append(
+            f"{roster.name} does not state its encoding and was read as "
+            f"{sheet.decoded.name} ('{odd}'). If that name looks wrong, use "
+            "--encoding or save the file as 'CSV UTF-8'")
+    if len(sheet.sheet_names) > 1:
+        roster.warnings.append(
+            f"{roster.name}: only the sheet '{sheet.sheet_names[0]}' was "
+            f"read, not {', '.join(map(repr, sheet.sheet_names[1:]))}")
     return roster
 
 
-def letters(text: str) -> str:
-    """A heading as the table of words has it."""
-    return re.sub(r"[\W_]+", "", times.plain(text))
+def _read_times(roster: Roster, path: pathlib.Path, order: str) -> None:
+    """Converts the times to ISO."""
+    for name in ("when", "until"):
+        hints = times.hints_of((getattr(one, name) for one in roster.people),
+                               order)
+        for one in roster.people:
+            text = getattr(one, name)
+            try:
+                setattr(one, name, times.read(text, hints).isoformat()
+                        if text.strip("-–— ") else "")
+            except times.BadTime as error:
+                raise Trouble(f"{path}, line {one.line}: {error}") from None
+
+
+def _merge_repeated(roster: Roster, path: pathlib.Path) -> None:
+    """Drops repeated rows, such as one per section, unless they disagree."""
+    first: Dict[Tuple[str, ...], Person] = {}
+    people = []
+    for one in roster.people:
+        other = first.setdefault((one.name, one.number, *one.ids), one)
+        if other is one or not (one.ids or one.number):
+            people.append(one)
+        elif (one.when, one.until) != (other.when, other.until):
+            raise Trouble(f"{path}: lines {other.line} and {one.line} give "
+                          f"{one.name} different times; keep one of them")
+    roster.people = people
 
 
 # ---- a plain roster ---------------------------------------------------------
 
-def _plain(sheet: Sheet) -> Roster:
-    for at, row in enumerate(sheet.rows[:40]):
-        kinds = [_KIND.get(letters(cell), "") for cell in row.values]
-        known = len(list(filter(None, kinds)))
-        if {"name", "id", "last"} & set(kinds) and (
-                known > 1 or known == len(list(filter(None, row.values)))):
-            columns = {kind: kinds.index(kind) for kind in ("when", "until")
-                       if kind in kinds}
-            return Roster(sheet.path.name, PLAIN, _people(sheet, at, kinds),
-                          sheet, at, columns)
-    raise Trouble(f"{sheet.path} has no line that says what its columns are: "
-                  "put one above the people, such as name, id, submitted")
-
-
-def _people(sheet: Sheet, header: int, kinds: Sequence[str]) -> List[Person]:
+def plain_roster(sheet: Sheet, chosen: Mapping[str, str]) -> Roster:
+    """A table with a header. Its times are still text."""
+    header, roles, warnings = columns.find(sheet, chosen)
     people = []
     for at, row in enumerate(sheet.rows[header + 1:], header + 1):
-        cells: Dict[str, List[str]] = {}
         values = row.values
-        if any(values[len(kinds):]) and len(kinds) == 1:
+        if any(values[len(roles):]) and len(roles) == 1:
             values = [", ".join(filter(None, values))]  # "Doe, Jane"
-        elif any(values[len(kinds):]):
-            raise Trouble(f"{sheet.path}, line {sheet.line(at)}: it has more "
-                          "cells than the header; a name with a comma needs "
-                          "quotes")
-        for kind, cell in zip(kinds, values):
-            if kind and cell:
-                cells.setdefault(kind, []).append(cell)
-        ids = cells.get("id", [])
-        last, first = (" ".join(cells.get(one, [])) for one in
-                       ("last", "first"))
-        name = " ".join(cells.get("name", [])) or ", ".join(
-            filter(None, (last, first))) or "".join(ids[:1])
+        elif any(values[len(roles):]):
+            raise Trouble(f"{sheet.path}, line {sheet.line(at)}: this row has "
+                          "more cells than the header; a name or date with a "
+                          "comma needs quotes")
+        cells = {role: [cell for one, cell in zip(roles, values)
+                        if one == role and cell] for role in ROLES}
+        name = " ".join(cells[NAME]) or ", ".join(filter(None, (
+            " ".join(cells[LAST]), " ".join(cells[FIRST])))) or \
+            "".join(cells[ID][:1])
+        when, until = (" ".join(sorted(cells[role], key=times.is_clock))
+                       for role in (SUBMITTED, EXTENSION))
         if re.search(r"\w", name):
-            people.append(Person(name, row, sheet.line(at), ids=ids))
-    return people
+            people.append(Person(name, row, sheet.line(at), ids=cells[ID],
+                                 when=when, until=until))
+        elif when or until:
+            raise Trouble(f"{sheet.path}, line {sheet.line(at)}: this row has "
+                          "a time but no name or id")
+    return Roster(sheet.path.name, PLAIN, people, sheet, header, {},
+                  {at: ROLES[role] for at, role in enumerate(roles) if role},
+                  warnings, chosen)
 
 
 # ---- Moodle's ---------------------------------------------------------------
 
 def _moodle(sheet: Sheet) -> Optional[Roster]:
-    """Its columns stand in one order in every language: Identifier, Full name,
-    ..., Status, ..., Grade, Maximum grade, ..., Last modified (submission),
-    ..., Last modified (grade), Feedback comments. The two times begin alike.
-    """
+    """The columns have one order in every language (gradingtable.php):
+
+        Identifier, [Full name, identity fields], Status,
+        [Allow submissions from, Due date, Cut-off date], [Group], [Marker],
+        Grade, Maximum grade, ..., Last modified (submission), ...,
+        Last modified (grade), Feedback comments
+
+    The headings of the two times start alike, which identifies the file."""
     for at, row in enumerate(sheet.rows[:40]):
         names = row.values
         starts = [re.sub(r"\s*[(（].*", "", one)
@@ -196,41 +230,87 @@ def _moodle(sheet: Sheet) -> Optional[Roster]:
         if any(_PARTICIPANT.fullmatch(cell) for one in sheet.rows[at + 1:]
                for cell in one.values):
             raise Trouble(f"{sheet.path} has its columns in another order "
-                          "than Moodle, which would refuse it: download it "
-                          "again")
+                          "than Moodle writes them, so Moodle would reject "
+                          "it; download it again")
     return None
 
 
 def _worksheet(sheet: Sheet, header: int, rows: Sequence[Tuple[int, Row]],
                submitted: int, graded: int) -> Roster:
-    most = [at for at in range(2, submitted)
-            if _usual([row.value(at) for _, row in rows])]
+    cells = [[row.value(at) for _, row in rows] for at in range(submitted)]
+    most = [at for at in range(3, submitted) if _usual(cells[at])]
     if not most:
-        raise Trouble(f"{sheet.path} has no column with the most points: an "
-                      "assignment with a scale takes no points")
-    columns = {"when": submitted, "most": most[-1], "grade": most[-1] - 1}
-    if graded + 1 < len(sheet.rows[header].cells):
-        columns["feedback"] = graded + 1
-    people = []
-    for at, row in rows:
-        found = _PARTICIPANT.fullmatch(row.value(0))
-        assert found is not None
-        ids = [cell for cell in row.values[2:most[-1] - 1]
-               if "@" in cell or re.fullmatch(r"[\w.-]*\d[\w.-]*", cell)]
-        status = next((cell for cell in reversed(row.values[2:most[-1] - 1])
-                       if times.read(cell) and _DASH.search(cell)), "")
-        people.append(Person(
-            row.value(1), row, sheet.line(at), found[1], ids,
-            # The only time in a status is that of an extension.
-            until=_DASH.split(status)[-1]))
-    return Roster(sheet.path.name, MOODLE, people, sheet, header, columns)
+        raise Trouble(f"{sheet.path} has no 'Maximum grade' column; set the "
+                      "assignment's grade type to points, not a scale")
+    grade = most[-1] - 1
+    headings = [columns.letters(one) for one in sheet.rows[header].values]
+    status = _status_column(sheet, headings[:grade], cells)
+    has_dates = grade - status > 3
+    group = status + 1 + 3 * has_dates
+    has_group = group < grade and headings[group] not in _MARKER
+    found = {"when": submitted, "most": grade + 1, "grade": grade}
+    if graded + 1 < len(headings):
+        found["feedback"] = graded + 1
+    # Departments and cities are identity fields too, but identify no one.
+    ids = [at for at in range(2, status) if columns.role_of(headings[at]) == ID
+           or all(re.fullmatch(r"\S+@\S+|[\w.-]*\d[\w.-]*|", one)
+                  for one in cells[at])]
+    uses = {**dict.fromkeys(ids, "id"), 1: "name", 0: "participant number",
+            status: "extension", grade: "grade", grade + 1: "maximum",
+            submitted: "submission time"}
+    uses.update({status + 2: "extension"} if has_dates else {})
+    uses.update({group: "group"} if has_group else {})
+    people = [Person(
+        row.value(int(status > 1)), row, sheet.line(at),
+        re.findall(r"\d+", row.value(0))[0],
+        [row.value(one) for one in ids if row.value(one)],
+        when=row.value(submitted), until=_extension(row.value(status))
+        or row.value(status + 2) * has_dates,
+        group=row.value(group) * has_group, label=row.value(0))
+        for at, row in rows]
+    return Roster(sheet.path.name, MOODLE, people, sheet, header, found, uses)
+
+
+def _status_column(sheet: Sheet, headings: Sequence[str],
+                   cells: Sequence[List[str]]) -> int:
+    for at, heading in enumerate(headings):
+        if heading in _STATUS:
+            return at
+    for at in range(1, len(headings)):  # since Moodle 4.5, each ends in a dash
+        if all(one.endswith(" -") for one in cells[at]):
+            return at
+    for at in range(2, len(headings)):
+        if any(map(_DASH.search, cells[at])):
+            return at
+    return len(headings) - 1
+
+
+def _extension(status: str) -> str:
+    """The date in a status: only an extension has one, and it comes last."""
+    parts = [one.strip() for one in _DASH.split(status)]
+    at = next((at for at, one in enumerate(parts) if _YEAR.search(one)), None)
+    if at is None:
+        return ""
+    text = " ".join(parts[at:]).strip()
+    label = re.match(r"\D*[:：]", text)
+    if label is not None:
+        return text[label.end():].strip()
+    words = text.split()  # some languages have no colon after the label
+    for start in range(len(words)):
+        try:
+            times.read(" ".join(words[start:]))
+            return " ".join(words[start:])
+        except times.BadTime:
+            if re.search(r"\d", words[start]):
+                break
+    return text
 
 
 def _usual(cells: Sequence[str]) -> str:
-    """The number that more than half of them have; "" if there is none."""
-    usual = max(set(cells), key=cells.count)
-    return usual if cells.count(usual) * 2 > len(cells) and re.fullmatch(
-        r"\d+([.,]\d+)?", usual) else ""
+    """The number that more than half of the cells have; "" if none."""
+    numbers = [one for one in cells if re.fullmatch(r"\d+([.,]\d+)?", one)]
+    middle = sorted(numbers)[len(numbers) // 2] if numbers else ""
+    return middle * (numbers.count(middle) * 2 > len(cells))
 
 
 # ---- Canvas's ---------------------------------------------------------------
@@ -239,53 +319,17 @@ def _canvas(sheet: Sheet) -> Optional[Roster]:
     at = sheet.header(("Student", "LastName"), ("ID",), ("Section",))
     if at is None:
         return None
-    names = sheet.rows[at].values
-    people = []
-    for number, row in enumerate(sheet.rows[at + 1:], at + 1):
-        if not row.value(names.index("ID")):
-            continue  # "Points Possible", "Manual Posting"
-        name = row.value(names.index("Student")) if "Student" in names else \
-            ", ".join(row.value(names.index(one)) for one in
-                      ("LastName", "FirstName") if one in names)
-        people.append(Person(
-            name, row, sheet.line(number), row.value(names.index("ID")),
-            [row.value(names.index(one)) for one in
-             ("SIS Login ID", "SIS User ID", "Integration ID")
-             if one in names and row.value(names.index(one))]))
-    return Roster(sheet.path.name, CANVAS, people, sheet, at)
-
-
-# ---- times ------------------------------------------------------------------
-
-def _read_times(roster: Roster, path: pathlib.Path, order: str) -> None:
-    """Makes ISO of the times. Trouble names one that may be two."""
-    if "when" in roster.columns:
-        for one in roster.people:
-            one.when = one.row.value(roster.columns["when"])
-    if roster.kind == PLAIN and "until" in roster.columns:
-        for one in roster.people:
-            one.until = one.row.value(roster.columns["until"])
-    for name in ("when", "until"):
-        texts = [getattr(one, name) for one in roster.people]
-        known = times.order_of(texts) or order
-        for one, text in zip(roster.people, texts):
-            setattr(one, name, _iso(path, one.line, text, known))
-
-
-def _iso(path: pathlib.Path, line: int, text: str, order: str) -> str:
-    if not text.strip("-–— "):
-        return ""
-    when = times.read(text, order)
-    if when is None:
-        raise Trouble(f"{path}, line {line}: '{text}' is no time that is "
-                      "known here: write it as 2026-10-01 23:59")
-    if times.is_open(text, order):
-        raise Trouble(f"{path}, line {line}: '{text}' may be {when:%d %B} or "
-                      f"{_turned(when):%d %B}: say which comes first, with "
-                      "--dates day or --dates month")
-    return when.isoformat()
-
-
-def _turned(when: datetime.datetime) -> datetime.datetime:
-    """With day and month the other way round."""
-    return when.replace(month=when.day, day=when.month)
+    headings = sheet.rows[at].values
+    if any(columns.role_of(one) in (SUBMITTED, EXTENSION) for one in headings):
+        return None  # the instructor's own table, made from an export
+    names, numbers, ids = (
+        [headings.index(one) for one in wanted if one in headings]
+        for wanted in (("Student",) if "Student" in headings else
+                       ("LastName", "FirstName"), ("ID",), _CANVAS_IDS))
+    people = [Person(", ".join(row.value(one) for one in names), row,
+                     sheet.line(line), row.value(numbers[0]),
+                     [row.value(one) for one in ids if row.value(one)])
+              for line, row in enumerate(sheet.rows[at + 1:], at + 1)
+              if row.value(numbers[0])]  # not "Points Possible"
+    return Roster(sheet.path.name, CANVAS, people, sheet, at, {}, {
+        **dict.fromkeys(names, "name"), **dict.fromkeys(numbers + ids, "id")})

@@ -99,20 +99,20 @@ class Driving(unittest.TestCase):
         result = self.drive("path.unlink(); sys.exit('it broke')")
         found = gradescope.results(look(result))
         self.assertEqual(found["score"], 0)
-        self.assertIn("tell the course's staff what it says: it broke",
+        self.assertIn("tell the course staff about this error: it broke",
                       found["output"])
 
     def test_what_does_not_fit_into_the_time_is_told(self):
         found = autolab.render(look(self.drive(
             world="sim", seeds="10%", minutes=3)))
-        self.assertIn("For want of time (3 minutes) no test runs as real "
-                      "processes and explorations play 10% of their", found)
+        self.assertIn("limit of 3 minutes, no test runs as real processes "
+                      "and randomized tests use 10% of their", found)
         self.assertEqual(drive.Settings().left_out(), [])
 
     def test_a_grader_that_had_no_time_says_so(self):
         result = self.drive("path.unlink(); time.sleep(600)", minutes=0)
         found = autolab.render(look(result))
-        self.assertIn("the 0 minutes that it has here were over", found)
+        self.assertIn("the time limit of 0 minutes expired", found)
 
     def test_what_cannot_be_graded_is_told(self):
         (self.submitted / "1-rpc" / "rpc.c").unlink()

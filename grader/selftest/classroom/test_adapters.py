@@ -4,6 +4,7 @@ documents say, and that something is written whatever happens."""
 import base64
 import json
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -179,7 +180,7 @@ class Autolab(unittest.TestCase):
             {**RESULT, "barrier": "limits alone",
              "labs": [{**RESULT["labs"][0], "tests": long}]}))
         self.assertLess(len(text.encode()), 1000 * 1024)
-        self.assertIn("Sandbox, beside Autolab's own container: limits alone",
+        self.assertIn("Sandbox inside Autolab's container: limits alone",
                       text)
         self.assertEqual(json.loads(text.splitlines()[-1])["scores"],
                          {"rpc": 0})
@@ -260,6 +261,12 @@ class GitHub(unittest.TestCase):
 class Tap(unittest.TestCase):
     """testanything.org/tap-version-14-specification.html"""
 
+    def test_a_subtest_has_the_name_of_its_closing_point(self):
+        text = tap.render(look(RESULT, Shown()))
+        names = re.findall(r"(?m)^# Subtest: (.*)", text)
+        self.assertEqual(len(names), 2)
+        self.assertEqual(re.findall(r"(?m)^(?:not )?ok \d+ - (.*)", text), names)
+
     def test_plans_subtests_and_yaml(self):
         lines = tap.render(look(RESULT, Shown())).splitlines()
         self.assertEqual(lines[:2], ["TAP version 14", "1..2"])
@@ -267,8 +274,8 @@ class Tap(unittest.TestCase):
         points = [line for line in lines
                   if line.lstrip().startswith(("ok ", "not ok "))]
         self.assertEqual([line[:12] for line in points], [
-            "    ok 1 - r", "    not ok 2", "    not ok 3", "not ok 1 - L",
-            "    not ok 1", "    not ok 2", "not ok 2 - L"])
+            "    ok 1 - r", "    not ok 2", "    not ok 3", "not ok 1 - r",
+            "    not ok 1", "    not ok 2", "not ok 2 - e"])
         # An unescaped # would begin a directive.
         for line in points:
             self.assertNotRegex(line, r"(?<!\\)#")
@@ -331,7 +338,7 @@ class Convert(unittest.TestCase):
             path.write_text(text)
             status, said = self.run_it("tap", path)
             self.assertEqual(status, 2)
-            self.assertIn("is no result of grader/grade --json", said)
+            self.assertIn("was not written by grader/grade --json", said)
             self.assertNotIn("Traceback", said)
         self.assertIn("cannot be read",
                       self.run_it("tap", self.folder / "none")[1])

@@ -1,4 +1,4 @@
-"""Proves that a bake-off blames the author whose nodes fail with everybody,
+"""Proves that a bake-off blames the author whose nodes fail with everyone,
 and nobody where two are right; and that its matrix says so to its readers."""
 
 import argparse
@@ -94,7 +94,7 @@ class Shown(unittest.TestCase):
         wide = "\n".join(matrix.text(self.made(), 80))
         self.assertIn("ada  .   x   ?   .", wide)
         self.assertIn("bob  x   x   x   x", wide)
-        self.assertIn("bob, with everybody", wide)
+        self.assertIn("bob, with everyone", wide)
         self.assertIn("ada + cyd: 7 of 20 seeds fail", wide)
         self.assertIn("left out: <b>tom: it does not build", wide)
         narrow = matrix.text(self.made(), 12)

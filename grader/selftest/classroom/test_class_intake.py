@@ -163,7 +163,7 @@ class Unpacking(Folder):
     def test_a_broken_archive_inside_costs_only_itself(self):
         path = self.zip([("old.zip", b"PK\x03\x04half"), ("1-rpc/rpc.c", b"x")])
         (finding,) = self.unpack(path)
-        self.assertRegex(finding, r"old\.zip cannot be unpacked .* left out")
+        self.assertRegex(finding, r"old\.zip cannot be unpacked .* ignored")
         self.assertEqual(self.arrived(), ["1-rpc/rpc.c", "old.zip"])
 
     def test_nothing_counts_of_half_an_archive_and_its_reason_is_told(self):
@@ -212,7 +212,7 @@ class Unpacking(Folder):
         self.into = self.folder / "again"
         self.assertEqual(self.unpack(self.tar([
             ("h\udce9lper.c", b"x"), ("a\n\x1b[2J.c", b"x")])), [])
-        self.assertEqual(self.arrived(), ["a??[2J.c", "h\xe9lper.c"])
+        self.assertEqual(self.arrived(), ["a__[2J.c", "h\xe9lper.c"])
 
     def test_nothing_is_written_through_a_link(self):
         target = self.folder / "target"
@@ -284,7 +284,7 @@ class Content(Folder):
         top, notes = content.gather(self.handed, ("5-kv",), ("kv",), ROOT)
         self.assertEqual((top, notes), (self.handed / "kit" / "labs", [
             f"5-kv/ {content.AS_HANDED_OUT}",
-            "kit/handout/runtime/co.c was replaced by the kit's own"]))
+            "kit/handout/runtime/co.c was replaced by the kit's version"]))
 
     def test_two_places_are_refused(self):
         self.write("old/1-rpc/rpc.c")
@@ -302,7 +302,7 @@ class Content(Folder):
 
     def test_a_name_of_ones_own_is_of_the_lab_that_is_graded(self):
         self.write("work/mine.c")
-        with self.assertRaisesRegex(unpack.Refused, "none in a folder"):
+        with self.assertRaisesRegex(unpack.Refused, "none in a lab dir"):
             self.top()
         self.assertEqual(self.top(("rpc",)), "labs")
         self.assertTrue((self.handed / "labs/1-rpc/mine.c").is_file())

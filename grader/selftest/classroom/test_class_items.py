@@ -7,7 +7,8 @@ import pathlib
 
 from class_results import Results, one_lab, one_test
 from classroom.common.trouble import Trouble
-from classroom.reports import closing, grade_changes, items, similarity
+from classroom.grading import flakiness
+from classroom.reports import grade_changes, items, similarity
 from classroom.results import store
 
 
@@ -46,7 +47,7 @@ class Items(Results):
                 one_test("rpc/b", 4 if good else 0, 4)])])
         odd, _ = items.items(store.read_all(self.folder))
         self.assertEqual(odd.discrimination, -1.0)
-        self.assertIn("is it right?", odd.remark)
+        self.assertIn("strong students fail", odd.remark)
 
 
 class Compared(Results):
@@ -60,8 +61,8 @@ class Compared(Results):
                  store.EARLIER)
         (change,) = grade_changes.find(self.folder)
         self.assertEqual((change.student, change.before, change.after,
-                          change.why), ("bob", 0, 4, "another kit"))
-        self.assertIn("failed in the simulated world, then passed",
+                          change.why), ("bob", 0, 4, "a different kit"))
+        self.assertIn("failed in the simulator, then passed",
                       grade_changes.text([change]))
 
     def test_a_second_grade_that_differs_is_told(self):
@@ -70,11 +71,11 @@ class Compared(Results):
             one_test("rpc/a", 4, 4), one_test("rpc/b", 6, 6,
                                               trace_hash="bb")])],
                  store.AGAIN)
-        (pair,) = closing.read(self.folder).pairs
+        (pair,) = flakiness.pairs(self.folder)
         self.assertFalse(pair.same)
         self.assertEqual(len(pair.tests), 1)
-        closing.write(self.folder)
-        self.assertIn("did not get the same",
+        self.close()
+        self.assertIn("graded twice with different results",
                       (self.folder / "index.html").read_text())
 
     def test_pages_escape_what_students_wrote(self):
@@ -82,7 +83,7 @@ class Compared(Results):
         self.put("ada", [one_lab("rpc", [one_test("rpc/a", 0, 4,
                                                   title=bad)])],
                  findings=[bad], refused=bad)
-        closing.write(self.folder)
+        self.close()
         self.assertNotIn(bad, (self.folder / "index.html").read_text())
 
 
@@ -114,5 +115,5 @@ class Exported(Results):
             path.stem for path in (out / "dolos" / "1-rpc").glob("s-*.c")))
         with self.assertRaisesRegex(Trouble, "not empty"):
             similarity.export(results, "jplag", out / "jplag")
-        with self.assertRaisesRegex(Trouble, "where the names are"):
+        with self.assertRaisesRegex(Trouble, "real names"):
             similarity.export(results, "jplag", results / "x")

@@ -20,20 +20,21 @@ class Limits(Folder):
 
     def test_a_bomb_of_zeros(self):
         zeros = bytes(9 << 20)
-        self.assertIn("longer than 8 MiB", self.refused(
+        self.assertIn("larger than 8 MiB", self.refused(
             self.zip([("a.c", zeros)])))
         self.into = self.folder / "again"
-        self.assertIn("longer than 8 MiB", self.refused(
+        self.assertIn("larger than 8 MiB", self.refused(
             self.tar([("a.c", zeros)], mode="w:gz")))
 
     def test_what_is_long_and_no_source_is_left_out(self):
         notes = self.unpack(self.zip([("a.c", b"x"),
                                       ("core", bytes(99 << 20))]))
-        self.assertIn("longer than 8 MiB, and no C file: left out", notes[0])
+        self.assertIn("than 8 MiB and is not a C file, so it was ignored",
+                      notes[0])
 
     def test_all_of_it_is_too_much(self):
         with mock.patch.object(unpack, "MAX_BYTES", 1 << 20):
-            self.assertIn("comes to more than 1 MiB", self.refused(
+            self.assertIn("is larger than 1 MiB", self.refused(
                 self.zip([(f"{one}.c", bytes(600_000)) for one in range(2)])))
 
     def test_dropped_files_count_as_read(self):
@@ -43,7 +44,7 @@ class Limits(Folder):
 
     def test_the_archive_itself_is_too_long(self):
         with mock.patch.object(unpack, "MAX_ARCHIVE_BYTES", 100):
-            self.assertIn("longer than", self.refused(self.tar(
+            self.assertIn("larger than", self.refused(self.tar(
                 [("a.c", b"x" * 1000)])))
 
     def test_long_and_deep_and_odd_names(self):
@@ -72,7 +73,7 @@ class Limits(Folder):
         self.into = self.folder / "again"
         path = self.zip([("a.c", b"x" * 100_000)])
         path.write_bytes(path.read_bytes()[:80])
-        self.assertIn("an upload was cut off", self.refused(path))
+        self.assertIn("may have been cut off", self.refused(path))
 
     def test_an_encrypted_zip(self):
         path = self.zip([("a.c", b"secret")])
@@ -80,4 +81,4 @@ class Limits(Folder):
         data[6] |= 1  # the flag, in both headers
         data[data.index(b"PK\x01\x02") + 8] |= 1
         path.write_bytes(bytes(data))
-        self.assertIn("asks for a password", self.refused(path))
+        self.assertIn("password-protected", self.refused(path))

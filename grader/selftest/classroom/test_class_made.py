@@ -38,5 +38,5 @@ class Made(unittest.TestCase):
                 self.assertEqual([re.sub(r"-?\d*\s*$", "", name)
                                   for name in names], REFUSED, text)
                 self.assertIn("and they differ", text)
-                self.assertRegex(text, "Nobody, Nora.* handed in nothing")
-                self.assertNotIn(" is not in people.csv", text)
+                self.assertRegex(text, "no submission from .*Nobody, Nora")
+                self.assertNotIn("not listed in people.csv", text)

@@ -2,13 +2,13 @@
 Canvas gets its own file back with one column filled."""
 
 import json
+import pathlib
+import tempfile
 
 from class_results import Results, one_lab, one_test
 from classroom.common import sheet
 from classroom.common.trouble import Trouble
-from classroom.gradebooks import canvas
-from classroom.marks import lateness, marks, overrides
-from classroom.reports import closing
+from classroom.marks import lateness, overrides
 
 
 class Marks(Results):
@@ -44,7 +44,7 @@ class Marks(Results):
             "times": "files", "extensions": {"bob": "2026-10-09T00:00:00Z"}})
         self.assertEqual(self.finals(), {"ada": 9, "bob": 4, "eve": 0})
         self.assertEqual(self.marks()["bob"].steps,
-                         ["in time: extended until 2026-10-09 00:00"])
+                         ["on time: extended until 2026-10-09 00:00"])
 
     def test_overrides_come_with_their_reasons(self):
         self.write("overrides.json", [
@@ -59,7 +59,7 @@ class Marks(Results):
         self.assertIn("rpc/b: 3 instead of 0: Shown in the office (MK)",
                       bob.steps)
         self.assertEqual(bob.notices, [])
-        closing.write(self.folder)
+        self.close()
         bob = self.folder / "students" / "bob" / "for-student"
         for path in (bob / "grade.txt", self.folder / "index.html",
                      self.folder / "marks.csv"):
@@ -68,13 +68,9 @@ class Marks(Results):
     def test_an_override_is_told_when_its_ground_has_moved(self):
         self.write("overrides.json", [
             {"student": "bob", "test": "rpc/b", "score": 3, "was": 2,
-             "reason": "x"}, {"student": "bob", "test": "rpc/gone",
-                              "score": 3, "reason": "x"},
-            {"student": "bib", "total": 3, "reason": "x"}])
-        notices = " ".join(closing.read(self.folder).notices)
-        self.assertIn("made when 2 was given; now it is 0", notices)
-        self.assertIn("rpc/gone met no such test", notices)
-        self.assertIn("names bib, of whom there are no results", notices)
+             "reason": "x"}])
+        self.assertIn("for a score of 2, but the score is now 0",
+                      self.warnings())
 
     def test_lateness_comes_after_tests_and_before_totals(self):
         self.write("late.json", {
@@ -97,7 +93,7 @@ class Marks(Results):
                           self.marks()["fay"].max_score), (9, 10))
 
     def test_everything_is_written_again_from_the_results_alone(self):
-        closing.write(self.folder)
+        self.close()
         names = [path for path in self.folder.rglob("*") if path.is_file()]
         first = {path: path.read_bytes() for path in names}
         made = [path for path in names if path.name in (
@@ -105,7 +101,7 @@ class Marks(Results):
         self.assertEqual(len(made), 6)
         for path in made:
             path.unlink()
-        closing.write(self.folder)
+        self.close()
         self.assertEqual({path: path.read_bytes() for path in names}, first)
 
 
@@ -122,9 +118,9 @@ class Rules(Results):
         due = "2026-10-01T10:00:00Z"
         for value, words in (
                 ("{", "cannot be read as JSON"), ([], "must be an object"),
-                ({}, "must say when"), ({"due": "soon"}, "no time such as"),
+                ({}, 'needs a "due"'), ({"due": "soon"}, "no complete date"),
                 ({"due": "2026-10-01T10:00:00"}, "no time zone"),
-                ({"due": due, "percent": 3}, "nothing is called 'percent'"),
+                ({"due": due, "percent": 3}, "unknown key 'percent'"),
                 ({"due": due, "percent_a_day": "3"}, "must be a number"),
                 ({"due": due, "percent_a_day": -3}, "must be a number"),
                 ({"due": due, "times": "maybe"}, '"listed" or "files"'),
@@ -135,13 +131,13 @@ class Rules(Results):
         good = {"student": "a", "test": "t", "score": 1, "reason": "r"}
         for change, words in (
                 ({"reason": " "}, '"reason"'), ({"student": ""}, '"student"'),
-                ({"lab": "rpc"}, "just one of"), ({"test": None}, ""),
+                ({"lab": "rpc"}, "exactly one of"), ({"test": None}, ""),
                 ({"score": "most"}, "must be a number"),
-                ({"points": 3}, "nothing is called 'points'")):
+                ({"points": 3}, "unknown key 'points'")):
             entry = {**good, **change}
             if change.get("test", 1) is None:
                 del entry["test"]
-                words = "just one of"
+                words = "exactly one of"
             said = self.refused("overrides.json", [good, entry])
             self.assertIn("entry 2", said)
             self.assertIn(words, said)
@@ -149,13 +145,12 @@ class Rules(Results):
     def test_what_is_named_is_kept_with_the_results(self):
         self.usual()
         path = self.write("mine.json", {"due": "2026-10-01T10:00:00Z"})
-        marks.take_over(self.folder / "r", path, None)
-        self.assertEqual((self.folder / "r" / "late.json").read_text(),
+        self.report("--late", path)
+        self.assertEqual((self.folder / "late.json").read_text(),
                          path.read_text())
-        bad = self.write("bad.json", "[1]")
-        with self.assertRaises(Trouble):
-            marks.take_over(self.folder / "r", None, bad)
-        self.assertFalse((self.folder / "r" / "overrides.json").exists())
+        for text in ("[1]", '[{"student": "bib", "total": 3, "reason": "x"}]'):
+            self.report("--overrides", self.write("bad.json", text), status=2)
+            self.assertFalse((self.folder / "overrides.json").exists())
 
 
 EXPORT = ('\ufeffStudent,ID,SIS User ID,SIS Login ID,Section,"Lab 1, RPC (71)"'
@@ -168,61 +163,75 @@ EXPORT = ('\ufeffStudent,ID,SIS User ID,SIS Login ID,Section,"Lab 1, RPC (71)"'
 
 
 class Canvas(Results):
-    def fill(self, text=EXPORT, column="Lab 1", missing=None, scale=False,
-             ids=None):
-        path = self.folder / "export.csv"
-        path.write_bytes(text.encode())
-        told = [marks.Mark("doejanejd-123", 8, 10, {}, final=8.25),
-                marks.Mark("ada", 8, 10, {}, final=10),
-                marks.Mark("zoe", 8, 10, {}, final=1)]
-        return canvas.fill(path, column, told,
-                           {"doejanejd-123": "123"} if ids is None else ids,
-                           missing, scale)
+    def fill(self, text=EXPORT, *words, column="Lab 1", by_id=True,
+             status=None):
+        """The new file, and what was printed."""
+        self.folder = pathlib.Path(tempfile.mkdtemp(dir=self._folder.name))
+        (self.folder / "export.csv").write_bytes(text.encode())
+        jane = {"id": "123", "submission": "doejanejd_123_9_lab.zip"} \
+            if by_id else {}
+        for name, score, meta in (("doejanejd" + "-123" * by_id, 8.25, jane),
+                                  ("ada", 10, {}), ("zoe", 1, {})):
+            self.put(name, [one_lab("rpc", [one_test("rpc/a", score, 10)])],
+                     **meta)
+        said = self.report("--canvas", self.folder / "export.csv", *words,
+                           *["--column", column] * bool(column), status=status)
+        path = self.folder / "canvas.csv"
+        return path.read_bytes().decode() if path.exists() else "", said
 
     def test_empty_cells_of_one_column_change_and_no_other_byte(self):
-        filled = self.fill()
-        wanted = EXPORT.replace('"A, B",,7.50', '"A, B",8.25,7.50')
-        self.assertEqual(filled.data.decode(), wanted)
-        self.assertEqual(filled.count, 1)
-        notes = " ".join(filled.notes)
-        self.assertIn("as it is: Älv, Åsa ('3', here 10); empty the", notes)
-        self.assertIn("zoe is not in Canvas's file", notes)
-        self.assertIn("2 of Canvas's students handed in nothing", notes)
-        self.assertIn("Canvas has 20 points for it", notes)
+        text, said = self.fill()
+        self.assertEqual(text,
+                         EXPORT.replace('"A, B",,7.50', '"A, B",8.25,7.50'))
+        self.assertIn("1 grade written", said)
+        self.assertRegex(said, r"warning: .* by hand .*: Älv, Åsa \(3, here 10")
+        self.assertRegex(said, "warning: not found in export.csv.*: zoe\n")
+        self.assertRegex(said, "1 submitted nothing.*: Roe, John\n")
+        self.assertIn("warning: the assignment has 20 points in Canvas", said)
 
     def test_those_without_work_may_get_zero(self):
-        excused = EXPORT.replace('A ,"2"', "A ,EX")
-        text = self.fill(excused, missing="0").data.decode()
+        text, _ = self.fill(EXPORT.replace('A ,"2"', "A ,EX"), "--missing", 0)
         self.assertIn(",roe, A ,EX,,", text)
         self.assertIn(",x99,A,0,,", text)
 
     def test_marks_can_be_scaled(self):
-        data = self.fill(scale=True).data.decode()
-        self.assertIn('"A, B",16.5,7.50', data)
+        self.assertIn('"A, B",16.5,7.50', self.fill(EXPORT, "--scale")[0])
+
+    def test_scale_never_does_nothing_silently(self):
+        for old, new in (("    Points Possible,,,,,20,50,(read only)\r\n", ""),
+                         (",20,50", ",0,50"), (",20,50", ",,50")):
+            text, said = self.fill(EXPORT.replace(old, new), "--scale",
+                                   status=2)
+            self.assertEqual(text, "")
+            self.assertIn("--scale needs the assignment's maximum", said)
+        self.assertIn("needs --canvas or", self.report("--scale", status=2))
 
     def test_names_are_the_last_thing_to_match(self):
-        filled = self.fill(ids={})
-        self.assertIn('"A, B",8.25', filled.data.decode())
+        self.assertIn('"A, B",8.25', self.fill(by_id=False)[0])
 
     def test_one_cannot_be_taken_for_two(self):
         twice = EXPORT + '"Doe, Jane JD",127,u9,jd2,A,,,\n'
-        self.assertEqual(self.fill(twice).count, 1)       # by the id
-        self.assertEqual(self.fill(twice, ids={}).count, 0)
+        self.assertIn("1 grade written", self.fill(twice)[1])  # by the id
+        text, said = self.fill(twice, "--missing", 0, by_id=False)
+        self.assertIn('"A, B",,7.50', text)
+        self.assertIn("jd2,A,,,", text)
+        self.assertRegex(said, "warning: doejanejd may be Doe")
 
     def test_the_column_must_be_clear(self):
-        for column, words in ((None, "say which"), ("Lab", "2 assignments"),
+        for column, words in ((None, "needs --column"),
+                              ("Lab", "2 assignments"),
                               ("Lab 3", "no assignments"),
                               ("Section", "no assignments"),
                               ("Lab Final", "no assignments")):
-            with self.assertRaisesRegex(Trouble, words):
-                self.fill(column=column)
-        self.assertEqual(self.fill(column="Lab 2").count, 1)
+            self.assertIn(words, self.fill(column=column, status=2)[1])
+        self.assertIn("1 grade written", self.fill(column="Lab 2")[1])
+        self.assertIn("no assignments", self.fill(
+            EXPORT.replace("Lab 1,", "Lab 10,"), status=2)[1])
 
     def test_what_is_no_export_is_refused(self):
-        for text, words in (("a,b\n1,2\n", "no export"), ("", "empty"),
-                            ('Student,ID\n"x,1\n', "never ends")):
-            with self.assertRaisesRegex(Trouble, words):
-                self.fill(text)
+        for text, words in (("a,b\n1,2\n", "not a Canvas"), ("", "empty"),
+                            ('Student,ID\n"x,1\n', "never closed")):
+            self.assertIn(words, self.fill(text, status=2)[1])
 
     def test_sheets_come_back_as_they_were(self):
         for text in (EXPORT, EXPORT.replace(",", ";"), "a,b,\n,,\n", "x",

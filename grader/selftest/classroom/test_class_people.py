@@ -8,9 +8,8 @@ import sys
 
 from class_results import Results, one_lab, one_test
 from classroom.common.trouble import Trouble
-from classroom.gradebooks import canvas, moodle
-from classroom.reports import closing, term
-from classroom.roster import matching, people
+from classroom.reports import term
+from classroom.roster import enrollment, people
 from paths import ROOT
 
 COMMAND = ROOT / "grader" / "grade-class"
@@ -64,7 +63,7 @@ class People(Results):
                                      names.split(";"))
                     self.assertEqual(roster.people[1].ids, ["1@x.edu"])
                     guessed = not encoding.startswith("utf")
-                    self.assertEqual("--encoding" in str(roster.notes),
+                    self.assertEqual("--encoding" in str(roster.warnings),
                                      guessed)
 
     def test_columns_are_known_by_what_people_call_them(self):
@@ -84,15 +83,14 @@ class People(Results):
 
     def test_what_is_open_is_asked(self):
         head = "name,submitted\nada,"
-        with self.assertRaisesRegex(Trouble, "line 2: '1/2/2026 9:00' may be "
-                                             ".*"
-                                    "--dates day"):
+        with self.assertRaisesRegex(Trouble, "line 2: .*'1/2/2026 9:00': it "
+                                             "may be .*--dates day"):
             self.read(f"{head}1/2/2026 9:00\n")
         one, _ = self.read(f"{head}1/2/2026 9:00\nbob,13/2/2026 9:00\n").people
         self.assertEqual(one.when, "2026-02-01T09:00:00")
-        for text, words in ((f"{head}soon\n", "'soon' is no time"),
-                            ("ada\nbob\n", "no line that says"),
-                            ("name,id\n", "names nobody"),
+        for text, words in ((f"{head}soon\n", "cannot read the time 'soon'"),
+                            ("ada\nbob\n", "no header"),
+                            ("name,id\n", "no students"),
                             ("name,id\nDoe, Jane,7\n", "2: .* needs quotes"),
                             ("PK\3\4", "workbook")):
             with self.assertRaisesRegex(Trouble, words):
@@ -142,81 +140,75 @@ class InClass(Results):
             "zone": "Europe/Berlin"})
 
     def enrol(self, path=None):
-        roster = people.read(path or self.sheet)
-        matching.take_over(self.folder, roster)
-        return roster
+        return self.report("--roster", path or self.sheet)
 
     def test_nobody_is_late_by_mistake_and_who_is_missing_has_a_row(self):
-        self.assertIn("nobody says when Jane_Doe-4711, Li_Wu-4712 and "
-                      "Max_Muster-4713 handed in",
-                      str(closing.read(self.folder).notices))
+        self.assertIn("no submission time is known for Jane Doe (4711); Li Wu "
+                      "(4712); Max Muster (4713),",
+                      self.warnings())
         self.enrol()
         marks = self.marks()
         self.assertEqual({name: mark.final for name, mark in marks.items()}, {
             "Jane_Doe-4711": 8, "Li_Wu-4712": 8, "Max_Muster-4713": 6.4,
             "Nora_Null-4714": 0})
-        self.assertEqual(marks["Nora_Null-4714"].why, matching.ABSENT)
-        said, _ = closing.write(self.folder)
-        self.assertIn("1 of the course handed in nothing", said)
+        self.assertEqual(marks["Nora_Null-4714"].why, enrollment.ABSENT)
+        said = self.close()
+        self.assertIn("1 more submitted nothing", said)
         self.assertTrue((self.folder / "marks.csv").read_bytes().startswith(
             b"\xef\xbb\xbfstudent,id,rpc,"))
-        closing.write(self.folder)  # its folder is no result
+        self.close()  # its folder is no result
 
     def test_the_worksheet_is_filled_where_it_is_empty(self):
-        said = moodle.to_moodle(self.folder, self.enrol(), None, False)
+        said = self.report("--moodle", self.sheet)
         text = (self.folder / "moodle.csv").read_text()
         self.assertIn('grading",8,100.00,Yes', text)
         self.assertIn("-,8 of 10 points.", text)
         rest = WORKSHEET.splitlines()
         self.assertEqual([line for line in text.splitlines() if line in rest],
                          [rest[0], *rest[3:]])  # Max has a mark, Nora nothing
-        self.assertIn("1 had another mark there, which was left as it is: "
-                      "Max Muster ('55.00', here 6.4)", str(said))
-        moodle.to_moodle(self.folder, people.read(self.sheet), "0", True)
+        self.assertIn("empty its cell): Max Muster (55.00, here 6.4)", said)
+        self.report("--moodle", self.sheet, "--missing", 0, "--scale")
         text = (self.folder / "moodle.csv").read_text()
         self.assertIn('grading",80,100.00', text)
         self.assertIn('"No submission",0,100.00', text)
 
     def test_beside_a_mark_by_hand_nothing_is_written(self):
         text = WORKSHEET.replace('"by hand"', "")
-        moodle.to_moodle(self.folder, self.enrol(self.write("a.csv", text)),
-                          None, False)
+        self.report("--moodle", self.write("a.csv", text))
         by_hand = next(one for one in text.splitlines() if "Max" in one)
         self.assertIn(by_hand, (self.folder / "moodle.csv").read_text())
 
     def test_what_many_have_is_told_once(self):
         text = WORKSHEET.replace("100.00", "5.00").replace("55.00", "")
-        said = moodle.to_moodle(
-            self.folder, self.enrol(self.write("a.csv", text)), None, False)
-        self.assertEqual(len(said), 4, said)
-        self.assertIn("3 have more than the 5 points that Moodle takes: "
-                      "Jane Doe (8); ", str(said))
+        said = self.report("--moodle", self.write("a.csv", text))
+        self.assertEqual(said.count("warning: "), 2, said)
+        self.assertIn("reject grades above 5: Jane Doe (8); Li, Wu (8); Max",
+                      said)
 
     def test_namesakes_are_left_to_people(self):
         path = self.write("r.csv", "name\nDoe, Jane\nJane Doe\nWu, Li\n")
         self.enrol(path)
-        told = closing.read(self.folder)
-        self.assertIn("Jane_Doe-4711 may be Doe, Jane in "
-                      "line", str(told.notices))
-        self.assertIn("Max_Muster-4713 is not in r.csv", str(told.notices))
-        self.assertEqual(len(told.graded), 3)
+        self.assertIn("Jane Doe (4711) may be Doe, Jane (line 2) or",
+                      self.warnings())
+        self.assertIn("not listed in r.csv: Max Muster", self.warnings())
+        self.assertEqual(len(self.marks()), 3)
 
     def test_who_has_no_result_yet_is_not_absent(self):
         """As after a grade that was stopped."""
         self.write("class.json", {"submissions": {
             "Nora_Null-4714": "Nora Null_4714_assignsubmission_file_"}})
-        roster = self.enrol()
+        self.enrol()
         self.assertNotIn("Nora_Null-4714", self.marks())
-        self.assertIn("Nora_Null-4714: no results yet",
-                      str(closing.read(self.folder).notices))
-        moodle.to_moodle(self.folder, roster, "0", False)
+        self.assertIn("Nora Null (4714): no results yet",
+                      self.warnings())
+        self.report("--moodle", self.sheet, "--missing", 0)
         line, = (one for one in (self.folder / "moodle.csv").read_text()
                  .splitlines() if "Nora" in one)
         self.assertIn(',,100.00,Yes,', line)
         gradebook = self.folder / "gradebook.csv"
         gradebook.write_text("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
                              '"Null, Nora",6,nn,A,\n"Gone, Al",7,al,A,\n')
-        canvas.to_canvas(self.folder, gradebook, "Lab 1", "0", False)
+        self.report("--canvas", gradebook, "--column", "Lab 1", "--missing", 0)
         text = (self.folder / "canvas.csv").read_text()
         self.assertIn('6,nn,A,\n', text)
         self.assertIn('7,al,A,0\n', text)
@@ -236,7 +228,7 @@ class InClass(Results):
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
             notes = [line for line in done.stdout.decode().splitlines()
                      if line.startswith("note: ")]
-            self.assertEqual(notes, ["note: Null, Nora handed in nothing"])
+            self.assertEqual(notes, ["note: no submission from Null, Nora"])
 
     def test_days_go_by_the_calendar(self):
         """Berlin's clocks went back on the 25th of October 2026."""

@@ -68,10 +68,10 @@ class Real(unittest.TestCase):
         self.assertEqual(set(shares.values()), {0.0}, text)
         self.assertEqual(len(found["mallory-archive"].meta["findings"]), 4)
         self.assertFalse((self.folder / "escaped.txt").exists())
-        self.assertIn("of which 1 came out the same", text)
+        self.assertIn("1 of them with identical", text)
 
     def test_load_changes_nothing(self):
         handed = self.hand_in("ada")
         text = self.run_it("--loads", handed / "ada", "--copies", 2)
-        self.assertEqual(text.count("like alone"), 3, text)
-        self.assertRegex(text, r"0 of 3 grades differ.*[1-9]\d* trace hashes")
+        self.assertEqual(text.count("same as alone"), 3, text)
+        self.assertRegex(text, r"0 of 3 runs differ.*[1-9]\d* trace hashes")

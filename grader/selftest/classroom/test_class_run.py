@@ -102,7 +102,7 @@ class Grading(Class):
         self.assertEqual(scores, {"ada": 2, "bob": 1, "eve": 1, "ulf": 0})
         self.assertEqual(self.results()["eve"][0]["findings"],
                          ["it tried something"])
-        self.assertIn("of which 2 came out the same", text)
+        self.assertIn("2 of them with identical", text)
         for name in ("index.html", "marks.csv", "items.csv", "changes.txt"):
             self.assertTrue((self.out / name).is_file(), name)
         folder = self.out / "students" / "ada"
@@ -128,11 +128,11 @@ class Grading(Class):
         before, calls = self.results(), self.calls()
         text = self.grade()
         self.assertEqual(self.calls(), calls)
-        self.assertEqual(text.count("done before"), 5)  # and Ulf's refusal
+        self.assertEqual(text.count("(up to date)"), 5)  # and Ulf's refusal
         self.assertEqual(self.results(), before)
         self.grade("--seeds", 7, "--twice", 0)
         self.assertEqual(self.calls(), 2 * calls - 2)  # other options
-        self.assertIn("No grade differs",
+        self.assertIn("No result changed",
                       (self.out / "changes.txt").read_text())
         self.grade("--seeds", 7, "--fresh", "--twice", 0)
         self.assertEqual(self.calls(), 3 * calls - 4)
@@ -146,9 +146,9 @@ class Grading(Class):
         self.hand_in(bob=["bad", "bad"])
         text = self.grade("--twice", 0)
         self.assertEqual(self.calls(), calls + 1)
-        self.assertIn("1 grade differs", text)
+        self.assertIn("1 result changed", text)
         changes = (self.out / "changes.txt").read_text()
-        self.assertIn("bob: 1 -> 0 points (another submission)", changes)
+        self.assertIn("bob: 1 -> 0 points (a new submission)", changes)
         marks = (self.out / "marks.csv").read_text()
         self.assertIn("shown", marks)  # the override has outlived it
 
@@ -161,7 +161,7 @@ class Grading(Class):
         (folder / "notes.txt").write_text("mine\n")
         text = self.grade("--twice", 0, jobs=1)
         self.assertEqual(self.calls(), 4)  # of five that can be graded
-        self.assertIn("tw\u00efn: 1/1, for the same files as twin", text)
+        self.assertIn("tw\u00efn: 1/1 (same files as twin)", text)
         folder = self.out / "students" / "tw\u00efn"
         for name in ("result.json", "result.txt", "lost.txt"):
             if (folder / name).is_file():
@@ -192,13 +192,13 @@ class Grading(Class):
         self.assertEqual(self.calls(), 0)
 
     def test_wrong_words_get_a_sentence(self):
-        for words, said in ((["nowhere"], "there is no folder"),
-                            ([self.handed, "--lab", "x"], "no lab 'x'"),
-                            (["--one", "nowhere"], "there is no nowhere"),
-                            (["--report", self.folder], "holds no results"),
-                            ([self.folder], "lies among the submissions"),
-                            ([self.handed, "--secret", "x"], "no file"),
-                            ([self.handed, "--late", "x"], "no file x")):
+        for words, said in ((["nowhere"], "nowhere does not exist"),
+                            ([self.handed, "--lab", "x"], "unknown lab 'x'"),
+                            (["--one", "nowhere"], "nowhere does not exist"),
+                            (["--report", self.folder], "not a results dir"),
+                            ([self.folder], "inside the submissions"),
+                            ([self.handed, "--secret", "x"], "x does not exist"),
+                            ([self.handed, "--late", "x"], "x does not exist")):
             text = self.run_it(*words, status=2)
             self.assertIn(said, text)
             self.assertEqual(text.count("\n"), 1, text)
@@ -206,7 +206,7 @@ class Grading(Class):
     def test_a_moody_submission_is_found_by_the_second_grade(self):
         self.hand_in(ada="good moody", bob="good moody", eve="good moody")
         text = self.grade("--twice", 1)
-        self.assertIn("graded twice, did not get the same", text)
+        self.assertIn("graded twice with different results", text)
 
 
 class Stopped(Class):
@@ -254,7 +254,7 @@ class Stopped(Class):
         (self.folder / "go").touch()
         calls = self.calls()
         text = self.grade("--twice", 0)
-        self.assertEqual(text.count("done before"), len(done))
+        self.assertEqual(text.count("(up to date)"), len(done))
         self.assertEqual(self.calls(), calls + 6 - len(done))
         self.assertEqual(list((self.out / ".work").iterdir()), [])
         self.assertEqual(len(self.results()), 6)
@@ -277,7 +277,7 @@ class Stopped(Class):
         self.until(lambda: (self.out / ".lock").exists()
                    and (self.out / "class.json").exists())
         text = self.grade(status=2)
-        self.assertIn(f"process {process.pid} is grading", text)
+        self.assertIn(f"process {process.pid} is already grading", text)
         (self.folder / "go").touch()
         process.communicate(timeout=LIMIT_S)
         self.assertEqual(process.returncode, 0)
@@ -287,8 +287,8 @@ class Troubles(Class):
     def test_a_grader_that_fails_is_no_verdict(self):
         self.hand_in(ada="good", bob="silent", eve="good broken")
         text = self.grade("--twice", 0, status=1)
-        self.assertIn("bob: the grader came to no results (status 4)", text)
-        self.assertIn("2 grades came to no verdict", text)
+        self.assertIn("bob: the grader produced no results (status 4)", text)
+        self.assertIn("2 submissions could not be graded", text)
         self.assertIn("bob: no results yet", text)
         self.assertIn("eve: the grader stopped early (status 4)", text)
         calls = self.calls()
@@ -309,13 +309,13 @@ class Troubles(Class):
         found = store.read(self.out / "students" / "eve")
         self.assertEqual((found.score, found.max_score), (1, 2))
         look, = found.meta["look"]
-        self.assertIn("rpc/f1 needs a look", look)
+        self.assertIn("rpc/f1 needs review", look)
         marks = {line.split(",")[0]: line for line in
                  (self.out / "marks.csv").read_text().splitlines()}
         self.assertIn(",1,2,50,", marks["eve"])
         page = (self.out / "index.html").read_text()
         for where in (marks["eve"], page):
-            self.assertIn("rpc/f1 needs a look", where)
+            self.assertIn("rpc/f1 needs review", where)
         self.assertIn("bob: the grader itself failed in rpc/f1", page)
         self.assertIn("Provisional", (self.out / "students" / "eve" /
                                       "for-student" / "grade.txt").read_text())
@@ -367,13 +367,13 @@ class Loads(Class):
     def test_the_same_under_every_load(self):
         self.hand_in(ada=["good", "bad"])
         text = self.run_it("--loads", self.handed / "ada", "--copies", 2)
-        self.assertEqual(text.count("like alone"), 3)
-        self.assertIn("0 of 3 grades differ", text)
+        self.assertEqual(text.count("same as alone"), 3)
+        self.assertIn("0 of 3 runs differ", text)
 
     def test_what_differs_is_named(self):
         self.hand_in(ada="good moody")
         text = self.run_it("--loads", self.handed / "ada", "--copies", 2,
                            status=1)
-        self.assertIn("rpc/f0: passed both times, but the nodes did different",
+        self.assertIn("rpc/f0: passed both times, but the nodes behaved differ",
                       text)
-        self.assertIn("3 of 3 grades differ", text)
+        self.assertIn("3 of 3 runs differ", text)

@@ -12,7 +12,7 @@ from classroom.common.trouble import Trouble
 from classroom.grading import retries
 from classroom.grading.cache import Options
 from classroom.intake import content
-from classroom.reports import closing, similarity, terms
+from classroom.reports import similarity, terms
 from classroom.results import store
 from paths import SUPPORT
 
@@ -25,7 +25,7 @@ class Term(Results):
         self.usual()
 
     def read(self, name):
-        closing.write(self.folder)
+        self.close()
         return (self.folder / name).read_text()
 
     def test_late_days_are_paid_from_a_budget(self):
@@ -53,7 +53,7 @@ class Term(Results):
             self.folder = folder
             self.write("late.json", {"due": DUE, "percent_a_day": 25,
                                      "free_days": 3, **more})
-            closing.write(folder)
+            self.close()
         self.assertIn("(0 of 3 left), -25 %", self.marks()["Li_Wu-9"].steps[0])
 
     def test_the_platforms_time_counts_and_its_mark_is_told(self):
@@ -64,7 +64,7 @@ class Term(Results):
                                  "percent_a_day": 50})
         marks = self.marks()
         self.assertEqual(marks["fay"].final, 2)  # in the zone of the due date
-        self.assertIn("marks it as late", marks["gil"].notices[0])
+        self.assertIn("flags the submission as late", marks["gil"].notices[0])
 
     def test_partners_have_one_result_and_two_marks(self):
         self.write("overrides.json", [
@@ -73,14 +73,12 @@ class Term(Results):
         self.assertEqual(self.finals(),
                          {"ada": 10, "bob": 4, "cem": 5, "eve": 0})
         text = self.read("students/cem/for-student/grade.txt")
-        self.assertIn("Handed in together with bob.", text)
+        self.assertIn("Submitted together with bob.", text)
         self.assertEqual(self.finals()["cem"], 5)  # it is no submission now
-        self.assertNotIn("cem: no results yet", str(
-            closing.read(self.folder).notices))
+        self.assertNotIn("cem: no results yet", self.warnings())
         self.write("overrides.json", [
             {"student": "cem", "with": "zoe", "reason": "Partners"}])
-        self.assertIn("cem should have the results of zoe, of whom there are "
-                      "none", closing.read(self.folder).notices)
+        self.assertRegex(self.report(status=2), "entry 1: no student .* 'zoe'")
 
     def test_a_test_can_be_left_out_for_everybody(self):
         out = {"student": "*", "test": "rpc/b", "worth": 0, "reason": "Wrong"}
@@ -91,9 +89,9 @@ class Term(Results):
         self.write("overrides.json", [{**out, "total_stays": True}])
         self.assertEqual(self.finals(), {"ada": 10, "bob": 10, "eve": 0})
         said = self.read("differences.txt")
-        self.assertIn("rpc/b (Wrong): 1 mark moved", said)
+        self.assertIn("rpc/b (Wrong): 1 grade changed", said)
         self.assertIn("bob: 4 of 10 -> 10 of 10", said)
-        self.assertIn("rpc/b does not count for everybody: Wrong",
+        self.assertIn("rpc/b does not count for all students: Wrong",
                       self.read("students/ada/for-student/grade.txt"))
 
     def test_a_decision_outlives_other_prices(self):
@@ -131,12 +129,12 @@ class Term(Results):
         whys = {name: mark.why for name, mark in self.marks().items()}
         self.assertEqual((whys["ada"], whys["eve"]),
                          ("", "it holds no C file"))
-        self.assertIn("rpc/a (Claim of rpc/a), saw: it sent nothing",
+        self.assertIn("rpc/a (Claim of rpc/a): it sent nothing",
                       whys["fay"])
         self.assertIn("rpc.c:7: expected ';'", whys["gil"])
         self.assertIn(whys["gil"], self.read("marks.csv"))
-        self.assertEqual(whys["bob"], "1 of 2 tests did not pass; the first, "
-                         "rpc/b (Claim of rpc/b), saw: failed")
+        self.assertEqual(whys["bob"], "1 of 2 tests did not pass. The first "
+                         "was rpc/b (Claim of rpc/b): failed")
         self.assertIn("Why it is 0", (
             self.folder / "students/eve/for-student/grade.txt").read_text())
 
@@ -159,8 +157,8 @@ class Term(Results):
         for name, text in (("ada", code), ("bob", "/* Mine! */\n" + code)):
             (self.folder / "students" / name / "submission/1-rpc/own.c") \
                 .write_text(text)
-        self.assertIn("ada and bob have the same 1-rpc/own.c, but for blanks "
-                      "and comments", closing.read(self.folder).notices)
+        self.assertIn("ada and bob have the same 1-rpc/own.c, apart from "
+                      "whitespace and comments", self.report(status=1))
         given = self.folder / "given.c"
         given.write_text(code)
         graded = store.read_all(self.folder)
@@ -188,7 +186,7 @@ class Term(Results):
         self.put("pa-6", [], submission="pa_6_98_plan.pdf", refused="no C")
         self.write("overrides.json", [
             {"student": "pa-6", "with": "jo-7", "reason": "Partners"}])
-        closing.write(self.folder)
+        self.close()
         names = {}
         for platform in ("canvas", "moodle", "gradescope", "others"):
             data = (self.folder / f"feedback-{platform}.zip").read_bytes()
@@ -198,9 +196,10 @@ class Term(Results):
                     answer = archive.read("jo_LATE_7_99_lab1.zip")
                 if platform == "gradescope":
                     told = json.loads(archive.read("results/55.json"))
-        self.assertEqual(names["canvas"], ["jo_LATE_7_99_lab1.zip"])
+        self.assertEqual(names["canvas"], ["jo_LATE_7_99_lab1.zip",
+                                           "pa_6_98_plan.pdf"])
         self.assertEqual(names["others"], [
-            f"{name}/{file}.txt" for name in ("ada", "bob", "eve", "pa-6")
+            f"{name}/{file}.txt" for name in ("ada", "bob", "eve")
             for file in ("grade", "report")])
         self.assertEqual(names["moodle"], [
             "Li Wu_8_assignsubmission_file_/grade.txt",
@@ -220,7 +219,7 @@ class Term(Results):
         place = self.put("old", [one_lab("rpc", [one_test("rpc/a", 0, 4)])])
         (place / "submission/1-rpc/other.c").write_text(f"\n{code}")
         said = terms.write(now, self.folder)
-        self.assertIn("ada has the 1-rpc/own.c that old had then", said)
+        self.assertIn("ada has the same 1-rpc/own.c as old", str(said))
         self.assertIn("rpc,rpc/a,Claim of rpc/a,0,100,100",
                       (now / "terms.csv").read_text())
 
@@ -229,10 +228,10 @@ class Term(Results):
         (place / "submission/1-rpc/b.c").write_text("int good;\n")
         fake = SUPPORT / "fake_grade.py"
         said = retries.rerun(self.folder, Options(), "bob", "rpc/b", fake)
-        self.assertIn("rpc/b was run again: passed (1 points), before failed",
+        self.assertIn("rpc/b was rerun: passed (1 points), previously",
                       said)
         self.assertEqual(self.finals()["bob"], 5)
-        self.assertIn("rpc/b was run again",
+        self.assertIn("rpc/b was rerun",
                       self.read("students/bob/for-student/grade.txt"))
-        with self.assertRaisesRegex(Trouble, "not graded on a test rpc/x"):
+        with self.assertRaisesRegex(Trouble, "no result for a test .*rpc/x"):
             retries.rerun(self.folder, Options(), "bob", "rpc/x", fake)

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 import zipfile
 
-from classroom.intake import content, entries, unpack
+from classroom.intake import content, download, entries, unpack
 
 import downloads
 from paths import ROOT
@@ -66,15 +66,15 @@ class Downloads(unittest.TestCase):
                 for path in top.rglob("*.c")}, notes
 
     def check(self, platform, handed):
-        found, left = entries.find(entries.opened(
+        found, left = entries.find(download.opened(
             handed, self.folder / "opened"))
         self.assertEqual(len(found), len(CLASS), [one.student for one in found])
         whose = {entry.shown: self.arrive(entry) for entry in found}
         self.assertEqual([one[0] for one in whose.values()
                           if not isinstance(one, str)], [WORK] * 3)
         said = sorted(one for one in whose.values() if isinstance(one, str))
-        self.assertRegex(said[0], r"no C file, but answers\.pdf \(a PDF\)")
-        self.assertRegex(said[1], r"but work\.rar \(a RAR archive\): hand in")
+        self.assertRegex(said[0], r"no C file, only answers\.pdf \(a PDF\)")
+        self.assertRegex(said[1], r"only work\.rar \(a RAR archive\); submit")
         self.assertEqual(len({one.id for one in found} - {""}), len(CLASS))
         self.assertRegex(" ".join(one.student for one in found).lower(),
                          "jane_?doe")
@@ -142,7 +142,7 @@ class Gathered(unittest.TestCase):
         self.assertIn("kit/labs/1-rpc/rpc.c", given)
         top, notes = self.gather({**given, "mine/1-rpc/rpc.c": "int x;",
                                   "again/1-rpc/rpc.c": "int x;"})
-        self.assertEqual(notes, ["1-rpc/ was put together from again/1-rpc/ and "
+        self.assertEqual(notes, ["1-rpc/ was assembled from again/1-rpc/ and "
                                  "kit/labs/1-rpc/"])
         self.assertNotIn(kits, (self.folder / top / "1-rpc/rpc.c")
                          .read_bytes())
@@ -158,12 +158,12 @@ class Gathered(unittest.TestCase):
             "tries/rpc.h": (ROOT / "labs/1-rpc/rpc.h").read_bytes()})
         self.assertEqual(top, "labs")
         self.assertEqual(notes, [
-            "grader/net/alloc.c was replaced by the kit's own",
-            "tries/test.c was left out: it is in no lab's folder"])
+            "grader/net/alloc.c was replaced by the kit's version",
+            "tries/test.c was ignored: it is not in a lab directory"])
 
     def test_another_lab_than_is_graded(self):
-        with self.assertRaisesRegex(unpack.Refused, "holds 2-election, and "
-                                    "nothing of .*: hand in 1-rpc"):
+        with self.assertRaisesRegex(unpack.Refused, "has 2-election, but "
+                                                    "not .*; submit 1-rpc"):
             self.gather({"2-election/election.c": "int x;"}, ("rpc",))
         self.assertEqual(self.gather({}, ())[0], ".")  # all are
 
@@ -182,7 +182,7 @@ class Gathered(unittest.TestCase):
                                     "1-rpc/rpc.h"})):
             place, notes = self.gather({f"{name}/{one}": "x" for one in found},
                                        ("rpc",))
-            self.assertIn("1-rpc/ was put together from", notes[0])
+            self.assertIn("1-rpc/ was assembled from", notes[0])
             self.assertEqual(
                 sorted(path.name for path in (self.folder / place).rglob("*.?")
                        if path.is_file()), ["frame.c", "rpc.c", "rpc.h"])
@@ -191,12 +191,12 @@ class Gathered(unittest.TestCase):
 
     def test_a_file_for_each_lab_is_two_labs(self):
         _, notes = self.gather({"rpc/rpc.c": "x", "election/election.c": "y"})
-        self.assertEqual(notes, ["rpc/ was taken for 1-rpc/",
-                                 "election/ was taken for 2-election/"])
+        self.assertEqual(notes, ["rpc/ was used as 1-rpc/",
+                                 "election/ was used as 2-election/"])
 
     def test_of_flat_files_those_of_the_kits_names_count(self):
         top, notes = self.gather({"work/rpc.c": "int x;",
                                   "notes/try.c": "int y;"}, ("rpc",))
         self.assertEqual((top, notes), ("labs", [
-            "work/ was taken for 1-rpc/",
-            "notes/try.c was left out: it is in no lab's folder"]))
+            "work/ was used as 1-rpc/",
+            "notes/try.c was ignored: it is not in a lab directory"]))

@@ -7,7 +7,6 @@ import unittest
 
 from class_results import Results, one_lab, one_test
 from adapters import convert, shown
-from classroom.reports import closing
 from classroom.results import for_student
 from conclave.reports import timeline
 
@@ -117,7 +116,7 @@ class Forms(unittest.TestCase):
                 self.assertNotIn(code, self.read(form, render(view)), form)
         (seen,) = [test["observed"] for test in view.result["labs"][0]["tests"]
                    if test["name"] == "rpc/echo"]
-        self.assertEqual(seen, "on your own stages: Wrong (seed (secret))")
+        self.assertEqual(seen, "with your own earlier labs: Wrong (seed (secret))")
 
     def test_the_result_itself_is_left_alone(self):
         before = result()
@@ -145,7 +144,7 @@ class Folders(Results):
         (self.folder / "overrides.json").write_text(json.dumps([
             {"student": "ada", "test": "rpc/traitor", "score": 1,
              "reason": "rpc/traitor was too hard"}]))
-        closing.write(self.folder)
+        self.close()
 
     def test_no_file_for_a_student_tells_what_is_hidden(self):
         files = [path for path in (self.place / "for-student").rglob("*")

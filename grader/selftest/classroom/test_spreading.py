@@ -1,13 +1,16 @@
-"""Proves that docs/spreading.md is true: its lines run as they stand, and a
-class in parts gets what it gets in one piece. Only what grades one submission
-is a stand-in, and so is sbatch, which does here what it does on a cluster."""
+"""Runs the commands in docs/spreading.md as written, with GNU parallel and a
+one-machine Slurm where these are installed. Only the program that grades one
+submission is a stand-in."""
 
+import getpass
 import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import tempfile
+import time
 import unittest
 
 from paths import ROOT, SUPPORT
@@ -21,16 +24,27 @@ case "$*" in *--report*) exec python3 -B {ROOT}/grader/grade-class "$@";; esac
 exec python3 -B {ROOT}/grader/grade-class "$@" --grader {FAKE} \\
     --allow-weak-sandbox
 """
-SBATCH = """#!/bin/sh
-# A cluster of one: runs at once what it is given.
-for word; do last=$word; done
-case "$*" in *--wrap*) exec sh -c "$last" >&2;; esac
-range=$(sed -n 's/^#SBATCH .*--array=1-\\([0-9]*\\) .*/\\1/p' "$last")
-for task in $(seq "$range"); do
-    SLURM_ARRAY_TASK_ID=$task SLURM_ARRAY_TASK_COUNT=$range bash "$last" >&2
-done
-echo 4711
+SLURM = ("slurmctld", "slurmd", "sbatch", "munged", "mungekey")
+SLURM_PATH = f"{os.environ['PATH']}:/usr/sbin"
+SLURM_CONF = """ClusterName=t
+SlurmctldHost=localhost
+SlurmctldPort={ports[0]}
+SlurmdPort={ports[1]}
+CommunicationParameters=NoCtldInAddrAny,NoInAddrAny
+SlurmUser={user}
+SlurmdUser={user}
+AuthInfo=socket={top}/munge
+StateSaveLocation={top}/state
+SlurmdSpoolDir={top}/spool
+SlurmctldPidFile={top}/controller.pid
+SlurmdPidFile={top}/node.pid
+ProctrackType=proctrack/linuxproc
+SelectType=select/cons_tres
+SlurmdParameters=config_overrides
+NodeName=localhost CPUs=8 RealMemory=20000
+PartitionName=p Nodes=ALL Default=YES
 """
+TOP = "# Grading on several cores or machines"
 
 
 def blocks(heading):
@@ -46,12 +60,12 @@ class Spreading(unittest.TestCase):
         folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
-        for name, text in (("grader/grade-class", COMMAND),
-                           ("bin/sbatch", SBATCH)):
-            path = self.folder / name
-            path.parent.mkdir(exist_ok=True)
-            path.write_text(text)
-            path.chmod(0o755)
+        path = self.folder / "grader/grade-class"
+        path.parent.mkdir()
+        path.write_text(COMMAND)
+        path.chmod(0o755)
+        self.env = {**os.environ, "HOME": str(self.folder), "PATH": SLURM_PATH,
+                    "CONCLAVE_COURSE": ""}
         (self.folder / "course-secret").write_text("secret\n" * 9)
         for name in ("ada", "O'Neil", "Käte Öz", "li"):
             path = self.folder / "SUBMISSIONS" / name / "1-rpc" / "f0.c"
@@ -61,36 +75,105 @@ class Spreading(unittest.TestCase):
     def run_it(self, text, status=0, **env):
         done = subprocess.run(
             ["bash", "-ec", text], cwd=self.folder, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, timeout=LIMIT_S, check=False, env={
-                **os.environ, **env, "HOME": str(self.folder),
-                "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}"})
+            stderr=subprocess.STDOUT, timeout=LIMIT_S, check=False,
+            env={**self.env, **env})
         self.assertEqual(done.returncode, status, done.stdout.decode())
         return done.stdout.decode()
 
     def check(self):
         """Everybody has a grade."""
-        text = self.run_it(blocks("# A class on many cores, or many "
-                                  "machines")[1])
+        text = self.run_it(blocks(TOP)[1])
         self.assertIn("4 students: median 1, best 1 of 1 points", text)
 
     def test_a_part_is_a_part(self):
-        command = blocks("# A class on many cores, or many machines")[0]
+        command = blocks(TOP)[0]
         self.assertIn("part 3 of 8 is done", self.run_it(command))
         self.assertEqual(len(list(self.folder.glob("RESULTS/students/*"))), 1)
 
     @unittest.skipUnless(shutil.which("parallel"), "GNU parallel is not "
                                                    "installed")
     def test_parallel(self):
+        self.zip_submissions()
         self.run_it(blocks("## GNU parallel")[0])
         self.check()
+        self.assertEqual(
+            len(list(self.folder.glob("RESULTS/.handed-in/[!.]*"))), 1)
 
-    def test_slurm(self):
-        script, commands = blocks("## Slurm")
+    def zip_submissions(self):
+        """Replaces the directory with a zip file of the same name."""
+        path = self.folder / "SUBMISSIONS"
+        made = shutil.make_archive(str(path), "zip", path)
+        shutil.rmtree(path)
+        os.replace(made, path)
+
+    def test_a_resubmission_is_pending_until_its_part_has_run(self):
+        part, report = blocks(TOP)
+        self.run_it(part.replace("3/8", "1/1"))
+        (self.folder / "SUBMISSIONS/li/1-rpc/f0.c").write_text("int bad;\n")
+        self.run_it(part.replace("3/8", "1/8"))
+        self.assertIn("li: the results are for an earlier submission, kit or "
+                      "options (--part 3/8)", self.run_it(report, status=1))
+        self.run_it(part)
+        self.assertIn("4 students: median 1", self.run_it(report))
+        self.assertIn("\nli,,0,", (self.folder / "RESULTS/marks.csv")
+                      .read_text())
+
+    def until(self, what):
+        end = time.monotonic() + LIMIT_S
+        while not what():
+            self.assertLess(time.monotonic(), end, "Slurm made no progress")
+            time.sleep(0.5)
+
+    def start_slurm(self):
+        top = self.folder / "slurm"
+        for name in "state", "spool":
+            (top / name).mkdir(parents=True)
+        with socket.socket() as one, socket.socket() as two:
+            for each in one, two:
+                each.bind(("127.0.0.1", 0))
+            ports = [each.getsockname()[1] for each in (one, two)]
+        (top / "slurm.conf").write_text(SLURM_CONF.format(
+            ports=ports, user=getpass.getuser(), top=top))
+        self.env["SLURM_CONF"] = str(top / "slurm.conf")
+        self.run_it(f"mungekey -c -k {top}/key")
+        for command in (
+                f"munged -F -f --key-file={top}/key -S {top}/munge "
+                f"--pid-file={top}/munge.pid --seed-file={top}/seed",
+                "slurmctld -D", "slurmd -D -N localhost"):
+            daemon = subprocess.Popen(
+                command.split(), env=self.env, cwd=top,
+                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            self.addCleanup(daemon.wait)
+            self.addCleanup(daemon.terminate)
+            self.until((top / "munge").exists)
+        self.until(lambda: "idle" in self.run_it("sinfo || true"))
+        self.addCleanup(self.run_it, "scancel --partition=p")
+
+    def wait_for_jobs(self):
+        self.until(lambda: not self.run_it("squeue --noheader"))
+        return "".join(path.read_text()
+                       for path in self.folder.glob("slurm-*.out"))
+
+    @unittest.skipUnless(
+        all(shutil.which(name, path=SLURM_PATH) for name in SLURM),
+        "Slurm and munge are not installed")
+    def test_slurm_with_a_cancelled_task(self):
+        script, commands, again = blocks("## Slurm")
         (self.folder / "class.sbatch").write_text(script)
-        self.assertIn("4 students: median 1", self.run_it(commands))
+        self.zip_submissions()
+        self.start_slurm()
+        self.run_it("scontrol update partition=p state=down\n" + commands
+                    + "scancel ${job}_3\nscontrol update partition=p state=up")
+        self.assertIn("not graded yet: li: no results yet (--part 3/8)",
+                      self.wait_for_jobs())
+        self.assertIn("li: no results yet", self.run_it(
+            f"{ROOT}/grader/grade-class --term RESULTS --out t.csv", status=2))
+        self.run_it(again)
+        self.wait_for_jobs()
+        self.check()
 
     def test_the_matrix(self):
-        (workflow,) = blocks("## A matrix on GitHub")
+        (workflow,) = blocks("## GitHub Actions")
         (steps,) = re.findall(r"(?m)^ +- run: \|\n((?: {10}.*\n)+)", workflow)
         parts = re.search(r"part: \[(.*)\]", workflow)[1].split(", ")
         for part in parts:
@@ -99,5 +182,5 @@ class Spreading(unittest.TestCase):
         self.check()
 
     def test_one(self):
-        self.run_it(blocks("## One submission by itself")[0])
+        self.run_it(blocks("## One submission")[0])
         self.assertTrue((self.folder / "RESULTS/students/ada").is_dir())

@@ -1,11 +1,17 @@
 """Folders of results, made by hand, for tests of what follows from results."""
 
+import contextlib
+import csv
+import io
 import json
+import os
 import pathlib
 import tempfile
 import unittest
+from unittest import mock
 
-from classroom.reports import closing
+from classroom import cli
+from classroom.reports import closing, standing
 from classroom.results import store
 
 
@@ -33,6 +39,9 @@ class Results(unittest.TestCase):
     def setUp(self):
         self._folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.folder = pathlib.Path(self._folder.name)
+        patch = mock.patch.dict(os.environ, CONCLAVE_COURSE="")
+        patch.start()
+        self.addCleanup(patch.stop)
 
     def tearDown(self):
         self._folder.cleanup()
@@ -40,7 +49,8 @@ class Results(unittest.TestCase):
     def put(self, student, labs, kind=store.STUDENTS, **meta):
         folder = self.folder / kind / student
         (folder / "submission" / "1-rpc").mkdir(parents=True)
-        result = {"labs": labs, "score": sum(lab["score"] for lab in labs),
+        result = {"labs": labs, "seconds": 1.0,
+                  "score": sum(lab["score"] for lab in labs),
                   "max_score": sum(lab["max_score"] for lab in labs)}
         store.write_json(folder / store.RESULT, result)
         store.write_json(folder / store.META, {
@@ -64,8 +74,32 @@ class Results(unittest.TestCase):
         path.write_text(value if isinstance(value, str) else json.dumps(value))
         return path
 
+    def command(self, *words, status=None):
+        """What grader/grade-class prints. By default it must not fail."""
+        out = io.StringIO()
+        with contextlib.redirect_stdout(out), \
+                contextlib.redirect_stderr(out), mock.patch("signal.signal"):
+            found = cli.main([str(word) for word in words])
+        self.assertIn(found, (0, 1) if status is None else (status,),
+                      out.getvalue())
+        return out.getvalue()
+
+    def report(self, *words, status=None):
+        return self.command("--report", self.folder, *words, status=status)
+
+    def close(self):
+        return closing.write(self.folder, standing.read(self.folder))
+
+    def warnings(self):
+        return "\n".join(standing.read(self.folder).warnings)
+
+    def table(self, name, key):
+        """The rows of a CSV file that was written, by one column."""
+        with open(self.folder / name, encoding="utf-8-sig") as file:
+            return {row[key]: row for row in csv.DictReader(file)}
+
     def marks(self):
-        told = closing.read(self.folder)
+        told = standing.read(self.folder)
         return {mark.student: mark for mark in told.marks}
 
     def finals(self):

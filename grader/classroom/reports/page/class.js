@@ -1,25 +1,51 @@
-// class.js - a click on a heading sorts its table.
+// class.js - sorts a table by a heading, and filters its rows by a search box.
 "use strict";
+const collator = new Intl.Collator(undefined, {numeric: true});
+const fold = text =>
+  text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+
+function sortBy(table, head) {
+  const isNumber = head.classList.contains("n");
+  const before = head.getAttribute("aria-sort");
+  const down = before ? before === "ascending" : isNumber;
+  for (const one of head.parentNode.cells) one.removeAttribute("aria-sort");
+  head.setAttribute("aria-sort", down ? "descending" : "ascending");
+  const rows = [...table.tBodies[0].rows].map(
+    row => [row.cells[head.cellIndex].textContent.trim(), row]);
+  rows.sort(([x], [y]) => {
+    if (x === "" || y === "") return (x === "") - (y === "");  // empty: last
+    const order = isNumber ? parseFloat(x) - parseFloat(y)
+      : collator.compare(x, y);
+    return down ? -order : order;
+  });
+  table.tBodies[0].replaceChildren(...rows.map(([, row]) => row));
+}
+
 for (const table of document.querySelectorAll("table.sorts")) {
-  const heads = [...table.tHead.rows[0].cells];
-  const read = (row, at) => {
-    const text = row.cells[at].textContent.trim();
-    const number = Number.parseFloat(text);
-    return heads[at].className.includes("n") && text !== "" ? number : text;
-  };
-  heads.forEach((head, at) => head.addEventListener("click", () => {
-    const isNumber = head.classList.contains("n");
-    const down = head.classList.contains("down") ? false
-      : head.classList.contains("up") ? true : isNumber;
-    for (const one of heads) one.classList.remove("up", "down");
-    head.classList.add(down ? "down" : "up");
-    const rows = [...table.tBodies[0].rows];
-    rows.sort((a, b) => {
-      const x = read(a, at), y = read(b, at);
-      if (x === "" || y === "") return (x === "") - (y === "");
-      const order = isNumber ? x - y : String(x).localeCompare(String(y));
-      return down ? -order : order;
+  for (const head of table.tHead.rows[0].cells) {
+    head.tabIndex = 0;
+    head.addEventListener("click", () => sortBy(table, head));
+    head.addEventListener("keydown", event => {
+      if (event.key === "Enter") sortBy(table, head);
     });
-    table.tBodies[0].append(...rows);
-  }));
+  }
+}
+
+for (const input of document.querySelectorAll("input[type=search]")) {
+  const section = input.closest("section");
+  const rows = [...section.querySelector("tbody").rows].map(row => [
+    fold([...row.querySelectorAll("[data-find]")]
+      .map(one => one.dataset.find).join(" ")), row]);
+  const filter = () => {
+    const words = fold(input.value).split(/[\s,]+/);
+    let count = 0;
+    for (const [text, row] of rows) {
+      row.hidden = !words.every(word => text.includes(word));
+      count += !row.hidden;
+    }
+    section.querySelector("output").textContent =
+      `${count} of ${rows.length} shown`;
+  };
+  input.addEventListener("input", filter);
+  filter();
 }

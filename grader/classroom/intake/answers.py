@@ -1,0 +1,71 @@
+"""Finds each lab's answers.md, with the written answers, in a submission."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Dict, List, Sequence, Tuple
+
+from ..common.decoded import ERRORS, decode
+from .entries import printable
+from .lab_of_file import Kit, is_backup
+
+NAME = "answers.md"
+_NAMES = re.compile(r"answers( ?\(\d+\))?\.(md|txt|md\.txt)", re.IGNORECASE)
+
+
+def is_blank(content: bytes, stage: str, kit: pathlib.Path) -> bool:
+    """Whether a file has no line but those of the lab's template."""
+    template = kit / "labs" / stage / NAME
+    return _lines(content) <= _lines(
+        template.read_bytes() if template.is_file() else b"")
+
+
+def _lines(content: bytes) -> "set[str]":
+    return {line.strip() for line in _utf8(content).decode(
+        "utf-8", "replace").splitlines()} - {""}
+
+
+def _utf8(content: bytes) -> bytes:
+    text = decode(content).text.lstrip("\ufeff")
+    try:
+        return text.encode("utf-8", ERRORS)
+    except UnicodeEncodeError:
+        return text.encode("utf-8", "replace")
+
+
+def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
+         kit: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
+    """The answers to the labs that are graded, by lab directory, and notes.
+    Call this before content.gather(), which moves directories."""
+    paths = sorted(path for path in folder.rglob("*")
+                   if _NAMES.fullmatch(path.name) and path.is_file())
+    if not paths:
+        return {}, []
+    names = Kit(kit, stages)
+    asked = [one for one in stages if one.partition("-")[2] in labs]
+    versions: Dict[str, List[pathlib.Path]] = {}
+    notes = []
+    for path in paths:
+        parts = path.relative_to(folder).parts[-2::-1]
+        stage = next(filter(None, map(names.meant, parts)),
+                     asked[0] if len(asked) == 1 else "")
+        if not stage:
+            notes.append(f"{_shown(path, folder)} was ignored: it is not in a "
+                         "lab directory")
+        elif stage in asked and not is_blank(path.read_bytes(), stage, kit):
+            versions.setdefault(stage, []).append(path)
+    found = {}
+    for stage, mine in versions.items():
+        best, *others = sorted(mine, key=lambda path: (
+            is_backup(path.relative_to(folder).parts), len(path.parts),
+            path.name != NAME))
+        found[stage] = _utf8(best.read_bytes())
+        notes += [f"{_shown(path, folder)} was ignored: the answers in "
+                  f"{_shown(best, folder)} were used" for path in others
+                  if path.read_bytes() != best.read_bytes()]
+    return found, notes
+
+
+def _shown(path: pathlib.Path, folder: pathlib.Path) -> str:
+    return printable(path.relative_to(folder).as_posix())

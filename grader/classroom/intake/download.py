@@ -1,0 +1,113 @@
+"""Opens a platform's download, which may be one zip file.
+
+The parts of a distributed run share a results directory. The first to arrive
+extracts the zip, under a lock, into a directory named after the zip's content.
+No part changes that directory afterwards, so no part can disturb another.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import pathlib
+import shutil
+import time
+import zipfile
+from typing import Dict
+
+from ..common.trouble import Trouble
+from ..results import store
+from . import archives, entries
+from .platforms import METADATA
+
+_DAMAGED = ".damaged.json"  # in the extracted directory: member -> error
+
+
+def opened(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
+    """The directory with the submissions; a zip goes below into. Trouble."""
+    if path.is_file():
+        path = _extracted(path, into)
+    if not path.is_dir():
+        raise Trouble(f"{path} does not exist; name a platform's download, or "
+                      "a directory with one directory or archive per student")
+    inside = [one for one in path.iterdir()
+              if not entries.is_clutter(one.name)]
+    if len(inside) == 1 and (inside[0] / METADATA).is_file():
+        return inside[0]
+    return path
+
+
+def remove_others(into: pathlib.Path, used: pathlib.Path) -> None:
+    """Deletes older extractions. No other run may be in progress."""
+    for path in into.iterdir() if into.is_dir() else ():
+        if path not in (used, *used.parents) and \
+                not path.name.startswith(".lock"):
+            if path.is_dir():
+                shutil.rmtree(path, ignore_errors=True)
+            else:
+                path.unlink()
+
+
+def damage(entry: entries.Entry) -> str:
+    """Why the download lacks part of a submission; "" if it does not."""
+    for path in entry.paths:
+        for top in list(path.parents)[:2]:
+            for name, error in (store.read_json(top / _DAMAGED) or {}).items():
+                if path in (top / name, *(top / name).parents):
+                    return (f"the download is damaged at "
+                            f"{entries.printable(name)} ({error}); download "
+                            "it again")
+    return ""
+
+
+def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
+    digest = hashlib.sha256()
+    with open(path, "rb") as file:
+        for chunk in iter(lambda: file.read(1 << 20), b""):
+            digest.update(chunk)
+    done = into / digest.hexdigest()[:16]
+    try:
+        archive = zipfile.ZipFile(path)
+    except Exception as error:  # zipfile raises a dozen kinds
+        raise Trouble(f"{path} is neither a directory nor a readable zip file "
+                      f"({error}); download it again, or unpack it and name "
+                      "the directory") from None
+    with archive, store.locked(into, "extract"):
+        if not done.is_dir():
+            partial = done.with_suffix(".partial")
+            shutil.rmtree(partial, ignore_errors=True)
+            partial.mkdir()
+            _extract(archive, partial)
+            os.replace(partial, done)
+    return done
+
+
+def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
+    damaged: Dict[str, str] = {}
+    for member in archive.infolist():
+        parts = [entries.portable(one) for one in
+                 member.filename.replace("\\", "/").split("/")
+                 if one not in ("", ".", "..")]
+        if not parts or entries.is_stream(member.filename):
+            continue
+        path = top.joinpath(*parts)
+        try:
+            with archives.reading(parts[-1]):
+                _write(archive, member, path)
+        except archives.Broken as error:
+            damaged["/".join(parts)] = error.cause
+    (top / _DAMAGED).write_text(json.dumps(damaged), encoding="utf-8")
+
+
+def _write(archive: zipfile.ZipFile, member: zipfile.ZipInfo,
+           path: pathlib.Path) -> None:
+    if member.filename.endswith(("/", "\\")):
+        path.mkdir(parents=True, exist_ok=True)
+        return
+    path.parent.mkdir(parents=True, exist_ok=True)
+    # The file is created first, so that its student appears in any case.
+    with open(path, "wb") as file, archive.open(member) as source:
+        shutil.copyfileobj(source, file)
+    when = time.mktime((*member.date_time, 0, 0, -1))
+    os.utime(path, (when, when))

@@ -1,0 +1,114 @@
+"""`grade-class --report`: everything that follows from the results.
+
+All files are read and checked before anything is written, so a bad file never
+replaces a good one. Warnings that may affect grades are printed first, and in
+full.
+"""
+
+from __future__ import annotations
+
+import argparse
+import pathlib
+from dataclasses import dataclass
+from typing import List, Optional, Sequence
+
+from conclave.course.course_file import CourseFile
+
+from .gradebooks import canvas, moodle, posting
+from .grading import retries
+from .grading.cache import Options
+from .options import EXIT_DONE, EXIT_LOOK
+from .reports import closing, standing, terms
+from .reports.standing import Class, Inputs
+from .results import store
+from .roster import identity, people
+from .roster.people import Roster
+
+MAX_NOTES = 10  # printed; the class page has all
+_NEXT_STEP = {people.CANVAS: "import it into Canvas's gradebook",
+              people.MOODLE: "use 'Upload grading worksheet' in Moodle"}
+
+
+@dataclass
+class Files:
+    """The files that the command line and the course file name."""
+
+    inputs: Inputs
+    gradebook: Optional[Roster] = None
+    worksheet: Optional[Roster] = None
+
+
+def read_files(options: argparse.Namespace, results: pathlib.Path,
+               plan: CourseFile) -> Files:
+    """Reads them, so that errors show before any grading. Trouble."""
+    files = Files(Inputs.kept(results, plan))
+    inputs = files.inputs
+    inputs.add_policies(options.late, options.overrides)
+    how = options.encoding, options.dates
+    inputs.read_rosters(options.roster, *how, dict(options.roster_column))
+    if options.moodle is not None:
+        files.worksheet = people.read_as(people.MOODLE, options.moodle, *how)
+        inputs.add_roster(files.worksheet)
+    if options.canvas is not None:
+        files.gradebook = people.read_as(people.CANVAS, options.canvas, *how)
+        inputs.add_roster(files.gradebook)
+        if not options.look:
+            canvas.find_column(files.gradebook, options.column)
+    for path in options.manual:
+        inputs.add_manual(path, options.encoding)
+    return files
+
+
+def run(options: argparse.Namespace, results: pathlib.Path, files: Files,
+        grade: Options) -> int:
+    """Writes and prints the report; the exit status. Trouble."""
+    store.check(results)
+    posted = posting.Posted(results)
+    told = standing.read(results, files.inputs)
+    for name, test in options.rerun:
+        student = identity.Directory(told.rows).find(name, "--rerun")
+        one = next(one for one in told.rows if one.student == student)
+        print(retries.rerun(results, grade, (one.source or one.folder).name,
+                            test, options.grader), flush=True)
+        told = standing.read(results, files.inputs)
+    files.inputs.keep(results)
+    stale = posted.remove_stale(told, (options.canvas, options.moodle))
+    lines = closing.write(results, told)
+    if options.beside is not None:
+        lines += terms.write(results, options.beside)
+    lines += _post(options, told, files, posted)
+    lines += [f"{posted.path(one).name} was out of date and was deleted; give "
+              f"--{one} again to post the new grades" for one in stale
+              if not posted.path(one).exists()]
+    notes = [f"note: {one}" for one in told.notes[:MAX_NOTES]]
+    if len(told.notes) > MAX_NOTES:
+        notes.append(f"{len(told.notes) - MAX_NOTES} more notes are on the "
+                     "class page")
+    show(told.warnings, [*notes, *files.inputs.lines, *lines])
+    return EXIT_LOOK if told.warnings or told.notes else EXIT_DONE
+
+
+def _post(options: argparse.Namespace, told: Class, files: Files,
+          posted: posting.Posted) -> List[str]:
+    request = posting.Request(options.missing, options.scale)
+    lines: List[str] = []
+    for roster in filter(None, (files.worksheet, files.gradebook)):
+        filled = moodle.fill(roster, told, request, posted) \
+            if roster.kind == people.MOODLE else \
+            canvas.fill(roster, options.column, told, request, posted)
+        posted.write(roster.kind, filled.data, told)
+        told.warnings += filled.warnings
+        lines += [*filled.notes,
+                  f"{filled.count} grade{'s' * (filled.count != 1)} written "
+                  f"to {posted.path(roster.kind)}; {_NEXT_STEP[roster.kind]}"]
+    return lines
+
+
+def show(warnings: Sequence[str], lines: Sequence[str]) -> None:
+    """Prints every warning, then the other lines."""
+    warnings = list(dict.fromkeys(warnings))
+    for line in (*(f"warning: {one}" for one in warnings), *lines):
+        print(line)
+    if warnings:
+        print(f"{len(warnings)} warning{'s' * (len(warnings) != 1)} above may "
+              "affect grades")

@@ -1,0 +1,69 @@
+"""Records which results are expected, so that "not graded" is never zero.
+
+Before it grades anything, every run (and every part of a run) writes the whole
+class into class.json, with a "request" per student: a digest of the submitted
+bytes, the kit and the options. A result that does not carry that digest is out
+of date. The student is pending until a result does.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import re
+from typing import Any, Dict, List, Mapping, Sequence
+
+from . import store
+from .store import Graded
+
+Facts = Mapping[str, Any]  # what meta.json will say about a submission
+
+
+def listed(results: pathlib.Path) -> Dict[str, Any]:
+    """class.json; empty if students were only graded one by one."""
+    return dict(store.read_json(results / store.CLASS) or {})
+
+
+def expect(results: pathlib.Path, students: Mapping[str, Facts],
+           **more: Any) -> None:
+    """Replaces the list of the class."""
+    with store.locked(results, "class"):
+        store.write_json(results / store.CLASS, {
+            "submissions": {name: facts["submission"]
+                            for name, facts in students.items()},
+            **more, "expected": students})
+
+
+def expect_one(results: pathlib.Path, student: str, facts: Facts) -> None:
+    """Adds or replaces one student, if the class has a list."""
+    with store.locked(results, "class"):
+        data = listed(results)
+        if "submissions" in data:
+            data["submissions"][student] = facts["submission"]
+            data.setdefault("expected", {})[student] = facts
+            store.write_json(results / store.CLASS, data)
+
+
+def with_pending(results: pathlib.Path, graded: Sequence[Graded]
+                 ) -> List[Graded]:
+    """Adds a row for each missing result, and sets meta["pending"] to the
+    reason in every row that has no usable result."""
+    data = listed(results)
+    rows = {one.student: dataclasses.replace(one, meta={
+        **one.meta, "pending": one.meta.get("trouble", "")}) for one in graded}
+    for student, shown in data.get("submissions", {}).items():
+        facts = data.get("expected", {}).get(student) or {  # an older kit's
+            "submission": shown,
+            "id": "".join(re.findall(r"-(\d+)\Z", student))}
+        old = rows.get(student)
+        if old is None:
+            why = "no results yet"
+        elif facts.get("request") not in (None, old.meta.get("request")):
+            why = "the results are for an earlier submission, kit or options"
+        else:
+            continue
+        if facts.get("part"):
+            why += f" (--part {facts['part']})"
+        rows[student] = Graded(student, results / store.STUDENTS / student, {
+            **facts, "findings": [], "sha256": "", "pending": why})
+    return [rows[name] for name in sorted(rows)]

@@ -1,0 +1,76 @@
+"""Reads a whole class in little memory.
+
+A result file has logs, frames and steps for every test, but a class's figures
+need only verdicts. A summary keeps those, and students with the same verdict
+share one record. Graded.full() reads the complete result again.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Any, Dict, List, Optional, Tuple
+
+from adapters import shown
+
+from . import for_student, store
+from .store import Graded
+
+Test = Dict[str, Any]
+_OF_A_TEST = ("name", "title", "part", "status", "score", "max_score",
+              "hidden", "provisional")
+_OF_A_LAB = ("name", "title", "score", "max_score")
+_OF_A_FAILURE = ("name", "title", "status", "observed", "hint")
+
+
+def read_all(results: pathlib.Path) -> List[Graded]:
+    """Every student's summary, by name. Do not modify the test records."""
+    shared: Dict[Tuple[Any, ...], Test] = {}
+
+    def short(test: Test) -> Test:
+        values = tuple(map(test.get, _OF_A_TEST))
+        if values not in shared:
+            shared[values] = {name: test[name] for name in _OF_A_TEST
+                              if name in test}
+        return shared[values]
+
+    found = []
+    for one in store.each(results):
+        first = next(iter(failed_public(one)), None)
+        found.append(Graded(one.student, one.folder, one.meta, {
+            "score": one.score, "max_score": one.max_score,
+            "failure": first and _as_shown(one.result, first["name"]),
+            "labs": [{**{name: lab[name] for name in _OF_A_LAB},
+                      "tests": list(map(short, lab["tests"]))}
+                     for lab in one.labs]}, one.folder))
+    return found
+
+
+def failed(one: Graded) -> List[Test]:
+    """The tests that cost the student points."""
+    return [test for _, test in one.tests() if test["max_score"]
+            and test["status"] not in (shown.PASSED, shown.OURS)]
+
+
+def failed_public(one: Graded) -> List[Test]:
+    return [test for test in failed(one) if not test.get("hidden")]
+
+
+def first_failure(one: Graded) -> Optional[Test]:
+    """The first public test that failed, as the student may see it."""
+    first = next(iter(failed_public(one)), None)
+    if first is None:
+        return None
+    known: Test = one.result.get("failure") or {}
+    return known if known.get("name") == first["name"] else \
+        _as_shown(one.full(), first["name"])
+
+
+def _as_shown(result: Dict[str, Any], name: str) -> Test:
+    labs = [{"name": lab["name"], **{
+        runs: [test for test in lab.get(runs, ()) if test["name"] == name]
+        for runs in ("tests", "other_tests")}} for lab in result["labs"]]
+    view = shown.look(for_student.at_home({
+        "labs": labs, "submission": result.get("submission"),
+        "first_seeds": result.get("first_seeds")}))
+    test = next(test for lab in view.result["labs"] for test in lab["tests"])
+    return {key: test.get(key, "") for key in _OF_A_FAILURE}

@@ -1,0 +1,58 @@
+"""Recognizes the same students in the results of different labs.
+
+Directory names do not do that: Moodle numbers its participants again for each
+assignment, and a course may change platforms. Ids decide first, then names.
+"""
+
+from __future__ import annotations
+
+from typing import Dict, List, Sequence, Set, Tuple
+
+from ..results.store import Graded
+from .identity import Index, ids_of, label, names_of, number_of, platform_of
+from .matching import id_shapes
+from .people import CANVAS, MOODLE
+
+
+def lasting_ids(one: Graded) -> List[str]:
+    """The ids that stay the same throughout a term."""
+    ids = [*ids_of(one), *one.meta.get("numbers", ()),
+           number_of(one) * (platform_of(one) == CANVAS)]
+    return list(dict.fromkeys(key for key in ids if key))
+
+
+def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
+         ) -> Tuple[Dict[str, Graded], List[str]]:
+    """Each of these students' row among those, and a message for each student
+    who cannot be told apart. where names those."""
+    index = Index()
+    for at, one in enumerate(those):
+        index.add(at, names_of(one), lasting_ids(one))
+    by_id = [{at for key in lasting_ids(one) for at in index.by_id(key)}
+             for one in these]
+    claimed = {at for found in by_id for at in found}
+    candidates = [found or _by_name(one, those, index) - claimed
+                  for one, found in zip(these, by_id)]
+    claims: Dict[int, int] = {}
+    for at in (at for found in candidates for at in found):
+        claims[at] = claims.get(at, 0) + 1
+    same, doubts = {}, []
+    for one, found in zip(these, candidates):
+        if len(found) == 1 and claims[min(found)] == 1:
+            same[one.student] = those[min(found)]
+        elif found:
+            doubts.append(
+                f"cannot tell whether {label(one)} is "
+                f"{' or '.join(label(those[at]) for at in sorted(found))} in "
+                f"{where}; give both labs a --roster with ids")
+    return same, doubts
+
+
+def _by_name(one: Graded, those: Sequence[Graded], index: Index) -> Set[int]:
+    shapes = id_shapes(lasting_ids(one))
+    found = {at for name in names_of(one) for at in index.by_name(name)}
+    found |= index.by_id(one.student) if not platform_of(one) else set()
+    found = {at for at in found
+             if not shapes & id_shapes(lasting_ids(those[at]))}
+    exact = {at for at in found if those[at].student == one.student}
+    return exact if exact and platform_of(one) != MOODLE else found

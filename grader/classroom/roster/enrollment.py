@@ -1,0 +1,190 @@
+"""The lists of students that are kept with the results: RESULTS/people.json.
+
+    rosters = added(load(results), roster)
+    graded, warnings = with_people(results, graded, rosters)
+
+Lists add to each other. Each contributes names, ids and times, so a gradebook
+without times does not erase those of a roster. Every student on a list gets a
+row, with or without a submission.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+from typing import Any, Dict, List, Sequence, Set, Tuple
+
+from ..common.trouble import Trouble
+from ..intake import entries
+from ..results import store
+from ..results.store import Graded
+from .identity import label, number_of
+from .matching import match
+from .people import CANVAS, PLAIN, Person, Roster
+
+ABSENT = "nothing was submitted"
+_KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label")
+_TEST_STUDENT = "Student, Test"  # in every Canvas gradebook
+_EARLIER = " (earlier version)"
+
+
+@dataclasses.dataclass
+class Kept:
+    """A list as people.json has it."""
+
+    roster: Roster
+    comma: str = ","
+    time_headings: Sequence[str] = ()
+
+
+def is_student(person: Person) -> bool:
+    return person.name != _TEST_STUDENT
+
+
+def load(results: pathlib.Path) -> List[Kept]:
+    """The oldest list first. Kits 1.1 and 1.2 kept only one."""
+    data: Any = store.read_json(results / store.PEOPLE)
+    try:
+        return [Kept(Roster(str(one["from"]), str(one["kind"]),
+                            [Person(**person) for person in one["people"]],
+                            chosen=one.get("chosen", {})),
+                     one.get("comma", ","), one.get("time_headings", ()))
+                for one in ([*data.get("earlier", ()), data] if data else ())]
+    except (KeyError, TypeError, ValueError, AttributeError):
+        raise Trouble(f"{results / store.PEOPLE} is damaged; delete it and "
+                      "give --roster again") from None
+
+
+def added(kept: Sequence[Kept], roster: Roster) -> List[Kept]:
+    """With one more list. It replaces an older file of the same name, unless
+    that has times in a column which the new one lacks."""
+    headings = roster.headings()
+    lists = []
+    for one in kept:
+        if one.roster.name not in (roster.name, roster.name + _EARLIER):
+            lists.append(one)
+        elif not set(one.time_headings) <= set(headings):
+            lists.append(dataclasses.replace(one, roster=dataclasses.replace(
+                one.roster, name=roster.name + _EARLIER)))
+    return [*lists, Kept(
+        dataclasses.replace(roster,
+                            people=list(filter(is_student, roster.people))),
+        roster.sheet.comma if roster.sheet else ",",
+        [headings[at] for at, use in roster.uses.items()
+         if use in ("submission time", "extension")])]
+
+
+def save(results: pathlib.Path, kept: Sequence[Kept]) -> None:
+    *earlier, last = [{
+        "from": one.roster.name, "kind": one.roster.kind, "comma": one.comma,
+        "time_headings": list(one.time_headings), "chosen": one.roster.chosen,
+        "people": [{name: getattr(person, name) for name in _KEPT
+                    if getattr(person, name)} for person in one.roster.people]
+    } for one in kept]
+    store.write_json(results / store.PEOPLE, {**last, "earlier": earlier})
+
+
+def comma(kept: Sequence[Kept]) -> str:
+    """The cell separator of the instructor's spreadsheet program."""
+    return ";" if any(one.comma == ";" for one in kept) else ","
+
+
+def with_people(results: pathlib.Path, graded: Sequence[Graded],
+                kept: Sequence[Kept]) -> Tuple[List[Graded], List[str]]:
+    """Everyone who submitted or is on a list, and warnings."""
+    rosters = [one.roster for one in kept]
+    rows = [dataclasses.replace(one, meta=dict(one.meta)) for one in graded]
+    for roster in reversed(rosters):
+        rows = _with_members(results, rows, roster)
+    # One list may supply the id by which another list finds the student.
+    for roster in rosters * (len(rosters) > 1):
+        people = match(roster, rows).people
+        for one in rows:
+            if one.student in people:
+                _identify(one, people[one.student], roster)
+    warnings: List[str] = []
+    listed: Set[str] = set()
+    taken = {one.student.lower() for one in rows}
+    # Lists with the most ids come first, so that the others find their rows.
+    for roster in sorted(rosters, key=lambda one: one.kind == PLAIN):
+        found = match(roster, rows)
+        rows += [_new_row(results, person, roster, taken)
+                 for person in found.absent]
+    for roster in rosters:
+        found = match(roster, rows)
+        warnings += found.doubts
+        strangers = {one.student for one in found.strangers}
+        for one in rows:
+            if one.student not in strangers:
+                listed.add(one.student)
+            if one.student in found.people:
+                _identify(one, found.people[one.student], roster)
+                warnings += _take_times(one, found.people[one.student], roster)
+    unlisted = [label(one) for one in rows if one.student not in listed]
+    if rosters and unlisted:
+        warnings.append(
+            f"not listed in {' or '.join(one.name for one in rosters)}: "
+            f"{'; '.join(unlisted)}")
+    return sorted(rows, key=lambda one: one.student), warnings
+
+
+def _with_members(results: pathlib.Path, rows: List[Graded], roster: Roster
+                  ) -> List[Graded]:
+    """Replaces the row of each Moodle group with rows for its members."""
+    if not any(person.group for person in roster.people):
+        return rows
+    groups = match(roster, rows).groups
+    taken = {one.student.lower() for one in rows}
+    found = [one for one in rows if one.student not in groups]
+    for group in rows:
+        for person in groups.get(group.student, ()):
+            own = _new_row(results, person, roster, taken)
+            found.append(store.shared(group, own.student, {
+                name: own.meta[name] for name in ("name", "id", "platform")}))
+            found[-1].meta["group_paths"] = group.meta.get("paths") or \
+                [group.meta.get("submission", "")]
+    return found
+
+
+def _identify(one: Graded, person: Person, roster: Roster) -> None:
+    meta = one.meta
+    if person.name not in (*person.ids, person.label):
+        if roster.kind == PLAIN or not meta.get("names"):
+            meta["name"] = person.name  # the instructor's spelling wins
+        meta["names"] = list({*meta.get("names", ()), person.name})
+    meta["ids"] = list(dict.fromkeys([*meta.get("ids", ()), *person.ids]))
+    if roster.kind == CANVAS and person.number != number_of(one):
+        meta["numbers"] = [person.number]
+
+
+def _take_times(one: Graded, person: Person, roster: Roster) -> List[str]:
+    """The later list wins, with a warning if two lists disagree."""
+    warnings = []
+    for name, what in (("when", "submission time"), ("until", "extension")):
+        time, source = getattr(person, name), one.meta.get(f"{name}_from")
+        if time and source and time != one.meta[name]:
+            warnings.append(
+                f"{label(one)}: the {what} is {one.meta[name]} in {source} "
+                f"but {time} in {roster.name}; the second was used")
+        if time:
+            one.meta.update({name: time, f"{name}_from": roster.name})
+    return warnings
+
+
+def _new_row(results: pathlib.Path, person: Person, roster: Roster,
+             taken: Set[str]) -> Graded:
+    """A row for a person without a submission."""
+    name = base = entries.plain("-".join(filter(None, (person.name,
+                                                       person.number))))
+    count = 1
+    while name.lower() in taken:
+        count += 1
+        name = f"{base}-{count}"
+    taken.add(name.lower())
+    meta: Dict[str, Any] = {
+        "student": name, "name": person.name, "ids": person.ids,
+        "id": person.number, "platform": roster.kind * (roster.kind != PLAIN),
+        "sha256": "", "findings": [], "absent": True, "refused": ABSENT,
+        "trouble": "", "submission": ""}
+    return Graded(name, results / store.STUDENTS / name, meta,
+                  {"labs": [], "score": 0, "max_score": 0})

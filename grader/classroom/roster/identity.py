@@ -1,0 +1,199 @@
+"""One identity per student: the names and ids by which a student is known.
+
+    directory = Directory(graded)
+    directory.find("Müller, Jörg", "late.json")   -> "müllerjörg-41002"
+
+A name, id, login or email address identifies a student in every file and
+option. A text that fits no student, or more than one, is an error.
+"""
+
+from __future__ import annotations
+
+import difflib
+import functools
+import re
+from typing import Dict, FrozenSet, Iterable, List, Sequence, Set
+
+from ..common.calendars import plain
+from ..common.trouble import Trouble
+from ..intake import platforms
+from ..results.store import Graded
+
+_MAX_WORDS = 8  # of a name that are tried in every rotation
+_UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
+_STROKES = str.maketrans({"ß": "ss", "ø": "o", "ł": "l", "đ": "d", "æ": "ae"})
+
+
+def words_of(name: str) -> List[str]:
+    """A name's words without case, accents and punctuation."""
+    return list(filter(None, (
+        re.sub(r"\W", "", word) for word in
+        re.split(r"[\s,_]+", plain(name).translate(_STROKES)))))
+
+
+@functools.lru_cache(maxsize=1 << 14)
+def name_keys(name: str) -> FrozenSet[str]:
+    """Two spellings of a name share a key: "Doe, Jane" and "janedoe"."""
+    keys = set()
+    # Older Canvas downloads drop the letters that are not ASCII.
+    for spelling in {name, name.lower().translate(_UMLAUTS),
+                     name.encode("ascii", "ignore").decode()}:
+        words = words_of(spelling)[:_MAX_WORDS]
+        if len(words) < len(words_of(name)[:_MAX_WORDS]):
+            continue
+        keys |= {"".join(words[at:] + words[:at]) for at in range(len(words))}
+    return frozenset(keys)
+
+
+def id_key(text: str) -> str:
+    """An id as it is compared: spreadsheets drop leading zeros."""
+    text = text.strip().lower()
+    return text.lstrip("0") or text if text.isdigit() else text
+
+
+class Index:
+    """Finds entries, given as numbers, by id or by name."""
+
+    def __init__(self) -> None:
+        self._ids: Dict[str, Set[int]] = {}
+        self._logins: Dict[str, Set[int]] = {}  # addresses without the host
+        self._names: Dict[str, Set[int]] = {}
+
+    def add(self, entry: int, names: Iterable[str], ids: Iterable[str]
+            ) -> None:
+        for key in map(id_key, filter(None, ids)):
+            self._ids.setdefault(key, set()).add(entry)
+            if "@" in key:
+                self._logins.setdefault(id_key(key.partition("@")[0]),
+                                        set()).add(entry)
+        for name in names:
+            for key in name_keys(name):
+                self._names.setdefault(key, set()).add(entry)
+
+    def by_id(self, text: str) -> Set[int]:
+        """A login matches an address, but two addresses must be equal."""
+        key = id_key(text)
+        if key in self._ids:
+            return self._ids[key]
+        if "@" in key:
+            return self._ids.get(id_key(key.partition("@")[0]), set())
+        return self._logins.get(key, set())
+
+    def by_name(self, name: str) -> Set[int]:
+        """By the name as written; else by its other spellings."""
+        return self._names.get("".join(words_of(name)[:_MAX_WORDS])) or {
+            entry for key in name_keys(name)
+            for entry in self._names.get(key, ())}
+
+
+def platform_of(one: Graded) -> str:
+    """Which platform numbered this student: MOODLE, CANVAS, or ""."""
+    return str(one.meta["platform"]) if "platform" in one.meta else \
+        platforms.numbered_by(str(one.meta.get("submission", "")))
+
+
+def number_of(one: Graded) -> str:
+    """The id that came with the submission."""
+    return str(one.meta.get("id") or "")
+
+
+def bare_name(one: Graded) -> str:
+    """The name of the results directory without the id at its end."""
+    number = number_of(one)
+    if platform_of(one) and not number:
+        return re.sub(r"-\d+\Z", "", one.student)
+    return one.student.rpartition(f"-{number}")[0] or one.student \
+        if number else one.student
+
+
+def names_of(one: Graded) -> List[str]:
+    names = [one.meta.get("name"), *one.meta.get("names", ()), bare_name(one)]
+    return list(dict.fromkeys(str(name) for name in names if name))
+
+
+def ids_of(one: Graded) -> List[str]:
+    """Logins, addresses and student numbers; not a platform's own numbers."""
+    ids = [*one.meta.get("ids", ()), number_of(one) * (not platform_of(one))]
+    return list(dict.fromkeys(filter(None, map(str, ids))))
+
+
+def real_name(one: Graded) -> str:
+    """What pages call a student."""
+    return str(one.meta.get("name") or (
+        bare_name(one).replace("_", " ") if number_of(one) else one.student))
+
+
+def main_id(one: Graded) -> str:
+    return number_of(one) or next(iter(ids_of(one)), "")
+
+
+def label(one: Graded) -> str:
+    """A student in a message: the name, and an id that tells namesakes
+    apart."""
+    name, number = real_name(one), main_id(one) or one.student
+    return name if number == name else f"{name} ({number})"
+
+
+class Unknown(Trouble):
+    """A text fits no student."""
+
+
+class Directory:
+    """All students of a class."""
+
+    def __init__(self, graded: Sequence[Graded]):
+        self._graded = graded
+        self._exact = {one.student for one in graded}
+        self._index = Index()
+        for at, one in enumerate(graded):
+            self._index.add(at, names_of(one), [
+                one.student, number_of(one), *ids_of(one),
+                *one.meta.get("numbers", ())])
+
+    def find(self, text: str, where: str) -> str:
+        """The student's directory name. Trouble or Unknown, which start with
+        where."""
+        text = text.strip()
+        by_id = self._index.by_id(text)
+        # A directory name is unique, unless it is also a namesake's name.
+        if text in self._exact and len(by_id) > 1 and \
+                len(self._index.by_name(text)) <= 1:
+            return text
+        found = by_id or self._index.by_name(text)
+        both = re.fullmatch(r"(.+?) *[(<]([^()<>]+)[)>]", text)
+        if not found and both is not None:  # as label() writes it
+            found = self._index.by_name(both[1]) & self._index.by_id(both[2])
+        return self._one(found, text, where)
+
+    def find_row(self, name: str, ids: Sequence[str], where: str) -> str:
+        """The student of a table row, whose cells must not contradict."""
+        by_id = [found for found in map(self._index.by_id, ids) if found]
+        by_name = self._index.by_name(name) or self._index.by_id(name)
+        found = [*by_id, *[by_name] * bool(by_name)]
+        text = ", ".join(dict.fromkeys([name, *ids]))
+        if found and not set.intersection(*found):
+            raise Trouble(f"{where}: '{text}' mixes up "
+                          f"{self._labels(set.union(*found), ' and ')}; "
+                          "correct the name or the id")
+        return self._one(set.intersection(*found) if found else set(), text,
+                         where)
+
+    def _one(self, found: Set[int], text: str, where: str) -> str:
+        if len(found) > 1:
+            raise Trouble(f"{where}: '{text}' may be "
+                          f"{self._labels(found, ' or ')}; use the id")
+        if not found:
+            raise Unknown(f"{where}: no student has the name, id, login or "
+                          f"email '{text}'; {self._advice(text)}")
+        return self._graded[min(found)].student
+
+    def _labels(self, found: Set[int], joint: str) -> str:
+        return joint.join(label(self._graded[at]) for at in sorted(found))
+
+    def _advice(self, text: str) -> str:
+        spellings = {key: one for one in self._graded
+                     for name in names_of(one) for key in name_keys(name)}
+        close = difflib.get_close_matches("".join(words_of(text)), spellings,
+                                          1, 0.75)
+        return f"did you mean {label(spellings[close[0]])}?" if close else \
+            "check the spelling, or give a --roster that lists it"
