@@ -44,7 +44,7 @@ static void put_frame(struct buf *out, const struct frame *frame)
 
 static void await_read_command(struct client_request *request)
 {
-    struct frame_reader reader = {0};
+    struct frame_reader state = {0};
     struct buf items = {0};
     int count = 0;
     int result = 0;
@@ -53,7 +53,7 @@ static void await_read_command(struct client_request *request)
         struct bytes chunk = request->argv[i];
         struct frame frame = {0};
 
-        while (result >= 0 && (result = frame_next(&reader, &chunk, &frame))) {
+        while (result >= 0 && (result = frame_next(&state, &chunk, &frame))) {
             if (result > 0 && count == MAX_FRAMES_READ)
                 result = TOO_LARGE;
             if (result > 0)
@@ -66,7 +66,7 @@ static void await_read_command(struct client_request *request)
     resp_array(request->reply, count);
     put_bytes(request->reply, buf_span(&items));
     buf_free(&items);
-    frame_reader_free(&reader);
+    frame_reader_free(&state);
 }
 
 void rpc_frames_start(void)

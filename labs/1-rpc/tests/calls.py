@@ -13,8 +13,7 @@ from .words import (CALLS, CALM, FAILED, FRAMES, HANDLERS, LONG_MS, MANY,
 
 
 @cluster_test("10,000 calls that time out leave no pending entries",
-              part="A", points=2,
-              nodes=2, rule=CALLS,
+              part="A", points=2, nodes=2, rule=CALLS,
               hint="Remove the call from the pending table on every return "
                    "path of await_rpc_call, not only when a reply arrives.")
 async def ten_thousand_timeouts(c):
@@ -32,8 +31,7 @@ async def ten_thousand_timeouts(c):
 
 
 @peer_test("A cancelled call sends CANCEL to the server",
-           part="A", points=2, ids=[1, 2],
-           peers=[2], rule=CALLS,
+           part="A", points=2, ids=[1, 2], peers=[2], rule=CALLS,
            hint="When the caller's token fires, send a CANCEL frame with the "
                 "call's id and remove the call from the pending table.")
 async def cancel_is_told(c):
@@ -58,8 +56,7 @@ async def cancel_is_told(c):
 
 
 @peer_test("A handler is cancelled when its caller no longer waits",
-           part="A", points=3,
-           ids=[1, 2], peers=[2], rule=HANDLERS,
+           part="A", points=3, ids=[1, 2], peers=[2], rule=HANDLERS,
            hint="Serve each request in its own coroutine, under its own token. "
                 "Fire the token on CANCEL, at the deadline, and when the "
                 "stream ends.")
@@ -92,8 +89,7 @@ async def cancel_stops_work(c):
         return (await served(c, 1, "sleep"))[2] > 3
     await c.until(deadline_stops_it,
                   "the handler of a request with a budget of 100 ms is stopped "
-                  "at its deadline",
-                  rule=HANDLERS, limit_s=10)
+                  "at its deadline", rule=HANDLERS, limit_s=10)
     reply = await seat.call(Service.ECHO, body=b"and else?")
     c.check(reply.get("body") == b"and else?", observed=short(reply),
             expected="other requests are still served")
@@ -104,8 +100,7 @@ async def cancel_stops_work(c):
         return begun == ended == cut_short
     await c.until(all_stopped,
                   "when a stream ends, the handlers of its requests are "
-                  "stopped",
-                  rule=HANDLERS, limit_s=10)
+                  "stopped", rule=HANDLERS, limit_s=10)
 
     await c.pause(1)  # it finds both at once
     last = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -115,8 +110,7 @@ async def cancel_stops_work(c):
     await seat.call(Service.ECHO, body=b"both have come")
     await c.until(all_stopped,
                   "a CANCEL that arrives together with its request stops the "
-                  "handler",
-                  rule=HANDLERS, limit_s=10,
+                  "handler", rule=HANDLERS, limit_s=10,
                   hint="Create the request's token before you spawn its "
                        "coroutine. The CANCEL can arrive before the coroutine "
                        "first runs.")
@@ -163,8 +157,7 @@ async def same_ids(c):
 
 
 @peer_test("Nested calls inherit the deadline and cancellation",
-           part="A", points=3,
-           ids=[1, 2, 3], peers=[1, 3],
+           part="A", points=3, ids=[1, 2, 3], peers=[1, 3],
            rule="docs/protocol.md, budget_ms; labs/1-rpc/rpc.h, await_rpc_call",
            hint="Run a handler under a token with its request's deadline. A "
                 "call must send the time left until the earliest deadline, "
@@ -284,8 +277,7 @@ async def large_bodies(c):
 
 
 @cluster_test("A node calls itself without using the network",
-              part="A", points=1,
-              nodes=2, rule=CALLS,
+              part="A", points=1, nodes=2, rule=CALLS,
               hint="link_to(node_id()) returns a link too. Dispatch its frames "
                    "directly instead of writing them to a stream.")
 async def calls_itself(c):
@@ -338,8 +330,7 @@ async def calls_itself(c):
 
 
 @cluster_test("Calls fail when their stream breaks, and work after redialling",
-              part="A",
-              points=2, nodes=2, rule=CALLS,
+              part="A", points=2, nodes=2, rule=CALLS,
               hint="In rpc_stream_down, fail every call on that stream with "
                    "RPC_UNREACHABLE, forget the stream, and dial a new one. "
                    "Never treat the old stream as up again.")
@@ -384,8 +375,7 @@ async def comes_back(c):
     await c.start(1)
     await c.until(is_unreachable,
                   "a call to a node that has not started fails immediately "
-                  "with RPC_UNREACHABLE",
-                  limit_s=10)
+                  "with RPC_UNREACHABLE", limit_s=10)
     check_answer(c, await c.cmd(1, "RPC.CALL", 9, "echo", "?"),
                  "RPC_UNREACHABLE",
                  "outcome of a call to node 9, which does not exist")
@@ -395,8 +385,7 @@ async def comes_back(c):
     await c.kill(2)
     await c.until(is_unreachable,
                   "a call to a crashed node fails immediately with "
-                  "RPC_UNREACHABLE",
-                  limit_s=10)
+                  "RPC_UNREACHABLE", limit_s=10)
     await c.start(2)
     await calls_again(c, 1, 2)
     await calls_again(c, 2, 1)

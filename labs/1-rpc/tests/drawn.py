@@ -73,8 +73,7 @@ async def add_all(c: Any, sessions: int, times_ms: Sequence[int],
 
 
 @cluster_test("Updates execute exactly once over an unreliable network",
-              part="B",
-              points=2, nodes=3, rule=ONCE, needs="echo",
+              part="B", points=2, nodes=3, rule=ONCE, needs="echo",
               hint="To recognize a retry, the server must remember each "
                    "client's latest sequence and the reply that it sent.")
 async def exactly_once(c):
@@ -98,8 +97,7 @@ async def exactly_once(c):
 
 
 @cluster_test("Updates execute at most once under random faults",
-              part="B", points=3,
-              nodes=3, seeds=14, rule=ONCE, needs="echo",
+              part="B", points=3, nodes=3, seeds=14, rule=ONCE, needs="echo",
               hint="Run the replay command to see which frames were lost, "
                    "duplicated or delayed. Follow the client and sequence of "
                    "one session through them.")
@@ -226,8 +224,7 @@ class Clients:
 
 
 @peer_test("Overlapping retries from two clients never execute twice",
-           part="B",
-           points=3, ids=[1, 2], peers=[2], seeds=4, rule=ONCE,
+           part="B", points=3, ids=[1, 2], peers=[2], seeds=4, rule=ONCE,
            needs="remembered",
            hint="Check how each request changes its client's record: which "
                 "sequence is running, and which is the latest. A reply that "

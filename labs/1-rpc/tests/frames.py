@@ -30,8 +30,7 @@ async def echo(c):
 
 
 @cluster_test("Requests and replies have the format in docs/protocol.md",
-              part="A",
-              points=1, nodes=2, rule=FRAMES,
+              part="A", points=1, nodes=2, rule=FRAMES,
               hint="budget_ms is the call's remaining time in milliseconds. "
                    "Send the reply on the request's stream.",
               about=("answers_name_their_call", "replies_have_an_outcome",
@@ -67,8 +66,7 @@ async def frames_as_drawn(c):
 
 
 @cluster_test("Frames are reassembled wherever the stream splits them",
-              part="A", points=2, nodes=2,
-              rule=FRAMES,
+              part="A", points=2, nodes=2, rule=FRAMES,
               hint="rpc_stream_bytes may receive part of a frame, or several "
                    "frames and part of another. Keep an incomplete frame for "
                    "the next call.")
@@ -197,8 +195,7 @@ async def any_order(c):
 
 
 @cluster_test("100 concurrent calls succeed despite delays and reordering",
-              part="A", points=1,
-              nodes=3, rule=CALLS)
+              part="A", points=1, nodes=3, rule=CALLS)
 async def many_at_once(c):
     """Two nodes each make 50 concurrent calls to a third, over links that delay
     and reorder frames and split them into chunks."""

@@ -88,8 +88,7 @@ async def group_members(c):
 
 
 @cluster_test("A crashed member does not block a group call",
-              part="C", points=2,
-              nodes=4, needs="health", rule=GROUPS,
+              part="C", points=2, nodes=4, needs="health", rule=GROUPS,
               hint="Call each member in its own coroutine. Count a failed call "
                    "as a no.")
 async def dead_members(c):
@@ -338,8 +337,7 @@ async def drawn_votes(c: Any, seats: Sequence[Seat], members: List[int]
             len(one.waiting) for one in votes)
 
     await c.until(has_counted,
-                  "node 1 has replied to its own calls",
-                  limit_s=10)
+                  "node 1 has replied to its own calls", limit_s=10)
     while votes:
         if c.rng.random() < 0.4:
             await change_members(c, seats, members)

@@ -14,8 +14,7 @@ LONG_BYTES = 10000  # of a reply that has to be remembered whole
 
 
 @peer_test("A repeated request gets the saved reply and is not executed",
-           part="B", points=2,
-           ids=[1, 2], peers=[2], rule=ONCE,
+           part="B", points=2, ids=[1, 2], peers=[2], rule=ONCE,
            hint="Save each client's latest sequence with its outcome and "
                 "reply. Save errors too.")
 async def remembered(c):
@@ -102,8 +101,7 @@ async def check_remembered(c: Any, seat: Seat, sequence: int,
 
 
 @peer_test("A duplicate request waits for the first execution",
-           part="B", points=2,
-           ids=[1, 2], peers=[2], rule=ONCE,
+           part="B", points=2, ids=[1, 2], peers=[2], rule=ONCE,
            hint="Record the operation before you run it, and run it under no "
                 "token (co_use(NULL)). Make duplicates wait until it "
                 "completes.")
@@ -229,8 +227,7 @@ async def makes_room(c):
     for client in 6, 7:
         await c.until(lambda: is_served(client, client == 7),
                       f"client {client} is served after the silent client "
-                      f"{client - 1} is evicted",
-                      limit_s=10,
+                      f"{client - 1} is evicted", limit_s=10,
                       hint="Client 4 is the oldest client but is still active. "
                            "Skip it and evict a newer client that is silent.")
 

@@ -111,8 +111,7 @@ def operation(c: Any, frame: Frame) -> Tuple[int, int]:
 
 
 @peer_test("All attempts of a call carry the same client and sequence",
-           part="B", points=2,
-           ids=[1, 2], peers=[2], rule=RETRIES,
+           part="B", points=2, ids=[1, 2], peers=[2], rule=RETRIES,
            hint="Choose the client and sequence once, before the first "
                 "attempt.")
 async def same_operation(c):

@@ -84,8 +84,7 @@ async def cancelled_makes_room(c):
         return await c.cmd(1, "SERVICE.BUSY") == 0
     await c.until(is_idle,
                   "requests that failed, named an unknown method or timed out "
-                  "no longer count as being served",
-                  limit_s=10)
+                  "no longer count as being served", limit_s=10)
     reply = await seat.call(Service.ECHO, body=b"in")
     c.check(reply.get("body") == b"in", observed=short(reply),
             expected="a new request is served")
@@ -194,8 +193,7 @@ async def rate(c):
 
 
 @peer_test("A draining node finishes its requests before it exits",
-           part="C", points=2,
-           ids=[1, 2, 3], peers=[1, 3], needs="health",
+           part="C", points=2, ids=[1, 2, 3], peers=[1, 3], needs="health",
            config={**CALM, "drain_ms": LONG_MS},
            rule=f"{SERVICE}, await_service_drain",
            hint="While draining, refuse new requests, let admitted requests "
@@ -245,8 +243,7 @@ async def begin_drain(c: Any, one: Seat) -> None:
         return (await one.call(Method.HEALTH)).get("status") == 2
     await c.terminate(2)
     await c.until(is_draining,
-                  "the health method replies HEALTH_DRAINING",
-                  limit_s=10)
+                  "the health method replies HEALTH_DRAINING", limit_s=10)
 
 
 async def drain_ends(c: Any, one: Seat, three: Seat, how: str) -> None:

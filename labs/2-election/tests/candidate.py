@@ -26,8 +26,7 @@ async def stands(c):
 
 
 @test("A candidate with a majority of the votes becomes leader",
-      part="B", points=3,
-      **OF_FIVE, config=PATIENT, needs="stands",
+      part="B", points=3, **OF_FIVE, config=PATIENT, needs="stands",
       rule=CANDIDATES + " 2",
       hint="The candidate's own vote and two more are a majority of five. The "
            "winner calls replication_lead once and stops requesting votes.")
@@ -86,8 +85,7 @@ async def half_is_not_enough(c):
 
 
 @test("A candidate adopts a higher term from a RequestVote reply",
-      part="B", points=4,
-      **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
+      part="B", points=4, **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
       about="steps-down")
 async def higher_term_in_answer(c):
     """A voter refuses its vote with a reply that carries term 1000."""
@@ -166,8 +164,7 @@ async def heard_in_its_own_term(c: Any, candidate_of: Seat, leader: Seat
 
 
 @test("A candidate becomes a follower when it hears its term's leader",
-      part="B", points=3,
-      peers=[2, 3], config=PATIENT, needs="stands",
+      part="B", points=3, peers=[2, 3], config=PATIENT, needs="stands",
       rule=CANDIDATES + " 3",
       hint="election_heard_leader must turn a candidate into a follower. After "
            "counting the votes, check that the node is still a candidate "

@@ -37,8 +37,7 @@ async def adopts_term(c):
 
 
 @test("A node grants its vote to the first candidate that asks",
-      part="A", points=2, peers=[2, 3],
-      config=CALM, rule=VOTE_2,
+      part="A", points=2, peers=[2, 3], config=CALM, rule=VOTE_2,
       hint="await_vote must decide, record the vote with set_vote, sync the "
            "store, and reply with the current term. is_up_to_date must accept "
            "an equal log.")
@@ -47,8 +46,7 @@ async def grants_a_vote(c):
     vote in a new term."""
     two, _ = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
 
 
 @test("A node votes once per term, and repeats that vote if asked again",
@@ -60,11 +58,9 @@ async def one_vote_a_term(c):
     it would after a lost reply."""
     two, three = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
     check_vote(c, await three.ask_vote(5), False, 5,
-               "node 1 already voted for node 2",
-               VOTE_2,
+               "node 1 already voted for node 2", VOTE_2,
                hint="Keep votedFor until the term increases.")
     check_vote(c, await two.ask_vote(5), True, 5,
                "node 1 already voted for this candidate",
@@ -72,8 +68,7 @@ async def one_vote_a_term(c):
                             "candidateId\". The first reply may have been "
                             "lost, so grant the vote again.")
     check_vote(c, await three.ask_vote(5), False, 5,
-               "node 1's vote for node 2 still holds",
-               VOTE_2)
+               "node 1's vote for node 2 still holds", VOTE_2)
 
 
 @test("Two concurrent requests do not both get the vote", part="A", points=1,
@@ -100,16 +95,13 @@ async def vote_for_node_zero(c):
     candidate."""
     zero, two = await sit(c, 0, 2)
     check_vote(c, await zero.ask_vote(5), True, 5,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
     check_vote(c, await two.ask_vote(5), False, 5,
-               "node 1 already voted for node 0",
-               VOTE_2,
+               "node 1 already voted for node 0", VOTE_2,
                hint="Compare voted_for with NO_NODE (-1), not with 0. 0 is a "
                     "valid node id.")
     check_vote(c, await zero.ask_vote(5), True, 5,
-               "node 1 already voted for this candidate",
-               VOTE_2)
+               "node 1 already voted for this candidate", VOTE_2)
 
 
 @test("A request from an older term is refused with the current term", part="A",
@@ -120,8 +112,7 @@ async def old_term_refused(c):
     They must change nothing."""
     two, three = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(7), True, 7,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
     check_vote(c, await three.ask_vote(6, 9, 6), False, 7,
                "the request's term is older than node 1's", VOTE_1)
     check_vote(c, await three.ask_vote(5, 9, 5), False, 7,
@@ -129,8 +120,7 @@ async def old_term_refused(c):
                hint="Never lower the current term, and reply with your own "
                     "term.")
     check_vote(c, await two.ask_vote(7), True, 7,
-               "node 1's vote for node 2 still holds",
-               VOTE_2)
+               "node 1's vote for node 2 still holds", VOTE_2)
 
 
 @test("A voter adopts a higher term before it decides its vote", part="A",
@@ -141,8 +131,7 @@ async def new_term_first(c):
     vote, and from one whose log is outdated."""
     two, three = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5, 3, 1), True, 5,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
     check_vote(c, await three.ask_vote(6, 3, 1), True, 6,
                "the vote for node 2 applied only to term 5", ALL,
                hint="First adopt the higher term, which clears the vote. Then "
@@ -152,8 +141,7 @@ async def new_term_first(c):
                "term", ALL,
                hint="Adopt a higher term even if you refuse the vote.")
     check_vote(c, await three.ask_vote(8, 3, 1), False, 9,
-               "term 8 is older than node 1's term",
-               VOTE_1)
+               "term 8 is older than node 1's term", VOTE_1)
     check_vote(c, await three.ask_vote(9, 3, 1), True, 9,
                "node 1 has not voted in term 9", VOTE_2)
 
@@ -224,8 +212,7 @@ async def vote_survives_crash(c):
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
     await c.restart(1)
     two, three = await sit(c, 2, 3)
     check_vote(c, await three.ask_vote(5), False, 5,
@@ -233,16 +220,13 @@ async def vote_survives_crash(c):
                hint="After store_set_vote, call await_store_sync before you "
                     "reply.")
     check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 already voted for this candidate",
-               VOTE_2)
+               "node 1 already voted for this candidate", VOTE_2)
     calls = [await two.send(Method.REQUEST_VOTE, budget_ms=budget_ms, term=6,
                             candidate=2) for budget_ms in (60_000, 100)]
     check_vote(c, await two.answer_to(calls[0]), True, 6,
-               "node 1 has not voted in this term",
-               VOTE_2)
+               "node 1 has not voted in this term", VOTE_2)
     check_vote(c, await three.ask_vote(6), False, 6,
-               "node 1 already voted for node 2",
-               VOTE_2,
+               "node 1 already voted for node 2", VOTE_2,
                hint="Never undo a vote, even if a request that was waiting for "
                     "its sync times out.")
 
@@ -291,8 +275,7 @@ async def term_survives_crash(c):
     show a term or vote that is not durable."""
     two, _ = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(9, 0, 0), False, 9,
-               "the candidate's log is outdated",
-               LOG_CHECK)
+               "the candidate's log is outdated", LOG_CHECK)
     await c.restart(1)
     two, three = await sit(c, 2, 3)
     check_vote(c, await three.ask_vote(8, 2, 1), False, 9,

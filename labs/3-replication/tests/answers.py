@@ -124,8 +124,7 @@ async def no_hint(c):
 
 
 @test("Half of an even cluster cannot commit or confirm a leader",
-      part="B", points=2,
-      ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
+      part="B", points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
       hint="A majority of four is three, both for committing entries and for "
            "await_leadership.",
@@ -259,8 +258,7 @@ async def silent_peer_budget(c):
 
 
 @test("A follower's acknowledgements still count after its calls fail",
-      part="B",
-      points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
+      part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", worlds=("sim",),
       rule="docs/protocol.md, Frames (failed calls)",
       hint="Never lower matchIndex within a term, even when later calls fail.")
@@ -282,8 +280,7 @@ async def confirmed_stays(c):
         three.most = None
         await c.until(asked.done,
                       f"'{name.decode()}' is committed, because nodes 2 and 3 "
-                      "have acknowledged it",
-                      limit_s=SOON_S)
+                      "have acknowledged it", limit_s=SOON_S)
 
 
 @test("A leader does not flood a follower that makes no progress",

@@ -109,9 +109,7 @@ async def figure_8(c):
     check_not_committed(
         c, seats, 2, third,
         f"it is on three of five nodes but belongs to the older term {first}, "
-        "and node 5 can still be elected without it",
-        OLD_TERMS,
-        OLD_HINT)
+        "and node 5 can still be elected without it", OLD_TERMS, OLD_HINT)
     for seat in (two, three, four):
         seat.votes = False
     await take_over(c, five, 1, first, [(second, b"y")], 2)

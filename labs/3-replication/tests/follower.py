@@ -115,8 +115,7 @@ async def commit_never_falls(c):
 
 
 @test("A request from an older term is rejected with the current term",
-      part="A",
-      points=1, peers=[2, 3], config=CALM, needs="stores_entries",
+      part="A", points=1, peers=[2, 3], config=CALM, needs="stores_entries",
       rule=APPEND_1, about="old-term")
 async def old_leader_refused(c):
     """Node 2 does not know that node 3 has replaced it as leader. It sends

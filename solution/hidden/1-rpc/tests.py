@@ -54,4 +54,4 @@ async def drawn_answers(c):
     for number, (order, _) in enumerate(pairs):
         check_answer(c, await order.answer(), b"answer %d" % number,
                      "the first reply with the call's id")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "pending calls at the end")
