@@ -171,7 +171,8 @@ async def half_frames(c: Any, seat: Seat) -> None:
 
 
 @peer_test("Replies are matched to calls in any order", part="A", points=3,
-           ids=[1, 2], peers=[2], rule=CALLS,
+           ids=[1, 2], peers=[2], needs="dials_peers",
+           rule=CALLS,
            hint="Match a reply to the pending call with the same call id, not "
                 "to the oldest call.")
 async def any_order(c):

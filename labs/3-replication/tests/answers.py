@@ -106,7 +106,7 @@ async def overtaking_requests(c):
 
 @test("A leader handles a rejection with conflict_index 0", part="B", points=1,
       peers=[2, 3], config=KEEN, logs={1: [1, 1, 2]},
-      needs="commits", rule=BACKTRACK,
+      needs="sends_heartbeats", rule=BACKTRACK,
       hint="After a rejection, move nextIndex back and retry, but keep it at "
            "least matchIndex + 1, whatever the reply says.")
 async def no_hint(c):

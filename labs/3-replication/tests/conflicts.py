@@ -12,7 +12,6 @@ from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, KEEN, MATCHING,
 
 @test("Only the current leader's requests restart the election timer", part="A",
       points=1, peers=[2, 3], config=KEEN, worlds=("sim",),
-      needs="stores_entries",
       rule="Raft paper, Figure 2, Rules for Servers, Followers 2",
       hint="Call election_heard_leader for every AppendEntries of the current "
            "term, before you check the log. Do not call it for an older term.",

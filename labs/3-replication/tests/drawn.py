@@ -138,7 +138,7 @@ class Drawn:
         prev, old = len(heir.log), heir.log[-1][0] if heir.log else 0
         term = max(seat.term for seat in self.seats) + 1000
         for seat in self.seats:
-            seat.term = term
+            seat.term, seat.votes = term, False
         waited_for = [seat for seat in self.seats if seat.held]
         if waited_for and self.c.rng.random() < 0.75:
             # One late answer tells of that term; then a request is refused.
@@ -148,11 +148,15 @@ class Drawn:
             await self.c.sleep(self.c.config["heartbeat_ms"])
             claimed = term - self.c.rng.randint(0, 1)
             await heir.append(claimed, prev + 1, claimed)
+            # Lab 2 allows a deposed leader to start an election immediately.
+            term = max(seat.term for seat in self.seats)
         await heir.give(term, prev, old, [(term, b"")])
         heir.log.append((term, b""))
         await self.check_told(heir)
         self.patient.clear()
         self.heal()
+        for seat in self.seats:
+            seat.votes = True
         await self.c.sleep(self.c.config["election_min_ms"] - 400)
         return await leads(self.c, *self.seats, above_term=term)
 

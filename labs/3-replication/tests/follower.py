@@ -327,7 +327,7 @@ async def check_named(c: Any, term: int, wanted: str, why: str) -> None:
 
 
 @test("A follower redirects clients to the leader", part="A", points=1,
-      peers=[2, 3], config=CALM, needs="stores_entries", rule=PROPOSE,
+      peers=[2, 3], config=CALM, rule=PROPOSE,
       hint="In await_append, call election_saw_term, and then "
            "election_heard_leader if the request is from the current term. On "
            "a follower, await_propose returns PROPOSED_NOT_LEADER.")
