@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import math
 import struct
 from typing import List, Tuple
 
-from conclave.demo.lab import Column, LabDemo, Story
+from conclave.demo.conditions import (
+    State, among, committed, later_term, logs_match, nobody_serves, parted,
+    printed, role, same_term, serves, uncommitted, write_latency)
+from conclave.demo.lab import Column, LabDemo, Step, Story
 
 _FORMAT = 2                      # of an entry: docs/protocol.md, Lab 5
 _HEAD = struct.Struct("<BQI")    # format, stamp, how many commands
@@ -67,101 +71,154 @@ def _bytes(data: bytes, at: int, length: str) -> Tuple[str, int]:
     return data[at:at + size].decode(errors="replace"), at + size
 
 
+def _rival_conflicts(state: State) -> bool:
+    """Only the rival holds an entry of a later term at the index of blue."""
+    blue, last = (one.log[-1] for one in state.of("a rival"))
+    return last.index == blue.index and last.term > blue.term and \
+        sum(last in one.log for one in state.nodes.values()) == 1
+
+
+def _rival_conflicts_with_committed(state: State) -> bool:
+    """The rival's disk still holds a later term at the index of blue."""
+    last = state.of("rival")[0].log[-1]
+    return any(one.index == last.index and one.term < last.term
+               and one.text == "colour = blue" and one.is_committed
+               for one in state.of("new")[0].log)
+
+
+def _ends_with_own_no_op(state: State) -> bool:
+    (leader,) = state.of("new")
+    return any(one.term == leader.term and not one.text and one.is_committed
+               for one in leader.log)
+
+
+def _no_candidates(state: State) -> bool:
+    """No running node has started an election since the last leader's."""
+    last_term = state.of("new")[0].term
+    return all(one.role == "follower" and one.term <= last_term
+               for one in state.nodes.values() if one.role != "down")
+
+
 _CUT_OFF = Story("A leader is cut off", [
-    ("heal; set colour blue",
-     "Node {leader} leads. Every write goes through its log, and counts once"
-     " a majority holds it."),
-    ("partition {leader}",
-     "Now nobody hears node {leader} any more. It still believes that it "
-     "leads."),
-    ("@{leader} set colour red &",
-     "A client asks it to make the colour red. The entry stands in its log "
-     "alone, and the client gets no answer."),
-    ("wait",
-     "The others hear no leader, and elect one: node {new}, in a later term."),
-    ("set colour green",
-     "There the colour becomes green. A majority holds it, so it is "
-     "committed."),
-    ("heal",
-     "The network is whole again. The later term wins: node {leader} steps "
-     "down, and its red entry is replaced."),
-    ("get colour",
-     "Green it is. Red was never acknowledged, so nobody has been lied to."),
+    Step("set colour blue",
+         "Node {leader} is the leader. Every write goes into its log, and is "
+         "committed once a majority has stored it.",
+         [printed("OK"), serves("leader"), logs_match("all")]),
+    Step("partition {leader}; @{leader} set colour red &",
+         "Node {leader} was cut off, and accepted a write of red before it "
+         "noticed. The entry is in its log only, so the client gets no OK.",
+         [parted("leader"), uncommitted("colour = red", "leader")]),
+    Step("wait",
+         "The others heard no leader, and elected node {new} in a later term. "
+         "Node {leader} has stepped down, because no majority answers it.",
+         [serves("new"), later_term("new", "first_term"),
+          role("leader", "follower")]),
+    Step("set colour green",
+         "The new leader sets the colour to green. A majority has stored the "
+         "entry, so it is committed.",
+         [printed("OK"), committed("colour = green", "new")]),
+    Step("heal",
+         "The network has healed. Node {leader} follows the new leader, which "
+         "has replaced the uncommitted red entry.",
+         [role("leader", "follower"), uncommitted("colour = red", ""),
+          logs_match("all")]),
+    Step("get colour",
+         "The colour is green. Red was never acknowledged, so no client has "
+         "lost a write.", [printed('"green"')]),
 ])
 
 _HALVES = Story("Two halves", [
-    ("heal; set colour blue",
-     "Five nodes. Three are a majority: no two majorities can exist without "
-     "a common node."),
-    ("partition {leader} {a} | {b} {c} {d}",
-     "The network breaks. Node {leader} leads, and has only node {a} left: "
-     "two of five."),
-    ("wait",
-     "On the other side are three. They elect node {new}, which needs three "
-     "votes and gets them."),
-    ("set colour green",
-     "The larger side goes on and takes writes."),
-    ("@{a} get colour",
-     "The smaller side does not answer, not even a read: it cannot know what"
-     " the others do."),
-    ("kill {new}",
-     "Now node {new} dies. Each side has two nodes, and two votes are too "
-     "few. Watch the terms rise: candidates, and no leader."),
-    ("heal; wait",
-     "The network heals. Four nodes hear each other, three votes are there "
-     "again, and somebody is elected."),
-    ("get colour",
-     "What was committed is still there: whoever was elected had to hold it."),
-    ("restart all",
-     "The dead node comes back, and learns what it has missed."),
-], nodes=5)
+    Step("set colour blue",
+         "Three of five nodes are a majority. Any two majorities have a node "
+         "in common.", [printed("OK"), logs_match("all")]),
+    Step("partition {leader} {a} | {b} {c} {d}",
+         "The network is partitioned. The old leader, node {leader}, reaches "
+         "only node {a}: two of five.", [parted("leader a")]),
+    Step("wait",
+         "The other side has three nodes. Node {new} needed three votes, and "
+         "has won the election.",
+         [serves("new"), among("new", "b c d"), role("leader", "follower")]),
+    Step("set colour green", "The majority side still accepts writes.",
+         [printed("OK"), committed("colour = green", "b c d")]),
+    Step("@{a} get colour",
+         "The minority side refuses even a read, because it cannot know what "
+         "the majority has written.",
+         [printed(r"\(error\) CLUSTERDOWN")], repeats=True),
+    Step("kill {new}; sleep 3",
+         "Node {new} has crashed, so neither side has a majority. The terms "
+         "do not rise: a node starts an election only after a majority has "
+         "answered its PreVote.",
+         [role("new", "down"), nobody_serves, _no_candidates]),
+    Step("heal; wait",
+         "The network has healed. Four nodes reach each other, and have "
+         "elected node {new}.", [serves("new"), among("new", "b c d")]),
+    Step("get colour",
+         "The committed write is still there. Only a node that had it could "
+         "win the election.", [printed('"green"')]),
+    Step("restart down",
+         "The crashed node is back, and has received the entries that it "
+         "missed.", [logs_match("all"), same_term("all")]),
+], nodes=5, is_exact=True)
 
 _FIGURE_8 = Story("Figure 8", [
-    ("heal; set colour white",
-     "When is an entry committed? Figure 8 of the Raft paper warns of a "
-     "trap. Watch the logs at the right."),
-    ("partition {leader} {a} | {b} {c} {d}; pause {b} {c} {d}; @{leader} set"
-     " colour blue &",
-     "Node {leader} leads and writes blue. Only node {a} gets it: two of "
-     "five, not committed."),
-    ("kill {leader}; pause {a}; withhold {b} {c} {d} AppendEntries; resume "
-     "{b} {c} {d}; wait {b} {c} {d}; pause {b} {c} {d}",
-     "Node {leader} dies. The other three elect a leader, but its entries do"
-     " not get out."),
-    ("",
-     "So node {rival} alone holds an entry of a later term, at the place "
-     "where blue is in two other logs. Neither is committed."),
-    ("kill {rival}; heal; restart {leader}; resume all; wait",
-     "Now node {rival} dies, and node {leader} is back. Node {new} is "
-     "elected and sends blue to all: a majority holds it. Is it committed?"),
-    ("",
-     "Not by that alone! Node {rival} could return, win with its later term,"
-     " and replace blue everywhere."),
-    ("get colour",
-     "So a leader counts only entries of its own term. It wrote one at once."
-     " With that on a majority, node {rival} cannot win, and blue is safe."),
-    ("restart {rival}",
-     "Node {rival} comes back. Its entry is replaced: nobody was ever told "
-     "that it counts."),
-], nodes=5)
+    Step("set colour white",
+         "Figure 8 of the Raft paper shows that an entry on a majority is not "
+         "always committed. Watch the logs on the right.",
+         [printed("OK"), serves("leader"), logs_match("all")]),
+    Step("withhold {b} {c} {d} AppendEntries; pause {b} {c} {d}; "
+         "partition {leader} {a} | {b} {c} {d}; @{leader} set colour blue &",
+         "As leader, node {leader} appended blue. Only node {a} received it. "
+         "Two of five copies do not commit it.",
+         [uncommitted("colour = blue", "leader a")]),
+    Step("kill {leader}; pause {a}; resume {b} {c} {d}; wait {b} {c} {d}",
+         "Node {leader} has crashed. The three nodes without blue have "
+         "elected node {rival}, but its AppendEntries messages are dropped.",
+         [role("leader", "down"), role("rival", "leader"),
+          among("rival", "b c d")]),
+    Step("",
+         "Only node {rival} has its new entry, at the same index as blue but "
+         "with a later term. Neither entry is committed.",
+         [_rival_conflicts, uncommitted("colour = blue", "leader a")]),
+    Step("kill {rival}; heal; restart {leader}; resume {a}; wait",
+         "Node {rival} has crashed, and node {leader} is back. Node {new} was "
+         "elected, and has copied blue to a majority.",
+         [role("rival", "down"), serves("new"), among("new", "leader a")]),
+    Step("",
+         "Those copies alone did not commit blue. Node {rival} could have "
+         "returned, won with its later term, and overwritten blue everywhere.",
+         [_rival_conflicts_with_committed]),
+    Step("get colour",
+         "So node {new} also appended a no-op of its own term. Once a majority "
+         "had that, node {rival} could no longer win, and blue was committed.",
+         [printed('"blue"'), _ends_with_own_no_op]),
+    Step("restart {rival}",
+         "Node {rival} is back, and its entry has been replaced. That entry "
+         "was never committed.",
+         [logs_match("all"), committed("colour = blue", "rival")]),
+], nodes=5, is_exact=True)
 
+_DELAY_MS = 300
+_FAST = write_latency(0, _DELAY_MS)
 _SLOW_DISK = Story("The slow disk", [
-    ("heal; load 16",
-     "Sixteen clients write. A write is answered once a majority has it on "
-     "disk: three of five, the leader among them."),
-    ("disk {a} 300",
-     "Node {a} gets a disk that takes 300 ms longer for each write. Look at "
-     "the curves: nobody waits for it."),
-    ("disk {b} 300",
-     "Node {b}, too. Three nodes are still fast, and three are enough."),
-    ("disk {c} 300",
-     "And node {c}. Now each majority has a slow disk in it, and every "
-     "client waits: the third fastest disk sets the pace."),
-    ("disk {a} {b} {c} 0",
-     "With fast disks all is as before."),
-    ("load 0",
-     "Every write that was acknowledged is read back."),
-], nodes=5)
+    Step("load 16",
+         "Sixteen clients are writing. A write is acknowledged once three of "
+         "the five nodes have it on disk.", [_FAST]),
+    Step(f"disk {{a}} {_DELAY_MS}; sleep 2",
+         f"Each disk sync on node {{a}} now takes {_DELAY_MS} ms longer. The "
+         "latency curve shows that clients do not wait for it.",
+         [role("a", "follower"), _FAST]),
+    Step(f"disk {{b}} {_DELAY_MS}; sleep 2",
+         "Node {b} is slow too. The three fast nodes are still a majority.",
+         [role("b", "follower"), _FAST]),
+    Step(f"disk {{c}} {_DELAY_MS}",
+         "Node {c} is slow too. Every majority now includes a slow disk, so "
+         "every write waits: the third fastest disk sets the latency.",
+         [write_latency(_DELAY_MS, math.inf)]),
+    Step("disk {a} 0; disk {b} 0; disk {c} 0",
+         "All disks are fast again, and so are the writes.", [_FAST]),
+    Step("load 0", "Every acknowledged write has been read back.",
+         [printed(".* were acknowledged; none was lost")]),
+], nodes=5, is_exact=True)
 
 DEMO = LabDemo(
     what="a key-value store",

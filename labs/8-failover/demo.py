@@ -3,36 +3,49 @@ suspicion costs. WITH='active=1' has every member execute every request."""
 
 from __future__ import annotations
 
-from conclave.demo.lab import Column, LabDemo, Story
+from conclave.demo.conditions import (later_term, printed, role, same_term,
+                                      serves)
+from conclave.demo.lab import Column, LabDemo, Step, Story
 
-_EMPTY = Story("The primary dies, and comes back empty", [
-    ("heal; set colour blue",
-     "Node {leader} is the primary. It answers when every member of the group "
-     "holds the new value."),
-    ("kill {leader}",
-     "It dies. The others miss it, and one of them accuses it at the monitor, "
-     "node 1."),
-    ("wait",
-     "The accuser, node {new}, leads: there is a new view, without node "
-     "{leader}."),
-    ("get colour",
-     "Blue it is. Whatever was answered, every member had."),
-    ("restart {leader}",
-     "Node {leader} is back. It kept everything in memory, so it is somebody "
-     "new and empty, and asks to be let in. First it is brought the state."),
+_EMPTY = Story("The primary crashes, and returns empty", [
+    Step("set colour blue",
+         "Node {leader} is the primary. It replies once every member of the "
+         "group has the new value.",
+         [printed("OK"), role("leader", "primary")]),
+    Step("kill {leader}",
+         "The primary has crashed. A backup that no longer hears from it "
+         "reports it to the monitor, node 1.",
+         [role("leader", "down"), role("1", "monitor")]),
+    Step("wait",
+         "There is a new view without node {leader}, and node {new} is its "
+         "primary.", [role("new", "primary"), later_term("new", "first_term")]),
+    Step("get colour",
+         "The colour is still blue, because every member had each "
+         "acknowledged write.", [printed('"blue"')]),
+    Step("restart {leader}",
+         "Node {leader} is back. Its state was only in memory, so it has "
+         "joined as a new backup and received a copy of the state.",
+         [role("leader", "backup"), same_term("leader new")]),
 ], nodes=4)
 
-_WRONG = Story("A wrong suspicion", [
-    ("heal; set colour blue", "Node {leader} is the primary."),
-    ("pause {leader}",
-     "It lives, but it stands still. From outside that looks like death."),
-    ("wait", "So it was accused, and node {new} leads."),
-    ("set colour green", "The others go on without it."),
-    ("resume {leader}",
-     "It goes on, and believes that it leads. Its backups tell it of the newer "
-     "view."),
-    ("@{leader} get colour",
-     "Green: it answers nothing that it alone believes."),
+_WRONG = Story("A false suspicion", [
+    Step("set colour blue", "Node {leader} is the primary.",
+         [printed("OK"), role("leader", "primary")]),
+    Step("pause {leader}",
+         "Node {leader} is paused. The other nodes cannot tell that from a "
+         "crash.", [role("leader", "paused")]),
+    Step("wait", "It was reported as failed, and node {new} is the primary.",
+         [role("new", "primary"), later_term("new", "first_term")]),
+    Step("set colour green", "The others accept writes without it.",
+         [printed("OK")]),
+    Step("resume {leader}",
+         "Node {leader} resumed, still believing that it was the primary. It "
+         "has now learned of the newer view.",
+         [later_term("leader", "first_term"), role("leader", "backup", "none"),
+          serves("new")]),
+    Step("@{leader} get colour",
+         "Its client reads green. An old primary cannot answer from its own "
+         "stale state.", [printed('"green"')], repeats=True),
 ], nodes=4)
 
 DEMO = LabDemo(

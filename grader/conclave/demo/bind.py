@@ -1,9 +1,9 @@
 """The address at which the demo's page and client ports listen.
 
-It is loopback unless CONCLAVE_DEMO_BIND names another one. A container sets the
-variable and publishes the ports on its host's loopback, so printed addresses
-and redirects still say 127.0.0.1. Published ports are fixed: with the variable
-set, a port that is in use is an error.
+It is loopback unless CONCLAVE_DEMO_BIND names another one. A container sets
+the variable and publishes the ports on its host's loopback, so printed
+addresses and redirects still say 127.0.0.1. Published ports are fixed: with
+the variable set, a port that is in use is an error.
 """
 
 from __future__ import annotations

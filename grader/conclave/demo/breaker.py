@@ -43,12 +43,12 @@ class Breaker:
         if word in ("leader", self._lab.leader):
             leader = self._watch.leader()
             if not leader or not self._lab.leader:
-                raise Refused("nobody leads now: name a node"
+                raise Refused("there is no leader now; name a node"
                               if self._lab.leader else
-                              "no node leads the others here: name one")
+                              "this lab has no leader; name a node")
             return leader
         if to_number(word) not in self._cluster.ids:
-            raise Refused(f"'{word[:40]}' is no node: there are "
+            raise Refused(f"'{word[:40]}' is not a node; the nodes are "
                           f"{listed(self._cluster.ids)}")
         return int(word)
 
@@ -56,67 +56,71 @@ class Breaker:
         """Some nodes, or all."""
         if not words:
             raise Refused(usage)
+        if list(words) == ["down"]:
+            down = [node for node in self._cluster.ids
+                    if self._cluster.state(node) == "down"]
+            if not down:
+                raise Refused("no node is down")
+            return down
         if list(words) == ["all"]:
             return list(self._cluster.ids)
         return list(dict.fromkeys(self.node(word) for word in words))
 
     async def _kill(self, words: List[str]) -> None:
-        for node in self.nodes(words, "`kill 2` kills node 2"):
+        for node in self.nodes(words, "usage: `kill 2` kills node 2"):
             if self._cluster.state(node) == "down":
-                self._say(f"node {node} is down already")
+                self._say(f"node {node} is already down")
                 continue
             await self._cluster.kill(node)
             self._say(f"node {node} is killed; `restart {node}` starts it "
                       "again")
 
     async def _restart(self, words: List[str]) -> None:
-        nodes = self.nodes(words, "`restart 2` starts node 2 again")
+        nodes = self.nodes(words, "usage: `restart 2` restarts node 2")
         for node in nodes:
             if self._cluster.state(node) != "down":
-                self._say(f"node {node} runs"
-                          + (" and leads" if node == self._watch.leader()
-                             else "")
-                          + ": it is killed first, and starts on what its disk "
-                          "holds")
+                self._say(f"node {node} is "
+                          + ("the leader" if node == self._watch.leader()
+                             else "running")
+                          + "; killing it first, and restarting it from its disk")
             await self._cluster.kill(node)
         wrong = await self._cluster.start(nodes)
         for node in nodes:
-            self._say(f"node {node} does not start: {wrong[node]}"
+            self._say(f"node {node} failed to start: {wrong[node]}"
                       if node in wrong else f"node {node} runs again")
 
     async def _pause(self, words: List[str]) -> None:
-        for node in self.nodes(words, "`pause 1` stops node 1 as it stands"):
+        for node in self.nodes(words, "usage: `pause 1` freezes node 1"):
             if self._cluster.state(node) != "up":
-                self._say(f"node {node} is {self._cluster.state(node)} "
-                          "already")
+                self._say(f"node {node} is already "
+                          f"{self._cluster.state(node)}")
                 continue
             self._cluster.pause(node)
-            self._say(f"node {node} stands still; `resume {node}` lets it go "
-                      "on")
+            self._say(f"node {node} is paused; `resume {node}` resumes it")
 
     async def _resume(self, words: List[str]) -> None:
-        for node in self.nodes(words, "`resume 1` lets node 1 go on"):
+        for node in self.nodes(words, "usage: `resume 1` resumes node 1"):
             if self._cluster.state(node) != "paused":
                 self._say(f"node {node} is not paused")
                 continue
             self._cluster.resume(node)
-            self._say(f"node {node} goes on")
+            self._say(f"node {node} has resumed")
 
     async def _disk(self, words: List[str]) -> None:
         delay_ms = to_number(words[-1]) if len(words) > 1 else -1
         if not 0 <= delay_ms <= MOST_DELAY_MS:
-            raise Refused("`disk 2 300` starts node 2 again on a disk that "
-                          "takes 300 ms longer to sync; 0: on a fast one")
+            raise Refused("usage: `disk 2 300` restarts node 2 with disk syncs "
+                          "that take 300 ms longer; 0 removes the delay")
         for node in self.nodes(words[:-1], ""):
             self._cluster.nodes[node].sync_delay_ms = delay_ms
             await self._restart([str(node)])
-            self._say(f"its disk takes {delay_ms} ms longer" if delay_ms
-                      else "its disk is fast")
+            self._say(f"its disk syncs take {delay_ms} ms longer" if delay_ms
+                      else "its disk has no added delay")
 
     # The network
 
     async def _partition(self, words: List[str]) -> None:
-        usage = "`partition 1 2 | 3 4 5` parts nodes 1 and 2 from the others"
+        usage = "usage: `partition 1 2 | 3 4 5` separates the two sides"
         sides = [self.nodes(side.split(), usage)
                  for side in " ".join(words).split("|")]
         if len(sides) == 1:
@@ -129,64 +133,64 @@ class Breaker:
         sides += [[node] for node in self._cluster.ids if node not in named]
         sides = [side for side in sides if side]
         await self._cluster.order("partition", *set_words(sides))
-        self._say("the network has parted: "
-                  + " | ".join(map(listed, sides)) + "; `heal` mends it")
+        self._say("the network is partitioned: "
+                  + " | ".join(map(listed, sides)) + "; `heal` undoes it")
 
     async def _cut(self, words: List[str]) -> None:
         ends = [self.node(word) for word in words if word != ">"]
         if len(ends) != 2 or ends[0] == ends[1] or \
                 (">" in words and words[1:2] != [">"]):
-            raise Refused("`cut 1 > 3` drops what 1 sends to 3, `cut 1 3` what "
-                          "either sends to the other")
+            raise Refused("usage: `cut 1 > 3` drops messages from 1 to 3; "
+                          "`cut 1 3` drops them in both directions")
         one, other = ends
         if ">" in words:
             await self._cluster.order("link", one, other, "cut=1")
-            self._say(f"what {one} sends to {other} is dropped; `heal` mends "
-                      "it")
+            self._say(f"messages from {one} to {other} are dropped; `heal` "
+                      "undoes it")
         else:
             await self._cluster.order("link", one, other, "cut=1")
             await self._cluster.order("link", other, one, "cut=1")
-            self._say(f"{one} and {other} do not reach each other; `heal` "
-                      "mends it")
+            self._say(f"nodes {one} and {other} cannot reach each other; "
+                      "`heal` undoes it")
 
     async def _slow(self, words: List[str]) -> None:
-        usage = "`slow 2 200` delays all from and to node 2 by 200 ms"
+        usage = "usage: `slow 2 200` delays node 2's messages by 200 ms"
         if len(words) != 2 or to_number(words[1]) < 0:
             raise Refused(usage)
         node, delay_ms = self.node(words[0]), to_number(words[1])
         if delay_ms > MOST_DELAY_MS:
-            raise Refused(f"a delay has {MOST_DELAY_MS} ms at most")
+            raise Refused(f"the delay can be at most {MOST_DELAY_MS} ms")
         for ends in ((node, "*"), ("*", node)):
             await self._cluster.order("link", *ends, f"delay_ms={delay_ms}")
         if not delay_ms:
             self._say(f"node {node}'s links are fast again")
             return
         late = "" if 2 * delay_ms < _TIMEOUT_MS else \
-            f"; no node waits so long for an answer ({_TIMEOUT_MS} ms there " \
-            "and back), so it is as good as cut off, and if it leads, nobody " \
-            "is served until `heal` or its end"
-        self._say(f"all from and to node {node} takes {delay_ms} ms longer"
+            f". A round trip now exceeds the {_TIMEOUT_MS} ms RPC timeout, so " \
+            "the node is effectively cut off. If it is the leader, clients " \
+            "get no replies until it steps down or you type `heal`"
+        self._say(f"messages to and from node {node} take {delay_ms} ms longer"
                   + late)
 
     async def _withhold(self, words: List[str]) -> None:
         known = {one.name.lower(): one for one in known_messages()}
         if len(words) < 2 or words[-1].lower() not in known:
-            raise Refused("`withhold 2 AppendEntries` drops these messages of "
-                          "node 2 and no others; there are "
+            raise Refused("usage: `withhold 2 AppendEntries` drops the messages "
+                          "of one type that node 2 sends; the types are "
                           + ", ".join(one.name for one in known.values()))
         message = known[words[-1].lower()]
         for node in self.nodes(words[:-1], ""):
             await self._cluster.order("link", node, "*",
                                       f"withheld={int(message)}")
-            self._say(f"no {message.name} leaves node {node} until `heal`, and "
-                      "all else does")
+            self._say(f"{message.name} messages from node {node} are dropped; "
+                      "`heal` undoes it")
 
     async def _heal(self, words: List[str]) -> None:
         if words:
-            raise Refused("`heal` stands alone: it mends every link")
+            raise Refused("`heal` takes no arguments; it repairs every link")
         await self._cluster.order("heal")
         stopped = [f"{node} is {self._cluster.state(node)}"
                    for node in self._cluster.ids
                    if self._cluster.state(node) != "up"]
-        self._say("every link is perfect again"
+        self._say("all network faults are removed"
                   + (f" (node {', node '.join(stopped)})" if stopped else ""))

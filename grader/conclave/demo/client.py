@@ -153,13 +153,13 @@ class Follower:
                     self._whom.named(leader)
                 elif _begins(reply, "CLUSTERDOWN", "LOST", "BUSY",
                              "TRYAGAIN"):
-                    last = f"node {node} says: {reply}"
+                    last = f"node {node} replies: {reply}"
                     self._whom.next()
                 else:
                     return node, reply
             await asyncio.sleep(_PAUSE_S)
-        raise NoAnswer(f"no answer within {self.limit_s:g} s ({last}); is "
-                       "there a majority that can talk?")
+        raise NoAnswer(f"no answer within {self.limit_s:g} s ({last}); check "
+                       "that a majority of the nodes is running and connected")
 
     def close(self) -> None:
         for line in self._lines.values():
@@ -252,7 +252,7 @@ class Watch:
     def leads(self, node: int) -> str:
         """What leader() says, in words."""
         if not self.lab.leader:
-            return f"node {node} serves"
+            return f"node {node} is serving"
         return f"node {node} leads in term {self.health[node].term}"
 
     def close(self) -> None:

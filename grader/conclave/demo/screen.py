@@ -79,7 +79,7 @@ def links(faults: Faults, node: int) -> str:
         parts.append("cannot reach " + _list(only))
     only = [one for one in back if one not in both]
     if only:
-        parts.append("does not hear " + _list(only))
+        parts.append("unreachable from " + _list(only))
     delays: Dict[int, List[int]] = {}
     for (one, other), delay_ms in faults.having("delay_ms").items():
         if one == node:
@@ -89,7 +89,7 @@ def links(faults: Faults, node: int) -> str:
         parts.append(f"{delay_ms} ms to {whom}")
     withheld = {int(method) for (one, _), method
                 in faults.having("withheld").items() if one == node}
-    parts += [f"no {method_name(method)} leaves it" for method in withheld]
+    parts += [f"its {method_name(method)} is dropped" for method in withheld]
     return ", ".join(parts) or "fine"
 
 

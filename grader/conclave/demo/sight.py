@@ -61,6 +61,15 @@ class Sight:
             if name not in self._last or self._last[name] != value:
                 self._last[name] = self._fresh[name] = value
 
+    def note_follower(self, node: int, term: int) -> None:
+        """A node reports that it follows. A leader that is cut off steps down
+        without a message that would show it."""
+        last = self._turns.get(node)
+        if last is not None and term > last.term:
+            now_us = self.now_us()
+            self._turns[node] = lanes.Turn(now_us, lanes.FOLLOWER, term, 0)
+            self.add("roles", [node, now_us, lanes.FOLLOWER, term, None])
+
     def said(self, name: str) -> Any:
         """The last word on something; None if there is none."""
         return self._last.get(name)

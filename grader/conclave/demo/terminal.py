@@ -110,7 +110,7 @@ class Front:
             self._on_gone()
         else:
             self._is_asked = True
-            self.say("Ctrl-C once more ends all nodes; their data stays")
+            self.say("Press Ctrl-C once more to stop all nodes. Their data is kept.")
 
     def close(self) -> None:
         """Leaves the terminal as it was."""

@@ -36,7 +36,7 @@ def split_words(text: str) -> List[str]:
     try:
         return shlex.split(text)
     except ValueError:
-        raise Refused("a quote has no end") from None
+        raise Refused("the line has an unclosed quote") from None
 
 
 def listed(nodes: Sequence[int]) -> str:

@@ -18,6 +18,7 @@ import termios
 import time
 import unittest
 
+from conclave.common import ports
 from demo_driver import (LIMIT_S, OVER, ROOT, Bare, Demo, Writer,
                          command, environment)
 
@@ -55,7 +56,7 @@ class Drive(unittest.TestCase):
 
     def test_a_leaders_death_and_a_partition(self):
         demo = self.demo("--nodes", "5")
-        demo.until("waited for 180 s long")
+        demo.until("is now 180 s")
         demo.type("wait", "set a 1", "kill leader", "set b 'two words'",
                   "get a", "get b", "restart all", "append b !", "get b")
         demo.until(r"^node \d leads in term")
@@ -69,16 +70,16 @@ class Drive(unittest.TestCase):
         demo.until(r"^\(integer\) 10 ")
         demo.until(r'^"two words!" ')
         demo.type("partition 1 2 | 3 4 5", "incr n", "status")
-        demo.until("has parted: 1 2 | 3 4 5")
+        demo.until("is partitioned: 1 2 | 3 4 5")
         self.assertIn(int(demo.until(r"^\(integer\) 1 +\(node (\d)\)")[1]),
                       (3, 4, 5))
         demo.until("^ +1 .*cut from 3 4 5")
         demo.type("@1 get n", "heal", "slow 2 20", "cut 1 > 3", "status")
         demo.until(r"\(error\)|does not answer")
-        demo.until("every link is perfect again")
+        demo.until("all network faults are removed")
         demo.until("^ +1 .*cannot reach 3, 20 ms to 2")
         demo.until("^ +2 .*20 ms to all")
-        demo.until("^ +3 .*does not hear 1")
+        demo.until("^ +3 .*unreachable from 1")
         demo.type("heal", "pause leader", "incr n", "resume all", "get n",
                   "quit")
         demo.until(r"^\(integer\) 2 ")
@@ -86,9 +87,23 @@ class Drive(unittest.TestCase):
         self.assertEqual(demo.end(), 0)
         self.nothing_runs()
 
+    def test_it_listens_at_the_bind_address_and_announces_loopback(self):
+        with ports.claim(0) as block:
+            first = block.ports[1]
+            demo = self.demo("--nodes", "3", "--port", str(first),
+                             CONCLAVE_DEMO_BIND="127.0.0.9")
+            demo.until(f"http://127.0.0.1:{first - 1}/")
+            socket.create_connection(("127.0.0.9", first - 1)).close()
+            demo.type("set a 1", "@1 get a", "@2 get a")
+            demo.until("^OK ")
+            demo.until(r"MOVED \d+ 127\.0\.0\.1:")
+            self.assertTrue(ports.is_free(first))  # on 127.0.0.1
+            demo.type("quit")
+            self.assertEqual(demo.end(), 0)
+
     def test_the_reference_stands_in_for_what_is_not_begun(self):
         demo = self.demo("--nodes", "3", "--submission", ROOT / "labs")
-        demo.until("the reference stands in for 1-rpc, 2-election, ")
+        demo.until("the reference solution for 1-rpc, 2-election, ")
         demo.type("wait", "set a 1", "get a", "quit")
         demo.until(r'^"1" ')
         self.assertEqual(demo.end(), 0)
@@ -106,10 +121,10 @@ class Drive(unittest.TestCase):
         killed = demo.until(r"^node (\d) is killed")[1]
         writer.goes_on()
         demo.type(f"restart {killed}", "wait", "partition leader")
-        demo.until("has parted")
+        demo.until("is partitioned")
         writer.goes_on()
         demo.type("heal", "pause leader")
-        demo.until("stands still")
+        demo.until("is paused")
         writer.goes_on()
         demo.type("resume all", "wait", "restart all")
         demo.until("runs again")
@@ -126,24 +141,24 @@ class Drive(unittest.TestCase):
     def test_a_load_reads_back_what_it_wrote(self):
         demo = self.demo("--nodes", "3")
         demo.type("wait", "load 8", "status")
-        demo.until("8 clients write")
-        while demo.until("^(the load starts|load: 8 clients)")[1] != \
+        demo.until("8 clients are writing")
+        while demo.until("^(starting the load|load: 8 clients)")[1] != \
                 "load: 8 clients":
             demo.type("sleep 1", "status")
         demo.type("kill leader", "set a 1", "sleep 1", "status", "load 0",
                   "dbsize")
         demo.until("^load: 8 clients")
         self.assertGreater(
-            int(demo.until(r"^([\d,]+) writes to 8 keys were acknowledged; all "
-                           "of them are there")[1].replace(",", "")), 7)
+            int(demo.until(r"^([\d,]+) writes to 8 keys were acknowledged; none "
+                           "was lost")[1].replace(",", "")), 7)
         demo.until(r"^\(integer\) 9 ")
 
     def test_a_load_that_ends_as_it_begins(self):
         demo = self.demo("--nodes", "1")
         demo.type("load 4", "load 0", "load 4", "load 3", "load 0", "quit")
         for _ in range(3):
-            demo.until("the load ends, and reads back")
-            self.assertIn("all of them are there",
+            demo.until("stopping the load and reading back")
+            self.assertIn("none was lost",
                           demo.until("load|writes").string)
         self.assertEqual(demo.end(), 0)
 
@@ -151,7 +166,7 @@ class Drive(unittest.TestCase):
         demo = self.demo("--nodes", "3")
         demo.type("wait", "set a 1", "slow leader 200", "set a 2", "get a",
                   "quit")
-        demo.until("takes 200 ms longer")
+        demo.until("take 200 ms longer")
         self.assertTrue(demo.until("^OK|no answer").string.startswith("OK"))
         demo.until('^"2" ')
         self.assertEqual(demo.end(), 0)
@@ -159,7 +174,7 @@ class Drive(unittest.TestCase):
     def test_a_leader_that_is_cut_off_steps_down(self):
         demo = self.demo("--nodes", "3")
         demo.type("wait", "set a 1", "partition leader")
-        old = demo.until(r"has parted: (\d) \|")[1]
+        old = demo.until(r"is partitioned: (\d) \|")[1]
         demo.type("wait", "set a 2")
         self.assertNotEqual(demo.until(r"^node (\d) leads in term")[1], old)
         limit_s = time.monotonic() + LIMIT_S
@@ -197,12 +212,12 @@ class Drive(unittest.TestCase):
         demo.until('^"kept" ')
         demo.until("^OK ")
         second = self.demo()
-        second.until("a demo is running on .* already")
+        second.until("another demo is using")
         self.assertEqual(second.process.wait(LIMIT_S), 2)
         demo.process.stdin.close()     # the end of what is typed
         demo.end()
         other = self.demo("--keep", "--nodes", "5")
-        other.until("is of 3 nodes")
+        other.until("holds data of 3 nodes")
         demo = self.demo("--nodes", "1")
         demo.type("get a")
         demo.until(r"^\(nil\) ")
@@ -211,7 +226,7 @@ class Drive(unittest.TestCase):
         self.data.mkdir()
         (self.data / "thesis.txt").write_text("precious")
         demo = self.demo()
-        demo.until("holds files that are no demo's")
+        demo.until("files that are not from a demo")
         self.assertEqual(demo.process.wait(LIMIT_S), 2)
         self.assertEqual((self.data / "thesis.txt").read_text(), "precious")
 
@@ -222,25 +237,25 @@ class Drive(unittest.TestCase):
         demo = self.demo("--nodes", "3", "--port", str(port))
         demo.until(f"Port {port} is taken")
         for line, sentence in (
-                ("fly", "'fly' is no command"), ("kill", "`kill 2` kills"),
-                ("kill 9", "'9' is no node: there are 1 2 3"),
-                ("kill " + "1" * 5000, "is no node"),
+                ("fly", "unknown command 'fly'"), ("kill", "`kill 2` kills"),
+                ("kill 9", "'9' is not a node; the nodes are 1 2 3"),
+                ("kill " + "1" * 5000, "is not a node"),
                 ("partition", "`partition 1 2 | 3 4 5`"),
                 ("partition 1 | 1 2", "node 1 cannot be on two sides"),
                 ("cut 1 1", "`cut 1 > 3` drops"), ("cut > 1 2", "`cut 1 > 3`"),
-                ("slow 2", "`slow 2 200`"), ("slow 2 99999999", "10000 ms at"),
-                ("slow 2 225", "as good as cut off"),
+                ("slow 2", "`slow 2 200`"), ("slow 2 99999999", "at most 10000 ms"),
+                ("slow 2 225", "effectively cut off"),
                 ("slow 2 224", "224 ms longer$"), ("slow 2 0", "fast again"),
                 ("resume 1", "node 1 is not paused"), ("load", "`load 64`"),
-                ("load 9999", "at most 512"), ("load 0", "there is no load"),
-                ("set a 'b", "a quote has no end"), ("sleep x", "`sleep 2`"),
-                ("patience", "`patience 60`"), ("patience 0", "no answer at"),
-                ("kill \u00b2", "is no node"),
+                ("load 9999", "at most 512"), ("load 0", "no load is running"),
+                ("set a 'b", "unclosed quote"), ("sleep x", "`sleep 2`"),
+                ("patience", "`patience 60`"), ("patience 0", "more than 0"),
+                ("kill \u00b2", "is not a node"),
                 ("slow 2 \u00b2", "`slow 2 200`"),
-                ("load \u00b2", "`load 64`"), ("kill\t9", "'9' is no node"),
+                ("load \u00b2", "`load 64`"), ("kill\t9", "'9' is not a node"),
                 ("set a", r"\(error\) ERR wrong number"), ("log", "`log 2`"),
-                ("@2", "`@2 get KEY`"), ("@x get a", "'x' is no node"),
-                ("heal 2", "`heal` stands alone"), ("\x00\xff", "no command")):
+                ("@2", "`@2 get KEY`"), ("@x get a", "'x' is not a node"),
+                ("heal 2", "`heal` takes no arguments"), ("\x00\xff", "unknown command")):
             with self.subTest(line=line):
                 demo.type(line)
                 demo.until(sentence)
@@ -250,7 +265,7 @@ class Drive(unittest.TestCase):
         self.assertNotIn("Traceback", "\n".join(demo.said))
 
     def test_ctrl_c_ends_it_clean(self):
-        for busy, shown in (("load 2", "2 clients write"),
+        for busy, shown in (("load 2", "2 clients are writing"),
                             ("sleep 1000", "`help` lists")):
             with self.subTest(busy=busy):
                 demo = self.demo("--nodes", "3")
@@ -271,7 +286,7 @@ class Drive(unittest.TestCase):
     def test_no_node_outlives_a_demo_that_is_killed(self):
         demo = self.demo("--nodes", "3")
         demo.type("load 2")
-        demo.until("2 clients write")
+        demo.until("2 clients are writing")
         self.assertGreater(len(self.running()), 4)
         demo.process.kill()
         demo.process.wait()
@@ -293,9 +308,9 @@ class Drive(unittest.TestCase):
         self.addCleanup(child.kill)
         text = ""
         # Nothing is deleted without a question.
-        asked = [("[go/delete] ", b"delete\r")] * \
+        asked = [("[keep/delete] ", b"delete\r")] * \
             (self.data / "demo.json").exists()
-        for wanted, typed in (*asked, ("lists what", b"set a 1\r"),
+        for wanted, typed in (*asked, ("lists the", b"set a 1\r"),
                               ("(node ", b""), ("(node ", end), (OVER, b"")):
             limit_s = time.monotonic() + LIMIT_S
             while wanted not in re.sub(r"\s+", " ", text):

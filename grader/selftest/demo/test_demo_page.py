@@ -141,13 +141,14 @@ class Page(unittest.TestCase):
         self.browser.until("document.querySelector('#heads [data-node="
                            f"\"{first}\"]').className === 'role-down'")
 
+        self.browser.click('[data-key="r"]')  # with no node selected
+        self.assertEqual(self.demo.until("^> (.*)")[1], "restart down")
+        self.assertEqual(self.demo.until("^node .*")[0],
+                         f"node {first} runs again")
         self.browser.click(f'#ring [data-node="{first}"]')
-        self.browser.click('[data-key="r"]')
-        self.assertEqual(self.demo.until("^> (.*)")[1], f"restart {first}")
-        self.demo.until(f"^node {first} runs again")
         self.browser.click('[data-key="x"]')
         self.assertEqual(self.demo.until("^> (.*)")[1], f"partition {first}")
-        self.demo.until("^the network has parted")
+        self.demo.until("^the network is partitioned")
         self.browser.until("DATA.bands.length === 1 && "
                            "FRAMES.some((one) => one.lost === 'cut')")
 

@@ -84,7 +84,7 @@ class Authors(unittest.TestCase):
             self.assertEqual(chosen(None, ""), [ada, bob])
             self.assertEqual(chosen(ada, bob), [ada, bob])
             for named in (ada, ""), (bob, ada), (None, cyd):
-                with self.assertRaisesRegex(BadFolder, "leave SUBMISSION"):
+                with self.assertRaisesRegex(BadFolder, "omit SUBMISSION"):
                     chosen(*named)
             folder.authors = [ada]  # of one author: another may go on with it
             self.assertEqual(chosen(bob, ""), [bob])
@@ -159,7 +159,7 @@ class Labs(unittest.TestCase):
     def test_where_no_lab_has_a_demo_it_is_said(self):
         """As in a package with labs 1 and 2."""
         with tempfile.TemporaryDirectory() as folder, \
-                self.assertRaisesRegex(GraderError, "comes with a later one"):
+                self.assertRaisesRegex(GraderError, "first one that does"):
             find(pathlib.Path(folder), "kv")
 
 

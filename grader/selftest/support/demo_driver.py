@@ -76,7 +76,7 @@ class Demo:
         self.until("^node ")
         found = []
         while True:
-            row = self.until(r"^ +\d  ([\d.]+):(\d+) |is no command")
+            row = self.until(r"^ +\d  ([\d.]+):(\d+) |unknown command")
             if row[1] is None:
                 return found
             found.append((row[1], int(row[2])))

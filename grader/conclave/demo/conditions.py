@@ -1,0 +1,134 @@
+"""Conditions on the cluster's real state, for the steps of a story (lab.py).
+
+A step's sentence is shown only once its conditions hold. Nodes are named as in
+the step's line: "leader", "a", "new", or by an id such as "4". Several nodes
+are separated by spaces.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import Any, Callable, Dict, List, Mapping, Set, Tuple
+
+
+@dataclass(frozen=True)
+class Entry:
+    """One entry near the end of a node's log."""
+
+    index: int
+    term: int
+    text: str                  # "colour = blue"; "" for a no-op
+    is_committed: bool         # as far as this node knows
+
+
+@dataclass
+class NodeState:
+    """What a node reported last."""
+
+    role: str                  # or "down", "paused", "silent"
+    term: int = 0
+    serves: bool = False       # it answers the lab's probe
+    columns: Mapping[str, Any] = field(default_factory=dict)
+    log: List[Entry] = field(default_factory=list)  # its last known entries
+
+
+@dataclass
+class State:
+    """The cluster, and what the current step has printed."""
+
+    nodes: Dict[int, NodeState]
+    load: Mapping[str, Any] = field(default_factory=dict)  # load.py's facts
+    cut: Set[Tuple[int, int]] = field(default_factory=set)  # (from, to)
+    output: str = ""
+    names: Mapping[str, int] = field(default_factory=dict)
+
+    def ids(self, names: str) -> List[int]:
+        """The nodes that are named; all of them for "all"."""
+        if names == "all":
+            return list(self.nodes)
+        return [int(name) if name.isdigit() else self.names[name]
+                for name in names.split()]
+
+    def of(self, names: str) -> List[NodeState]:
+        return [self.nodes[node] for node in self.ids(names)]
+
+
+Condition = Callable[[State], bool]
+
+
+def printed(pattern: str, times: int = 1) -> Condition:
+    """So many lines that the step printed start with a regular expression."""
+    return lambda state: len(re.findall(
+        f"^(?:{pattern})", state.output, re.MULTILINE)) >= times
+
+
+def role(names: str, *roles: str) -> Condition:
+    """Each of the nodes has one of the roles."""
+    return lambda state: all(one.role in roles for one in state.of(names))
+
+
+def serves(names: str) -> Condition:
+    return lambda state: all(one.serves for one in state.of(names))
+
+
+def nobody_serves(state: State) -> bool:
+    return not any(one.serves for one in state.nodes.values())
+
+
+def among(name: str, names: str) -> Condition:
+    return lambda state: state.ids(name)[0] in state.ids(names)
+
+
+def later_term(name: str, than: str) -> Condition:
+    """A node's term is higher than that of a name such as "first_term"."""
+    return lambda state: state.of(name)[0].term > state.names[than]
+
+
+def same_term(names: str) -> Condition:
+    return lambda state: len({one.term for one in state.of(names)}) == 1
+
+
+def parted(names: str) -> Condition:
+    """No message passes between these nodes and the others."""
+    def holds(state: State) -> bool:
+        side = state.ids(names)
+        return all({(one, other), (other, one)} <= state.cut for one in side
+                   for other in state.nodes if other not in side)
+    return holds
+
+
+def logs_match(names: str) -> Condition:
+    """The nodes' logs end with the same committed entry."""
+    def holds(state: State) -> bool:
+        ends = {one.log[-1] if one.log else None for one in state.of(names)}
+        end = ends.pop()
+        return not ends and end is not None and end.is_committed
+    return holds
+
+
+def uncommitted(text: str, names: str) -> Condition:
+    """Exactly these nodes hold an uncommitted entry with the text."""
+    return lambda state: set(state.ids(names)) == {
+        node for node, one in state.nodes.items()
+        if any(entry.text == text and not entry.is_committed
+               for entry in one.log)}
+
+
+def committed(text: str, names: str) -> Condition:
+    """Each of the nodes holds a committed entry with the text."""
+    return lambda state: all(
+        any(entry.text == text and entry.is_committed for entry in one.log)
+        for one in state.of(names))
+
+
+def group_has_shards(group: int, count: int) -> Condition:
+    return lambda state: any(
+        one.serves and one.columns.get("group") == group
+        and one.columns.get("shards") == count for one in state.nodes.values())
+
+
+def write_latency(least_ms: float, most_ms: float) -> Condition:
+    """The load's writes succeed, with a median latency in this range."""
+    return lambda state: bool(state.load.get("ops")) and \
+        least_ms <= state.load["p50_ms"] < most_ms

@@ -1,0 +1,93 @@
+"""Every story of every lab reaches, on real nodes, the state that each of its
+steps describes. A story that does not get there says so."""
+
+import concurrent.futures
+import pathlib
+import tempfile
+import time
+import unittest
+
+from browser import Browser
+from conclave.demo.lab import Step, find
+from demo_driver import Demo
+from paths import ROOT
+
+SLOW = "grader/conclave/demo/", "labs/5-kv/demo.py", "handout/node/"
+LABS = [path.parent.name.partition("-")[2]
+        for path in sorted(ROOT.glob("labs/*/demo.py"))]
+# Longer than a leader takes to step down, as a reader's pause is.
+PAUSE_S = 7.0
+FAULTS = "partition", "pause", "prepare"
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/")
+class Stories(unittest.TestCase):
+    def start(self, *words):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        demo = Demo(pathlib.Path(folder.name) / "demo", *words)
+        self.addCleanup(demo.kill)
+        demo.until("`help` lists")
+        return demo
+
+    def play(self, demo, stories):
+        """Plays them in turn, each on what the one before has left."""
+        for number, story in enumerate(stories, 1):
+            demo.type(f"story {number}")
+            for at, step in enumerate(story.steps, 1):
+                text = demo.until(rf"^\[{at}/{len(story.steps)}\] (.*)")[1]
+                self.assertNotIn("The scenario stops", text,
+                                 "\n".join(demo.said[-40:]))
+                if any(word in step.line for word in FAULTS):
+                    time.sleep(PAUSE_S)
+                demo.type("story next")
+            demo.until("^The scenario has ended")
+        demo.type("quit")
+        self.assertEqual(demo.end(), 0)
+
+    def test_every_step_has_a_condition(self):
+        self.assertGreaterEqual(len(LABS), 6)
+        for lab in LABS:
+            for story in find(ROOT / "labs", lab).stories:
+                for step in story.steps:
+                    self.assertTrue(Step(*step).conditions, step)
+
+    def test_every_story_is_true(self):
+        with concurrent.futures.ThreadPoolExecutor(len(LABS)) as pool:
+            plays = {lab: pool.submit(self.play, self.start("--lab", lab),
+                                      find(ROOT / "labs", lab).stories)
+                     for lab in LABS}
+            for lab, play in plays.items():
+                with self.subTest(lab=lab):
+                    play.result()
+
+    def test_a_story_that_does_not_happen_stops(self):
+        """With pre_vote 0 the cut-off leader does not step down."""
+        demo = self.start("--nodes", "3", "--with", "pre_vote=0")
+        demo.type("story 1")
+        demo.until(r"^\[1/6\] Node")
+        demo.type("story next")
+        demo.until(r"^\[2/6\] Node")
+        demo.type("wait", "patience 2", "story next")
+        demo.until(r"^\[3/6\] The scenario stops, because")
+
+
+class Layout(unittest.TestCase):
+    def test_the_banner_hides_no_node_on_a_laptop(self):
+        folder = tempfile.TemporaryDirectory(prefix="cv-demo-")
+        self.addCleanup(folder.cleanup)
+        browser = Browser(1440, 757)
+        self.addCleanup(browser.close)
+        demo = Demo(pathlib.Path(folder.name) / "demo")
+        self.addCleanup(demo.kill)
+        browser.open(demo.until(r"(http://127\.0\.0\.1:\S+)")[1])
+        browser.size(1440, 757)
+        demo.type("story 1")
+        browser.until("DATA.story && DATA.story.step > 0 && DATA.cluster")
+        browser.until("""(() => {
+            const box = (one) => one.getBoundingClientRect();
+            const lanes = box(document.getElementById("lanes"));
+            const heads = [...document.querySelectorAll("#heads button")];
+            return heads.length === 5 && lanes.bottom <= innerHeight
+                && heads.every((one) => box(one).bottom <= lanes.bottom);
+        })()""")
