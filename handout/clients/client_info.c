@@ -233,7 +233,8 @@ void client_info(const char *name, void (*put)(struct buf *out))
     while (sections[at].name)
         at++;
     if (at + 1 == MAX_SECTIONS)
-        node_fatal("INFO has no room for '%s': raise MAX_SECTIONS", name);
+        node_fatal("too many INFO sections to add '%s'; raise MAX_SECTIONS",
+                   name);
     sections[at] = (struct section){name, put};
 }
 

@@ -123,7 +123,8 @@ struct client *client_too_large(void)
                 largest = client;
         }
     if (largest)
-        LOG("client", "closes a client that holds %zu bytes: all hold %zu",
+        LOG("client",
+            "closing the client that uses the most memory: %zu of %zu bytes",
             largest->held_bytes, held_bytes);
     return largest;
 }
@@ -142,8 +143,13 @@ void client_was_moved(struct client *client)
     client->last_moved_us = now_us;
     if (client->moved_count < MOST_MOVED)
         client->moved_count++;
-    if (client->is_of_deposed ||
-        ((is_deployed || client->moved_count == MOST_MOVED) &&
-         now_us - client->first_moved_us > MOVED_US))
+    if ((is_deployed || client->moved_count == MOST_MOVED) &&
+        now_us - client->first_moved_us > MOVED_US)
+        client->is_ending = true;
+}
+
+void client_was_refused(struct client *client)
+{
+    if (client->is_of_deposed)
         client->is_ending = true;
 }

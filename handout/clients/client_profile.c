@@ -201,7 +201,7 @@ static void grant_usual(struct client_request *request)
     if (word_is(request->argv[2], usual) && request->argc == 3)
         resp_simple(request->reply, "OK");
     else
-        resp_error(request->reply, "ERR only %s is known here", usual);
+        resp_error(request->reply, "ERR only %s is supported", usual);
 }
 
 static const struct client_part client_parts[] = {

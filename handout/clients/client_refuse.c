@@ -14,14 +14,13 @@ static const struct {
     const char *hint;
 } hints[] = {
     {" eval evalsha eval_ro evalsha_ro fcall fcall_ro function script ",
-     "there are no scripts here: WATCH, MULTI and EXEC do several things as "
-     "one"},
+     "scripts are not supported; use WATCH, MULTI and EXEC for atomic updates"},
     {" lpush rpush lpop rpop blpop brpop lrange llen hset hget hgetall hincrby "
      "sadd srem smembers sismember zadd zrange zrem zscore xadd xread ",
-     "keys hold strings alone here: put a list or a table into one, and change "
-     "it by WATCH, MULTI and EXEC"},
+     "only string values are supported; encode a list or hash as a string, and "
+     "update it with WATCH, MULTI and EXEC"},
     {" subscribe psubscribe ssubscribe publish spublish monitor ",
-     "nobody is told of changes here: read again from time to time"},
+     "subscriptions are not supported; poll the key instead"},
 };
 
 static const char *hint_for(struct bytes name)

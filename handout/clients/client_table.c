@@ -57,8 +57,8 @@ void client_add(const struct client_command *command)
                    "them another name",
                    command->name);
     if (table->count == MAX_COMMANDS)
-        node_fatal("there are %d client commands already, '%s' is one too "
-                   "many; raise MAX_COMMANDS",
+        node_fatal("%d client commands are already registered, so '%s' cannot "
+                   "be added; raise MAX_COMMANDS",
                    MAX_COMMANDS, command->name);
     table->commands[table->count++] = *command;
     *slot = (uint16_t)table->count;

@@ -82,7 +82,8 @@ static enum step read_word(struct bytes *in, struct bytes *word,
     if (step != STEP_DONE)
         return step;
     if (len > RESP_MAX_BULK_BYTES)
-        *error = "Protocol error: invalid bulk length: a word has 1 MB at most";
+        *error = "Protocol error: invalid bulk length: an argument is limited "
+                 "to 1 MB";
     if (len < 0 || len > RESP_MAX_BULK_BYTES)
         return STEP_BAD;
     if (in->len < (size_t)len + 2)
@@ -90,7 +91,7 @@ static enum step read_word(struct bytes *in, struct bytes *word,
     *word = bytes_of(in->data, (size_t)len);
     skip(in, (size_t)len);
     if (in->data[0] != '\r' || in->data[1] != '\n') {
-        *error = "Protocol error: expected a line end after a word";
+        *error = "Protocol error: expected a line end after an argument";
         return STEP_BAD;
     }
     skip(in, 2);
@@ -106,8 +107,8 @@ static enum step read_array(struct bytes *in, struct resp_request *request,
     if (step != STEP_DONE)
         return step;
     if (count > RESP_MAX_ARGS) {
-        *error = "Protocol error: invalid multibulk length: a request has 1024 "
-                 "words at most";
+        *error = "Protocol error: invalid multibulk length: a request is "
+                 "limited to 1024 arguments";
         return STEP_BAD;
     }
     for (int64_t i = 0; i < count; i++) {
@@ -132,7 +133,7 @@ long resp_parse(struct bytes in, struct resp_request *request,
 
     enum step step = read_array(&left, request, error);
     if (step == STEP_SHORT && in.len >= RESP_MAX_REQUEST_BYTES) {
-        *error = "Protocol error: too big request: it has 4 MB at most";
+        *error = "Protocol error: too big request: the limit is 4 MB";
         step = STEP_BAD;
     }
     if (step == STEP_BAD)

@@ -107,7 +107,7 @@ long resp_parse_line(struct bytes in, struct resp_request *request,
         if (at == end)
             break;
         if (request->argc == RESP_MAX_ARGS) {
-            *error = "Protocol error: too many words in an inline request";
+            *error = "Protocol error: too many arguments in an inline request";
             return BAD_BYTES;
         }
         if (!read_word(&at, end, has_quotes, &to,
@@ -117,8 +117,7 @@ long resp_parse_line(struct bytes in, struct resp_request *request,
         }
     }
     if (request->argc > 0 && resp_is_http(request->argv[0])) {
-        *error = "Protocol error: this port speaks the protocol of Redis, not "
-                 "HTTP";
+        *error = "Protocol error: this port uses the Redis protocol, not HTTP";
         return BAD_BYTES;
     }
     if (has_quotes)

@@ -35,8 +35,8 @@ void boot_answer_refusal(struct buf *out, enum proposed proposed)
                    MAX_COMMAND_BYTES);
         break;
     case PROPOSED_CANCELLED:
-        resp_error(out, "LOST nothing is committed for long now; this may yet "
-                        "take effect, or never");
+        resp_error(out, "LOST nothing has been committed for a long time; this "
+                        "may yet take effect, or never");
         break;
     default:
         resp_error(out, "LOST the leadership ended first; this may yet take "

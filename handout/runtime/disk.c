@@ -72,7 +72,7 @@ void disk_on_done(uint64_t token, int outcome, const void *data, size_t len,
         event_set(&wait->done, outcome);
         return;
     }
-    node_fatal("the host ended disk operation %llu, which is not under way",
+    node_fatal("the host completed disk operation %llu, which is not in flight",
                (unsigned long long)token);
 }
 

@@ -27,8 +27,8 @@ bool await_disk_is_low(void)
     is_low = room < (was_low ? least + least / 4 : least);
     if (is_low != was_low)
         LOG("disk",
-            is_low ? "nearly full, with room for %llu MB"
-                   : "there is room again, for %llu MB",
+            is_low ? "nearly full: %llu MB free"
+                   : "no longer nearly full: %llu MB free",
             (unsigned long long)room >> 20);
     return is_low;
 }
@@ -43,5 +43,5 @@ static void look(void *arg)
 void disk_room_start(void)
 {
     if (node_config()->min_room_mb > 0)
-        co_spawn("room on the disk", look, NULL);
+        co_spawn("free disk space", look, NULL);
 }

@@ -22,7 +22,8 @@ int await_snapshot_take(void)
 
 int await_snapshot_send(int peer, uint64_t term, uint64_t *match_index)
 {
-    node_fatal("the replication stage wants to send node %d a snapshot, but "
-               "the log is whole (its base is 0): next index fell to 0",
+    node_fatal("the replication code tried to send node %d a snapshot, but the "
+               "log has never been compacted (its base is 0); check why "
+               "nextIndex fell to 0",
                peer);
 }

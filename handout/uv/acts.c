@@ -95,7 +95,7 @@ int acts_open(struct acts *acts, int folder_fd, uint64_t incarnation,
         if (acts_flush(acts) == 0)
             return 0;
     }
-    snprintf(error, error_bytes, "the file %s in the data folder: %s",
+    snprintf(error, error_bytes, "the file %s in the data directory: %s",
              FILE_NAME, strerror(errno));
     return -1;
 }

@@ -159,8 +159,8 @@ static void turn_away(struct conn *conn)
     uint64_t now_ms = uv_now(host->loop);
     if (now_ms >= host->clients.tell_at_ms)
         trace_say("host",
-                  "turned a client away: there are %zu, and %ld file "
-                  "descriptors left",
+                  "refused a client: %zu are connected, and %ld file "
+                  "descriptors are left",
                   host->clients.count - 1, free_files(host));
     host->clients.tell_at_ms = now_ms + TELL_AGAIN_MS;
     uv_try_write((uv_stream_t *)&conn->tcp, &out, 1);
@@ -176,7 +176,8 @@ void clients_make_way(struct host *host)
         at = at->prev;
         if (conn->events != &client_events && conn->events != &text_events)
             continue;
-        trace_say("host", "closed a client: the disk needs its descriptor");
+        trace_say("host",
+                  "closed a client to free a file descriptor for the disk");
         conn_drop(conn);
         on_down(conn); /* the node hears of it, and may close others */
         at = host->conns.all.prev;

@@ -285,8 +285,8 @@ static bool has_good_names(const struct disk_op *op)
               (op->kind != DISK_RENAME || disk_is_name(op->to));
     if (!is_good)
         trace_say("disk",
-                  "\"%s\" cannot be a file's name: take 1 to %d bytes "
-                  "without '/' that do not begin with '.'",
+                  "\"%s\" is not a valid file name: use 1 to %d bytes, without "
+                  "'/' or a leading '.'",
                   !disk_is_name(op->path) && op->path ? op->path : op->to,
                   MAX_DISK_PATH_BYTES - 1);
     return is_good;

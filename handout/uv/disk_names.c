@@ -239,7 +239,7 @@ int disk_load_names(struct host_disk *disk, char *error, size_t error_bytes)
     int fd = openat(disk->folder_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = fd < 0 ? NULL : fdopendir(fd);
     if (!folder) {
-        snprintf(error, error_bytes, "the data folder cannot be read: %s",
+        snprintf(error, error_bytes, "cannot read the data directory: %s",
                  strerror(errno));
         return -1;
     }

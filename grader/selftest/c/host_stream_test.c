@@ -183,7 +183,7 @@ static void backoff(void)
                      (now.tv_nsec - start.tv_nsec) / 1000000;
     /* At least half of 10 + 20 + 40 + 80 + 160, but for rounding. */
     check_number("whether there were pauses", 1, passed_ms >= 145);
-    check_errors("cannot be reached: the stream broke at once");
+    check_errors("cannot be reached: the connection was closed immediately");
     end();
 }
 

@@ -116,25 +116,26 @@ static void garbage_is_refused(void)
     CHECK_TEXT(words("*x\r\n"), bad_count);
     CHECK_TEXT(
         words("*1025\r\n"),
-        "Protocol error: invalid multibulk length: a request has 1024 words "
-        "at most");
+        "Protocol error: invalid multibulk length: a request is limited to "
+        "1024 arguments");
     CHECK_TEXT(words("*99999999999999999999\r\n"), bad_count);
     CHECK_TEXT(words("*1\n"), bad_count);
     CHECK_TEXT(words("*11111111111111111111111111111111"), bad_count);
     CHECK_TEXT(words("*1\r\n+"), "Protocol error: expected '$', got '+'");
     CHECK_TEXT(words("*1\r\n:5\r\n"), "Protocol error: expected '$', got ':'");
     CHECK_TEXT(words("*1\r\n$-1\r\n"), bad_len);
-    CHECK_TEXT(words("*1\r\n$1048577\r\n"),
-               "Protocol error: invalid bulk length: a word has 1 MB at most");
+    CHECK_TEXT(
+        words("*1\r\n$1048577\r\n"),
+        "Protocol error: invalid bulk length: an argument is limited to 1 MB");
     CHECK_TEXT(words("*1\r\n$\r\n"), bad_len);
     CHECK_TEXT(words("*1\r\n$3\r\nabcde"),
-               "Protocol error: expected a line end after a word");
+               "Protocol error: expected a line end after an argument");
 }
 
 static void browsers_are_sent_away(void)
 {
     static const char *const sentence =
-        "Protocol error: this port speaks the protocol of Redis, not HTTP";
+        "Protocol error: this port uses the Redis protocol, not HTTP";
 
     CHECK_TEXT(words("POST / HTTP/1.1\r\n"), sentence);
     CHECK_TEXT(words("host: 127.0.0.1:7001\r\n"), sentence);
@@ -174,7 +175,7 @@ static void limits_hold(void)
         put_bytes(&in, bytes_text("\r\n"));
     }
     CHECK_INT(parse(buf_span(&in), shown, sizeof shown, &error), BAD_BYTES);
-    CHECK_TEXT(error, "Protocol error: too big request: it has 4 MB at most");
+    CHECK_TEXT(error, "Protocol error: too big request: the limit is 4 MB");
     buf_free(&in);
 }
 

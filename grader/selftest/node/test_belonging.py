@@ -78,7 +78,8 @@ class Belonging(RealCluster):
             for one in both:
                 said = one.communicate(timeout=LIMIT_S)[1]
                 self.assertIn("node 3 refuses this node: it was first started "
-                              "with the voters 1 2 3, and this node with 3 4 5",
+                              "with the voters 1 2 3, and this node with "
+                              "3 4 5",
                               said)
             self.set(2)
 

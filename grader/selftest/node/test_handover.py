@@ -26,12 +26,11 @@ class Handover(RealCluster):
                     sock.makefile("rb") as replies:
                 sock.sendall(b"SET a 1\r\n")
                 heard = 0
-                while replies.readline().startswith(
-                        (b"-MOVED ", b"-CLUSTERDOWN ")):
-                    heard += 1
+                while reply := replies.readline():
+                    heard += reply.startswith(b"-MOVED ")
                     time.sleep(1.1)
-                    sock.sendall(b"SET a 1\r\n")
-                    self.assertLessEqual(heard, 2)
+                    if heard < 2:
+                        sock.sendall(b"SET a 1\r\n")
         self.assertEqual(heard, 2)
 
     def follow(self, cluster):

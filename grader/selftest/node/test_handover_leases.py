@@ -3,7 +3,7 @@ the promises that they make to the next leader."""
 
 import unittest
 
-from conclave import test
+from conclave import sit, test
 from sim_world import holds
 
 CONFIG = {"heartbeat_ms": 100, "election_min_ms": 600,
@@ -15,8 +15,9 @@ async def serving(c, nodes):
     """(the node that answers reads, its term)"""
     while True:
         for node in nodes:
-            if await c.cmd(node, "DBSIZE") == 0:
-                return node, (await c.status(node))["term"]
+            status = await c.status(node)
+            if status["role"] == "leader" and await c.cmd(node, "DBSIZE") == 0:
+                return node, status["term"]
         await c.sleep(5)
 
 
@@ -40,7 +41,7 @@ async def elected_at_once(c):
         await c.restart(old)
 
 
-@test("A leader is sent its log again", points=1, nodes=5, config=CONFIG)
+@test("A leader renews its term at once", points=1, nodes=5, config=CONFIG)
 async def renewed_at_once(c):
     """A follower loses its disk, so the leader starts a new term."""
     leader, _ = await serving(c, c.nodes)
@@ -56,8 +57,39 @@ async def renewed_at_once(c):
     c.check(role == "leader", "it leads again before any timeout", role)
 
 
+@test("Only its own leader releases a voter", points=1, peers=[2, 3],
+      config={**CONFIG, "election_min_ms": 60000, "election_max_ms": 120000})
+async def promises_are_kept(c):
+    """The test scripts nodes 2 and 3, which take turns as leader."""
+    two, three = await sit(c, 2, 3)
+
+    async def release(seat, term):
+        await seat.outcome_of(await seat.send(
+            METHOD_RELEASE, body=term.to_bytes(8, "little")))
+
+    async def expect(seat, term, is_granted, when):
+        reply = await seat.ask_vote(term, 99, term - 1)
+        c.check(reply["granted"] == is_granted,
+                f"granted={is_granted} {when}", str(reply))
+
+    await two.append(3, 0, 0)
+    await release(three, 3)
+    await expect(three, 4, False, "after a release by another node")
+    await release(two, 2)
+    await expect(three, 4, False, "after a release of an older term")
+    await release(two, 3)
+    await expect(three, 4, True, "after the leader's release")
+    await three.append(4, 0, 0)
+    await expect(two, 5, False, "once the next leader has spoken")
+    await release(two, 3)
+    await expect(two, 5, False, "after a duplicate of the old release")
+
+
 class HandoverUnderLeases(unittest.TestCase):
+    def test_promises_to_other_leaders_are_kept(self):
+        holds(self, "lease", promises_are_kept, [1], replaced=("promise",))
+
     def test_no_timeout_passes(self):
         for function in elected_at_once, renewed_at_once:
             holds(self, "lease", function, range(1, 6),
-                  replaced=("confirmed",))
+                  replaced=("confirmed", "silence", "promise"))

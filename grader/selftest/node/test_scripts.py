@@ -48,7 +48,7 @@ class Scripts(RealCluster):
     def test_other_scripts_are_refused(self):
         for script in ("return 1", RELEASE.replace("==", "~="), "",
                        "x" * 9999):
-            self.assertIn("no scripts here but",
+            self.assertIn("only the scripts of",
                           self.store("EVAL", script, 1, "a", "b"))
         for words in ((2, "a"), (-1, "a"), ("x", "a"), (0, "a"), (1, "a")):
             self.assertRegex(self.store("EVAL", EXTEND, *words), "^-ERR ")

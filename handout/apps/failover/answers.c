@@ -72,7 +72,7 @@ void answers_keep(uint64_t client, uint64_t sequence, struct bytes answer)
     struct record *former = find(client);
 
     if (!record)
-        node_fatal("out of memory: no room for one more client");
+        node_fatal("out of memory for a client's record");
     record->client = client;
     record->sequence = sequence;
     put_bytes(&record->answer, answer);

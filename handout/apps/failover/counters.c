@@ -130,7 +130,7 @@ void counters_execute(struct bytes command, struct buf *answer)
     int64_t amount = 0;
 
     if (wire_end(&in) != OK) {
-        resp_error(answer, "ERR these bytes are no command");
+        resp_error(answer, "ERR the bytes do not decode as a command");
     } else if (word_is(name, "GET")) {
         const struct counter *counter = find(key);
 

@@ -14,8 +14,8 @@
 static void boot(void *arg)
 {
     if (await_notes_open() != OK)
-        node_fatal("the monitor's note cannot be read: repair the disk and "
-                   "start the node again");
+        node_fatal("cannot read the monitor's saved view; repair the disk and "
+                   "restart the node");
     view_start();
     detector_start();
     failover_suspicions_start();

@@ -73,8 +73,9 @@ static void await_words(struct client_request *request, int first,
         resp_error(request->reply, "TOOLARGE a command has at most %u bytes",
                    MAX_COMMAND_BYTES);
     else if (outcome == RPC_FAILED)
-        resp_error(request->reply, "OLDSEQUENCE the session has done a later "
-                                   "request; this answer is forgotten");
+        resp_error(request->reply,
+                   "OLDSEQUENCE the session has executed a later request; this "
+                   "request's reply is no longer stored");
     else if (outcome != OK)
         resp_error(request->reply, "LOST the group did not answer; this may "
                                    "yet take effect, or never");
@@ -108,8 +109,8 @@ static void await_numbered(struct client_request *request)
 
     if (word_to_uint(request->argv[1], &client) != OK ||
         word_to_uint(request->argv[2], &sequence) != OK || sequence == 0) {
-        resp_error(request->reply, "ERR REQ takes a session's number, and that "
-                                   "of its request: 1, 2, 3, ...");
+        resp_error(request->reply, "ERR REQ takes a session number and a "
+                                   "sequence number (1, 2, 3, ...)");
         return;
     }
     for (size_t i = 0; i < COMMAND_COUNT; i++) {

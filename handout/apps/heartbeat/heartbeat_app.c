@@ -102,7 +102,7 @@ static int await_append(void *arg, const struct rpc_request *request,
 
     if (get_append_entries(request->body, &args) != OK ||
         args.leader != request->from) {
-        put_bytes(reply, bytes_text("AppendEntries: the body is not right"));
+        put_bytes(reply, bytes_text("AppendEntries: the body is invalid"));
         return RPC_FAILED;
     }
     election_saw_term(args.term); /* Figure 2, All Servers, rule 2 */
@@ -115,7 +115,7 @@ static int await_append(void *arg, const struct rpc_request *request,
     };
 
     if (await_store_sync() != OK) {
-        put_bytes(reply, bytes_text("AppendEntries: the store does not sync"));
+        put_bytes(reply, bytes_text("AppendEntries: syncing the store failed"));
         return RPC_FAILED;
     }
     put_append_reply(reply, &answer);
@@ -127,8 +127,8 @@ static void boot(void *arg)
 {
     int outcome = await_store_open();
     if (outcome != OK)
-        node_fatal("the memory store does not open: %s; remove the node's "
-                   "data folder, or repair its disk, and start it again",
+        node_fatal("cannot open the memory store: %s; remove the node's data "
+                   "directory or repair its disk, and restart it",
                    outcome_name(outcome));
     raft_init(store_term(), store_voted_for());
     raft_tell_stored();

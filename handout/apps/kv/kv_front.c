@@ -162,10 +162,9 @@ static int reply(const struct kv_ask asks[], int count, bool is_read,
                    !is_whole(&asks[i], in, &len)) {
             if (len <= MAX_CLIENT_ANSWER_BYTES)
                 return i;
-            resp_error(out,
-                       "TOOLARGE the answer would have %zu bytes, and may "
-                       "have %u",
-                       len, MAX_CLIENT_ANSWER_BYTES);
+            resp_error(
+                out, "TOOLARGE the reply would have %zu bytes; the limit is %u",
+                len, MAX_CLIENT_ANSWER_BYTES);
             return i + 1; /* what follows is read again */
         } else {
             kv_reply(&asks[i], &in, out);
@@ -208,8 +207,7 @@ static bool is_too_large(const struct kv_ask *ask, const struct kv_list *list,
         len = kv_answer_bytes(ask, list);
     if (len > most)
         resp_error(out,
-                   "TOOLARGE the answer would have %zu bytes, and may "
-                   "have %zu",
+                   "TOOLARGE the reply would have %zu bytes; the limit is %zu",
                    len, most);
     return len > most;
 }
@@ -258,7 +256,9 @@ static int run(struct client_request *requests[], int count)
     for (int tries = 0; answered == 0; tries++) {
         answered = await_some(asks, taken, &list, out);
         if (answered == 0 && tries == MAX_TRIES) {
-            resp_error(out, "BUSY too much is being read; try again later");
+            resp_error(
+                out,
+                "BUSY too many large reads are in progress; try again later");
             answered = 1;
         }
         if (answered == 0)

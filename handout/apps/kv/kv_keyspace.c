@@ -228,8 +228,7 @@ static void keys(struct client_request *request)
     await_walk(&walk);
     if (walk.keys.len > MAX_CLIENT_ANSWER_BYTES) {
         resp_error(request->reply,
-                   "TOOLARGE these are too many for one answer: "
-                   "take SCAN");
+                   "TOOLARGE too many keys for one reply; use SCAN");
     } else {
         resp_array(request->reply, (int)walk.found);
         put_bytes(request->reply, buf_span(&walk.keys));

@@ -41,15 +41,16 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
 
     if (proposed == PROPOSED_NOT_LEADER && node && leader != node_id()) {
         client_put_moved(out, node, has_key ? ask->argv[1] : bytes_text(""));
+        if (ask->request)
+            client_was_moved(ask->request->client);
     } else if (proposed == PROPOSED_BUSY && kv_lacks_room()) {
-        resp_error(out, "MISCONF too few nodes can store anything: are their "
-                        "disks full? Writes go on when there is room");
+        resp_error(out, "MISCONF too few nodes can store writes; check for "
+                        "full disks. Writes resume when there is free space");
     } else {
         boot_answer_refusal(out, proposed);
     }
-    if (ask->request && proposed == PROPOSED_NOT_LEADER &&
-        leader != node_id() && (node || node_config()->pre_vote))
-        client_was_moved(ask->request->client);
+    if (ask->request && proposed == PROPOSED_NOT_LEADER && leader != node_id())
+        client_was_refused(ask->request->client);
 }
 
 bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
@@ -69,7 +70,7 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
         resp_error(out, "ERR string exceeds maximum allowed size");
         return true;
     case KV_NO_SESSION:
-        resp_error(out, "NOSESSION there is no such session (any more); "
+        resp_error(out, "NOSESSION the session does not exist or was evicted; "
                         "nothing was done");
         return true;
     case KV_OLD_SEQUENCE:
@@ -77,8 +78,8 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
                         "the answer to this one is forgotten");
         return true;
     case KV_TOO_MUCH:
-        resp_error(out, "TOOLARGE the value has grown too large to be answered "
-                        "together with others; ask for it alone");
+        resp_error(out, "TOOLARGE the value has grown too large for a combined "
+                        "reply; read it separately");
         return true;
     default:
         return false;

@@ -109,8 +109,8 @@ static enum deed recall(struct bytes digest)
 static void refuse(struct client_request *request)
 {
     resp_error(request->reply,
-               "ERR there are no scripts here but those of well-known lock "
-               "libraries: WATCH, MULTI and EXEC do several things as one");
+               "ERR only the scripts of well-known lock libraries are "
+               "supported; use WATCH, MULTI and EXEC for atomic updates");
 }
 
 /* ---- What it does ------------------------------------------------------------ */
@@ -310,7 +310,7 @@ static void evaluate(struct client_request *request)
         bool has_time = call.deed != RELEASE && call.deed != LEFT;
         if (keys == 0 || call.arg_count < 1 + has_time ||
             (has_time && word_to_int(call.args[1], &call.ms) != OK))
-            resp_error(request->reply, "ERR this script wants a key, a token%s",
+            resp_error(request->reply, "ERR this script takes a key, a token%s",
                        has_time ? " and a time in milliseconds" : "");
         else if ((call.deed == ACQUIRE || call.deed == RENEW) && call.ms <= 0)
             resp_error(request->reply,

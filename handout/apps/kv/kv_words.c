@@ -205,7 +205,7 @@ static const char *read_cas(struct kv_ask *ask, struct kv_list *list)
     uint64_t version;
 
     if (word_to_uint(ask->argv[2], &version) != OK || version == KV_ANY_VERSION)
-        return "ERR a version is a whole number";
+        return "ERR the version must be a non-negative integer";
     add_value(ask, list, KV_CAS, ask->argv + 1, ask->argv[3])->version =
         version;
     return NULL;
@@ -325,7 +325,7 @@ const struct kv_word kv_words[] = {
 static const char *read_session(struct kv_ask *ask)
 {
     if (word_to_uint(ask->argv[1], &ask->session) != OK || ask->session == 0)
-        return "ERR a session is a number that SESSION gave";
+        return "ERR the session must be a number returned by SESSION";
     if (word_to_uint(ask->argv[2], &ask->sequence) != OK || ask->sequence == 0)
         return "ERR a session's requests are numbered 1, 2, 3, ...";
     ask->argc -= 3;

@@ -32,7 +32,8 @@ static bool open_limit(struct client_request *request, int place,
     if (request->argc > place &&
         (word_to_uint(request->argv[place], &ms) != OK || ms == 0 ||
          ms > UINT32_MAX)) {
-        resp_error(request->reply, "ERR a time is a number of milliseconds");
+        resp_error(request->reply,
+                   "ERR the time must be a number of milliseconds");
         return false;
     }
     cancel_open(limit);

@@ -91,8 +91,8 @@ void await_cells_open(void)
     int outcome = await_store_open();
 
     if (outcome != OK)
-        node_fatal("the disk does not give back the registers: %s; repair it, "
-                   "or remove the node's data folder",
+        node_fatal("cannot read the registers from disk: %s; repair the disk, "
+                   "or remove the node's data directory",
                    outcome_name(outcome));
     map_init(&cells, node_random());
     for (uint64_t i = 1; i <= store_last_index(); i++) {
@@ -100,7 +100,8 @@ void await_cells_open(void)
         struct cell cell;
 
         if (get_local_write(store_entry(i).data, &key, &cell) != OK)
-            node_fatal("entry %llu of the memory store is no register's value",
+            node_fatal("entry %llu of the memory store does not decode as a "
+                       "register's value",
                        (unsigned long long)i);
         hold(key, cell);
     }
@@ -128,7 +129,7 @@ void await_cells_sync(void)
 
     co_use(callers);
     if (kept != OK)
-        node_fatal("the disk does not keep the registers: %s",
+        node_fatal("cannot write the registers to disk: %s",
                    outcome_name(kept));
 }
 

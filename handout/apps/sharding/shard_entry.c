@@ -201,9 +201,8 @@ bool get_shard_step(struct bytes entry, struct shard_step *step)
     step->contents = get_rest(&in);
     if (in.bad || step->shard >= SHARDS || step->act < SHARD_FREEZE ||
         step->act > SHARD_DELETE)
-        node_fatal(
-            "the log holds a step of a move that is none; was it written "
-            "by a newer kit?");
+        node_fatal("the log holds an invalid step of a shard move; it may have "
+                   "been written by a newer kit");
     pairs_advance(stamp_ms);
     return true;
 }

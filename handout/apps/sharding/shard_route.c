@@ -57,7 +57,7 @@ static const char *refuse(const struct kv_ask *ask)
     bool has_many = (named & (named - 1)) != 0;
 
     if (ask->word->op == KV_OPEN && ask->argc < 2)
-        return "ERR a session is a shard's here: SESSION key";
+        return "ERR each session belongs to one shard; use SESSION key";
     if (has_many &&
         (ask->await_alone || (ask->count > 1 && !kv_below.await_together)))
         return CROSSSLOT;
@@ -83,7 +83,7 @@ static void put_elsewhere(const struct kv_ask *ask, struct buf *out)
     }
     refresh_map();
     if (is_moving || group == 0 || group == own_group())
-        resp_error(out, "TRYAGAIN the key's shard is on its way");
+        resp_error(out, "TRYAGAIN the key's shard is being moved");
     else
         client_put_moved(out, contact_of(group), ask->argv[ask->word->keys[0]]);
 }

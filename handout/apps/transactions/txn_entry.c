@@ -106,8 +106,8 @@ bool get_txn_entry(struct bytes entry, struct txn_entry *step)
         step->commits = get_bool(&in);
     if (wire_end(&in) != OK || step->shard >= SHARDS || step->home >= SHARDS ||
         step->act < TXN_PREPARE || step->act > TXN_FORGET)
-        node_fatal("the log holds a step of a transaction that is none; was it "
-                   "written by a newer kit?");
+        node_fatal("the log holds an invalid transaction step; it may have "
+                   "been written by a newer kit");
     pairs_advance(stamp_ms);
     return true;
 }

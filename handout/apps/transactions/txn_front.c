@@ -85,9 +85,10 @@ static void check_answers(struct bytes answers, uint32_t count)
     for (uint32_t i = 0; i < count; i++)
         get_command_answer(&in);
     if (wire_end(&in) != OK)
-        node_fatal("await_transaction was given %u commands, and its answers "
-                   "are not as many: see get_command_answer (shard_entry.h)",
-                   (unsigned)count);
+        node_fatal(
+            "await_transaction was given %u commands, but returned a different "
+            "number of answers; see get_command_answer (shard_entry.h)",
+            (unsigned)count);
 }
 
 /* kv_ask.h */

@@ -35,9 +35,8 @@ static bool read_step(struct client_request *request, struct txn_entry *step)
         step->shard = (int)shard;
         return true;
     }
-    resp_error(request->reply,
-               "ERR a step of a transaction has a shard, from 0 "
-               "to 15, and a stamp of two numbers");
+    resp_error(request->reply, "ERR a transaction step takes a shard from 0 to "
+                               "15 and a transaction ID of two numbers");
     return false;
 }
 
@@ -48,7 +47,7 @@ static bool await_step(struct client_request *request,
     int outcome = await_shard(step, answer);
 
     if (outcome != OK)
-        resp_error(request->reply, "LOST the node is ending");
+        resp_error(request->reply, "LOST the node is shutting down");
     return outcome == OK;
 }
 
@@ -76,7 +75,7 @@ static int read_commands(struct client_request *request,
         if (words[count].data)
             kv_ask_read(&asks[count], &one, list);
         if (!words[count].data || asks[count].wrong) {
-            resp_error(request->reply, "ERR no command of the store's");
+            resp_error(request->reply, "ERR not a valid command of the store");
             return 0;
         }
         asks[count].request = request;
@@ -117,7 +116,7 @@ static void put_votes(struct client_request *request,
                    stamp.writer);
         break;
     default:
-        resp_error(out, "ERR the shard's vote is none");
+        resp_error(out, "ERR the shard's vote is invalid");
         break;
     }
 }
@@ -136,7 +135,7 @@ static void prepare(struct client_request *request)
     if (!words || !asks)
         node_fatal("out of memory for a request");
     if (word_to_uint(request->argv[5], &home) != OK || home >= SHARDS) {
-        resp_error(request->reply, "ERR a home is a shard");
+        resp_error(request->reply, "ERR the home must be a shard from 0 to 15");
     } else if (read_step(request, &step)) {
         int count = read_commands(request, words, asks, &list);
         for (uint32_t i = 0; i < list.count; i++)
@@ -201,7 +200,7 @@ static void transfer(struct client_request *request)
     struct wire_in in = wire_in(buf_span(&answers));
     struct kv_answer first = get_kv_answer(&in);
     if (transacted == TRANSACTED_LOST) {
-        resp_error(out, "LOST the transfer may have been made, or not");
+        resp_error(out, "LOST the transfer may or may not have taken effect");
     } else if (!kv_reply_error(&ask, &first, out)) {
         resp_array(out, 2);
         resp_int(out, first.number);
