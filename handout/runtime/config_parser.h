@@ -1,0 +1,44 @@
+/*
+ * config_parser.h - between the parts of the configuration's parser: config.c reads
+ * the settings, config_node.c a node's line, and config_parser.c splits lines into
+ * words.
+ */
+#ifndef CONCLAVE_CONFIG_PARSER_H
+#define CONCLAVE_CONFIG_PARSER_H
+
+#include "config.h"
+#include "wire.h"
+
+/* What the parser knows while it reads. */
+struct config_parser {
+    struct config *config; /* what it fills */
+    char *error;           /* MAX_CONFIG_ERROR bytes for the sentence */
+    int line;              /* being read, from 1 */
+    int cluster_line;      /* that sets `cluster`; 0: none so far */
+};
+
+/* How a word is shown in a sentence: "%.*s" takes these two. */
+#define SHOWN(word) \
+    (int)((word).len < 60 ? (word).len : 60), (const char *)(word).data
+
+/* Writes an error message that names the line; returns BAD_BYTES. */
+int config_refuse(const struct config_parser *parser, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Takes what lies before a separator (or all) from the front of text. */
+struct bytes config_cut(struct bytes *text, char separator);
+
+/* The next word of a line; empty at its end. */
+struct bytes config_next_word(struct bytes *line);
+
+/* Takes a key and the '=' that may follow it from the front of a line. */
+struct bytes config_next_key(struct bytes *line, bool *has_equals);
+
+/* Whether a word starts a comment of another syntax; and the error for that. */
+bool config_is_comment_mark(struct bytes word);
+int config_refuse_comment(const struct config_parser *parser);
+
+/* Reads what follows the word "node". OK or BAD_BYTES. */
+int config_read_node(const struct config_parser *parser, struct bytes line);
+
+#endif
