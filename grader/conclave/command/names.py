@@ -114,6 +114,10 @@ def suggestion(name: str, courses: Sequence[Course], labs: bool = True) -> str:
     alike = [one for one in spellings if ("/" in one) == ("/" in name)]
     near = (difflib.get_close_matches(name.lower(), alike, 1, 0.65)
             or [one for one in alike if len(name) > 2 and name.lower() in one])
+    if not near and len(name) > 4:  # a typo in the start of a long name
+        starts = {one[:len(name)]: one for one in reversed(alike)}
+        near = [starts[one] for one in
+                difflib.get_close_matches(name.lower(), starts, 1, 0.8)]
     return f"did you mean {spellings[near[0]]}? " if near else ""
 
 

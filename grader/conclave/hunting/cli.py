@@ -76,14 +76,16 @@ def main(words: Optional[Sequence[str]] = None) -> int:
             report.line(line)
         return 0
     except FileNotFoundError as error:
-        print(f"hunt: {error.filename} does not exist", file=sys.stderr)
-    except (NoHunts, GraderError) as error:
-        said = f"{file.name}: {error}" if isinstance(error, NoHunts) else error
-        print(f"hunt: {said}", file=sys.stderr)
+        said, status = f"{error.filename} does not exist", 2
+    except NoHunts as error:
+        said, status = f"{file.name}: {error}", 2
+    except GraderError as error:
+        said, status = str(error), 2
     except KeyboardInterrupt:
-        print("hunt: interrupted", file=sys.stderr)
-        return 130
-    return 2
+        said, status = "interrupted", 130
+    report.clear()
+    print(f"hunt: {said}", file=sys.stderr)
+    return status
 
 
 def _round(part: Part, nodes: pack.Pack, bench: Bench,

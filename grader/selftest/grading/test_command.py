@@ -61,6 +61,7 @@ class Names(unittest.TestCase):
                            ("electio", "mean election?"),
                            ("one_vote_per_term", f"mean {VOTE}?"),
                            ("2/one_vot", f"mean {VOTE}?"),
+                           ("one_vot3", f"mean {VOTE}?"),
                            ("elction/A", "mean election/A?"),
                            ("election/Z", "its parts are A, B, C"),
                            ("99", "the labs are 1-rpc, 2-election")):
