@@ -97,6 +97,13 @@ def evidence(test: TestResult) -> Fields:
                for node, lines in test.logs.items()}}
 
 
+def folded(full: Fields, columns: int) -> Fields:
+    """Wraps long lines with a hanging indent."""
+    return {label: [part for line in lines for part in textwrap.wrap(
+        line, columns - LABEL_WIDTH, subsequent_indent=" " * 8,
+        break_on_hyphens=False)] for label, lines in full.items()}
+
+
 def fields(test: TestResult, lab: Optional[LabResult], workspace: Workspace,
            columns: int) -> Fields:
     """Everything but the evidence, in the order in which it is printed."""

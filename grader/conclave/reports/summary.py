@@ -43,7 +43,7 @@ def _lab_rows(lab: LabResult) -> List[Row]:
     for part, about in lab.parts.items():
         tests = [test for test in run.tests if test.part == part]
         if tests:
-            short = textwrap.shorten(about, 60, placeholder=" ...")
+            short = textwrap.shorten(about, 70, placeholder=" ...")
             rows.append(_row(f"  {part}: {short}", tests))
     if len(lab.runs) > 1:
         rows += [

@@ -96,6 +96,7 @@ class LastScreen(unittest.TestCase):
         stream = kind()
         report = Report(stream)
         report.workspace = self.workspace
+        report.expect(grade.all_tests(), grade.labs)
         for test in grade.all_tests():
             report.test_ended(test)
         report.results(grade)
@@ -149,7 +150,7 @@ class LastScreen(unittest.TestCase):
         grade = grade_of(result("first"), result("second"), errors=ERROR)
         text = self.shown(grade)
         self.assertIn("\n".join(ERROR), last_screen(text, 5))
-        self.assertNotIn("two votes", text)
+        self.assertNotRegex(text, "two votes|FAILED")
         results.write_junit(grade, self.root / "junit.xml")
         failure = ElementTree.parse(self.root / "junit.xml").find(".//failure")
         self.assertEqual(failure.get("message"), ERROR[0])
