@@ -20,8 +20,8 @@ MAX_WAITS = 3
 WARNING_ROWS = 14            # if the warnings end the report
 WARNING_ROWS_BEFORE_FAILURE = 8
 
-_WAITED = re.compile(r"no progress|no answer|not answer|no reply|within \d|"
-                     r"still (wait|run)|never ", re.IGNORECASE)
+_WAITED = re.compile(r"no progress|no answer|no reply|did not|has not|within \d|"
+                     r"still (wait|run)|never |timed out|TIMEOUT")
 _WAIT = re.compile(r"waits: (?P<name>.*?) waits for (?P<what>.*?) since "
                    r"(?P<ms>\d+) ms at ")
 _IS_FRAME = re.compile(r"\s+(\w+ )?at ")
@@ -62,14 +62,16 @@ def _waits(test: TestResult, sources: Sources) -> List[str]:
     for node, lines in test.logs.items():
         for line in lines:
             found = _WAIT.match(line)
-            for place in sources.places(line) if found else ():
-                assert found is not None
+            if found is None or found["what"] == "sleep":
+                continue  # a sleep needs no wake-up
+            for place in sources.places(line):
                 waits[place] = max(waits.get(place, (-1, "")), (
-                    int(found["ms"]), f"'{found['name']}' on node {node} has "
-                    f"waited {found['ms']} ms for {found['what']}"))
+                    int(found["ms"]), f"'{found['name']}' on node {node} is "
+                    f"still waiting for {found['what']}"))
     longest = sorted(waits, key=lambda place: -waits[place][0])[:MAX_WAITS]
-    return [line for place in longest
-            for line in (waits[place][1], *show("at", place))]
+    return ["perhaps a missing wake-up; these waits have lasted longest:"
+            ] * bool(longest) + [line for place in longest for line
+                                 in (waits[place][1], *show("at", place))]
 
 
 def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:

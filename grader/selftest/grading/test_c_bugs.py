@@ -102,7 +102,7 @@ class Crashes(Planted):
             self.assert_shows(
                 self.grade("--only", "one_vote_a_term", "--world", "sim",
                            *more),
-                r"waited \d+ ms for a signal at " + self.line("here"))
+                "still waiting for a signal at " + self.line("here"))
 
     def test_printed_text_becomes_log_lines(self):
         self.plant('static void planted(void)\n{\n    printf("one %d\\n", 1);'
@@ -264,12 +264,16 @@ class Memory(Planted):
     def test_without_valgrind_the_report_says_how_to_find_out(self):
         self.plant(UNSET % "abort()")
         with tempfile.TemporaryDirectory() as folder:
-            for directory in os.get_exec_path():
-                for path in pathlib.Path(directory).glob("*"):
-                    link = pathlib.Path(folder, path.name)
-                    if path.name != "valgrind" and not link.is_symlink():
-                        link.symlink_to(path)
-            self.assert_shows(self.grade(PATH=folder),
+            path = os.get_exec_path()
+            for number, directory in enumerate(map(pathlib.Path, path)):
+                if (directory / "valgrind").exists():
+                    copy = pathlib.Path(folder, str(number))
+                    copy.mkdir()
+                    for program in directory.iterdir():
+                        if program.name != "valgrind":
+                            (copy / program.name).symlink_to(program)
+                    path[number] = str(copy)
+            self.assert_shows(self.grade(PATH=os.pathsep.join(path)),
                               "reads uninitialized memory. Install Valgrind")
 
     def test_the_checks_can_be_turned_off_and_change_no_result(self):
