@@ -160,7 +160,7 @@ class ProxyLifeTest(ProxyCase):
                 ("", "unknown command"), ("frob", "unknown command 'frob'"),
                 ("link 1 2", "needs"), ("link 1 9 cut=1", "'9' is not a node"),
                 ("link 1 1 cut=1", "different"), ("link 1 2 cut=2", "0 or 1"),
-                ("link 1 2 loss=0.5 lost=1", "'lost=1' is no setting"),
+                ("link 1 2 loss=0.5 lost=1", "'lost=1' is not a link setting"),
                 ("partition", "needs"), ("partition 1,2 2", "two sets"),
                 ("reset 1", "needs"), ("watch", "already"),
                 ("note", "needs"), ("note 8 kill", "not a node"),
