@@ -26,7 +26,7 @@ def run(module: str) -> None:
         sys.exit(os.path.basename(sys.argv[0])
                  + ": Python 3.9 or newer is required")
     _use_utf8()
-    # Compiling the grader again would double the time from an edit to a verdict.
+    # Recompiling the grader would double the time from an edit to a verdict.
     sys.dont_write_bytecode &= module != "conclave.cli"
     sys.exit(importlib.import_module(module).main())
 

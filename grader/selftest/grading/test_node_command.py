@@ -175,3 +175,18 @@ class History(NodeCase):
                 self.assertGreater(len(path.read_text().splitlines()), 50)
                 self.assertEqual(subprocess.check_output(
                     [checker, "--format", form, path]), b"linearizable\n")
+
+    def test_an_exported_violation_is_read_back_as_a_violation(self):
+        submission = self.directory / "solution"
+        for lab in ROOT.glob("solution/[1-5]-*"):
+            shutil.copytree(lab, submission / lab.name)
+        subprocess.run(
+            ["patch", "-sp1", "-i",
+             ROOT / "solution/bugs/5-kv/stale-leader-reads.patch"],
+            cwd=self.directory, check=True)
+        for form in ("porcupine-kv", "jepsen-register"):
+            output, _ = self.grade(
+                "kv/partitions", "--submission", submission, "--world", "sim",
+                "--seeds", "1", "--no-memory-checks", "--history", "h",
+                "--history-format", form, status=1)
+            self.assertIn(f"History: h ({form}, not linearizable)", output)
