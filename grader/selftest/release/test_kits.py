@@ -89,8 +89,9 @@ class Begun(unittest.TestCase):
 
     def test_a_test_knows_which_kit_the_lab_was_started_with(self):
         course = COURSES["kv"]
-        secret = dataclasses.replace(course.tests[0], name="secret", hidden=True)
-        for one in self.kits("1.1").asked(course.lab, [course.tests[0], secret]):
+        first = course.tests[0]
+        secret = dataclasses.replace(first, name="secret", hidden=True)
+        for one in self.kits("1.1").asked(course.lab, [first, secret]):
             self.assertEqual([one.kit_at_least(number) for number in
                               ("1.0", "1.1", "1.3", "1.10")],
                              [True, True, False, False])

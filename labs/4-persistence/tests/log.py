@@ -206,11 +206,10 @@ async def group_sync(c):
     c.check(all(one.ok for one in done), expected="all commands are committed",
             observed=", ".join(sorted({one.outcome for one in done})))
     await has_all(c, c.ids)
-    for node in c.ids:
-        syncs = (await c.disk.counts(node)).syncs - before[node].syncs
-        c.check(syncs <= 25, expected="at most 25 syncs for 100 commands that "
-                                      "arrived together",
-                observed=f"{syncs} on node {node}", node=node)
+    # Followers get the commands as lab 3 sends them, which may be one by one.
+    syncs = (await c.disk.counts(leader)).syncs - before[leader].syncs
+    c.check(syncs <= 25, observed=f"{syncs} on node {leader}", node=leader,
+            expected="at most 25 syncs for 100 commands that arrived together")
     await c.sleep(2000)     # a store may do what is not urgent a little later
     before = {node: await c.disk.counts(node) for node in c.ids}
     await c.sleep(2000)

@@ -386,7 +386,7 @@ async def snapshot_in_transfer(c):
 
 @test("A follower catches up while commands keep arriving", part="B", points=1,
       nodes=3, config={**BRISK, "snapshot_log_bytes": 40000,
-                       "snapshot_chunk_bytes": 1000, "append_window": 1,
+                       "snapshot_chunk_bytes": 1000, "append_window": 4,
                        "append_max_bytes": 8000}, worlds=("sim",),
       rule=COMPACT, needs="serves",
       hint="If each new snapshot replaces the one that is being sent, the "

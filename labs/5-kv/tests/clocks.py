@@ -35,7 +35,7 @@ async def never_comes_back(c):
     await equal_states(c)
     await c.kill(first)
     await c.sleep(20_000)
-    await says(c, second, b"OK", "SET", "mortal", "x", "PX", 9000)
+    await says(c, second, b"OK", "SET", "mortal", "x", "PX", 3000)
     rest = others(c, first)
     await same_place(c, rest)
     for node in rest:
@@ -44,7 +44,7 @@ async def never_comes_back(c):
     await same_place(c)
     for node in rest:
         await c.restart(node)
-    await c.sleep(12_000)
+    await c.sleep(4000)
     await says(c, second, None, "GET", "mortal", rule=EXPIRY)
 
 

@@ -71,7 +71,9 @@ async def expires(c):
 
 
 @test("The state's time never goes backward, even across a snapshot", part="A",
-      points=1, nodes=1, config=ALONE, start=False,
+      points=1, nodes=1, start=False,
+      # An election must fit into a timeout, even with several slow syncs.
+      config=dict(ALONE, election_min_ms=300, election_max_ms=400),
       needs="sets_and_gets", rule=EXPIRY,
       hint="The time is part of the state, so include it in the snapshot.")
 async def time_kept(c):

@@ -282,10 +282,10 @@ async def snapshot_of_one_moment(c):
     for step in range(64):
         await says(c, one, b"OK", "SET", f"large {step}", bytes([step]) * 65000)
     session = await number(c, one, "SESSION")
+    count, ends_ms = 0, c.now_ms() + HOUR_MS
     await says(c, one, b"OK", "SET", "lock", "me", "PX", HOUR_MS)
     for key in _WATCHED:
         await says(c, one, b"OK", "SET", key, 1)
-    count, ends_ms = 0, c.now_ms() + HOUR_MS
     for turn, slow in enumerate(("0,0", "0,0", "1,30", "1,300")):
         client, changed = await c.client(one), None
         await client.cmd("WATCH", *_WATCHED)

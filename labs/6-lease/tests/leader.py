@@ -181,9 +181,9 @@ async def of_two(c):
     await two.release()
     await waiting.reply()
     began_ms = silence(c, two)
-    c.node(1).late_alarms(HOUR_MS)
     await until_ms(c, began_ms + 0.8 * lease_ms(c))
     await check_held(c, "the other node has replied")
+    c.node(1).late_alarms(HOUR_MS)  # only now: a read may wait for a timer
     await until_ms(c, began_ms + lease_ms(c) + NEAR_MS)
     waiting = await check_over(
         c,
@@ -303,8 +303,8 @@ async def new_lease(c):
                   rule=READS)
     await says(c, 1, b"OK", "SET", "x", "2", rule=READS)
     began_ms = silence(c, two, three)
-    c.node(1).late_alarms(15_000)   # and no later: the round below may need that timer
     await check_held(c, "both voters have just stored a write", b"2")
+    c.node(1).late_alarms(15_000)   # and no later: the round below may need that timer
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
     waiting = await check_over(c, "no voter has replied since then")
     c.node(1).late_alarms(0)

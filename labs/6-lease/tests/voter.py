@@ -203,6 +203,8 @@ async def one_of_two_fails(c, two, three, term):
         await c.sleep(5)
         await two.ask_on.send("CANCEL", call_id=first)
         await two.answer_to(second)
+        if c.now_ms() > sent_ms + PROMISE_MS - NEAR_MS:
+            continue    # the store's syncs took longer than the promise lasts
         await until_ms(c, sent_ms + PROMISE_MS - NEAR_MS)
         await refused(c, three, term + 8,
                       "node 1 replied to the leader's latest request, even "

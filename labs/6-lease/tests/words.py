@@ -33,6 +33,7 @@ LED = {"heartbeat_ms": 1000, "election_min_ms": 2000,
 PROMISE_MS = 2000   # of WATCH and LED
 LEASE_MS = 1636     # of LED
 NEAR_MS = 60        # see above
+READ_MS = 300       # a read under a lease may wait for other reads or the state
 LONG_MS = 2500      # after this, no promise and no lease of before is left
 
 PROMISE = ("a voter that hears from a leader does not help to elect another "
@@ -153,7 +154,7 @@ class Read:
 async def check_held(c: Any, why: str, value: bytes = b"1") -> None:
     """A read is answered though nobody answers the leader."""
     one = Read(c)
-    await one.within(NEAR_MS)
+    await one.within(READ_MS)
     c.check(one.done, expected=f"the lease holds: {why}",
             observed="a read waited for a round of messages",
             rule=NO_ROUND, node=1,
