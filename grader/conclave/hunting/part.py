@@ -62,8 +62,10 @@ def part(title: str, *, part: str, points: int, node: str, before: int
 
 def only_parts(text: str, parts: Container[str]) -> str:
     """Removes the `## Part X` sections of other parts from a Markdown page."""
-    return re.sub(r"(?ms)^## Part (\w)\b.*?(?=^## |\Z)",
+    kept = re.sub(r"(?ms)^## Part (\w)\b.*?(?=^## |\Z)",
                   lambda found: found[0] if found[1] in parts else "", text)
+    return text if kept == text else re.sub(
+        r"Plan \*\*[^.]*\.", "Plan **2 to 3 hours** per part.", kept)
 
 
 def play(trial: Trial) -> TestResult:
