@@ -61,8 +61,10 @@ class LibcCalls(unittest.TestCase):
         shim = "".join(path.read_text()
                        for path in ROOT.glob("grader/sim/shim*.c"))
         known = permitted() | set(re.findall(r"(?m)^\w.*?(\w+)\(", shim))
+        nm = subprocess.check_output([*COMPILER, "-print-prog-name=nm"],
+                                     text=True).strip()
         for program in self.programs:
-            used = subprocess.check_output(["nm", "-u", f"{program}.o"],
+            used = subprocess.check_output([nm, "-u", f"{program}.o"],
                                            text=True).split()[1::2]
             self.assertEqual([name for name in used if name not in known
                               and not HARNESS.fullmatch(name)], [])
