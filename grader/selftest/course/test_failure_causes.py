@@ -1,0 +1,66 @@
+"""A failure report names the actual bug, not the symptom that a test hit."""
+
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from conclave.bugs import planted
+from paths import ROOT
+
+SLOW = "labs/2-election/", "labs/3-replication/", "solution/bugs/"
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
+class Causes(unittest.TestCase):
+    def failures(self, name, lab, *patterns):
+        """Grades a seeded bug; maps each failed test to its report's text."""
+        bug = planted.load(planted.path_of(ROOT / "solution", name))
+        with tempfile.TemporaryDirectory() as directory:
+            work = pathlib.Path(directory)
+            planted.plant(bug, ROOT, work)
+            ran = subprocess.run(
+                ["grader/grade", lab, "--world", "sim", "--submission", work,
+                 "--json", work / "results.json",
+                 *(f"--only={lab}/{pattern}" for pattern in patterns)],
+                cwd=ROOT, text=True, errors="replace",
+                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT)
+            self.assertEqual(ran.returncode, 1, ran.stdout[-4000:])
+            results = json.loads((work / "results.json").read_text())
+        return {test["name"]: "{expected} | {observed} | {hint}".format(**test)
+                for test in results["labs"][0]["tests"]
+                if test["status"] != "passed"}
+
+    def assert_all_say(self, failures, cause, at_least):
+        self.assertGreaterEqual(len(failures), at_least, failures)
+        for name, text in failures.items():
+            self.assertIn(cause, text, name)
+
+    def test_a_missing_no_op_is_named_by_every_test_that_it_fails(self):
+        self.assert_all_say(self.failures("no-no-op", "replication", "B"),
+                            "did not send a no-op", at_least=6)
+
+    def test_stopped_heartbeats_are_named(self):
+        failures = self.failures(
+            "heartbeats-stop", "replication", "sends_heartbeats",
+            "majority_commits", "old_goes_with_new", "not_by_old_answers")
+        self.assert_all_say(failures, "stopped sending heartbeats", at_least=4)
+
+    def test_a_truncated_term_is_named(self):
+        self.assert_all_say(
+            self.failures("adopted-term-of-32-bits", "election", "A"),
+            "truncated to 32 bits", at_least=1)
+
+    def test_a_term_that_is_not_adopted_is_not_reported_as_the_leader(self):
+        failures = self.failures("request-term-ignored", "election",
+                                 "knows_its_leader")
+        self.assert_all_say(failures, "adopts term 6", at_least=1)
+
+    def test_other_bugs_keep_their_own_hints(self):
+        for name, test in (("backtracks-one", "backtracks_fast"),
+                           ("match-as-sent", "partial_success"),
+                           ("proposers-forgotten", "deposed_by_answer")):
+            (text,) = self.failures(name, "replication", test).values()
+            self.assertNotRegex(text, "no-op|stopped sending", name)
