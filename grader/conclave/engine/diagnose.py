@@ -6,6 +6,7 @@ It changes no status and no score. See the package diagnosis.
 from __future__ import annotations
 
 import os
+import pathlib
 from typing import Dict, List, Optional, Sequence
 
 from ..course.results import OWN, Grade, LabResult, Run, TestResult
@@ -25,6 +26,8 @@ from .trial import Trial
 
 SWITCH = "CONCLAVE_MEMORY_CHECKS"  # 0 in the environment turns them off
 RANDOM_SEEDS = 2                   # of each randomized test that passed
+_SKIPPED = ("Memory was not checked for this single test. To check it, use "
+            "--replay or grade more tests.")
 
 
 def is_enabled() -> bool:
@@ -44,7 +47,15 @@ def diagnose(grade: Grade, builder: Builder, trials: Sequence[Trial],
     try:
         for lab in () if grade.interrupted else grade.labs:
             job = _job(lab, builder, trials)
+            known = len(checks.bugs)
+            if job and _is_quick_pass(job, builder, trials):
+                checks.notices.append(_SKIPPED)
+                continue
             bug = checks.check(job) if job else None
+            if job and len(checks.bugs) > known:
+                _marker(job).touch()
+            elif job and len(trials) > 1:
+                _marker(job).unlink(missing_ok=True)
             if job and job.failure and bug:
                 explain.blame(job.failure, bug)
                 # Only the first failure is certain to be on the last screen.
@@ -65,6 +76,18 @@ def diagnose(grade: Grade, builder: Builder, trials: Sequence[Trial],
     if text.strip() and (not compiled or any(
             line not in grade.warnings for one in compiled for line in one)):
         report.line(text.rstrip())
+
+
+def _marker(job: Job) -> pathlib.Path:
+    """Exists from a memory bug until several tests have run without one."""
+    return job.build.recipe.out / f"memory-bug-{job.build.recipe.lab}"
+
+
+def _is_quick_pass(job: Job, builder: Builder, trials: Sequence[Trial]) -> bool:
+    """Whether a single test has passed, with no sign of a memory bug. Checking
+    it would take longer than building and running it."""
+    return len({one.name for one in trials}) == 1 and job.failure is None \
+        and not (trials[0].trace or builder.messages or _marker(job).exists())
 
 
 def _has_passed(lab: LabResult) -> bool:

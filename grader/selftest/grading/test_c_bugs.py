@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from c_bugs import PART_A, Planted
+from c_bugs import PART_A, TWO_TESTS, Planted
 from paths import ROOT
 
 SLOW = ("grader/conclave/diagnosis/", "grader/conclave/submissions/",
@@ -230,10 +230,19 @@ class Memory(Planted):
         for kind, names, code in SILENT:
             with self.subTest(kind):
                 self.plant(code)
-                self.assert_shows(self.grade(), "Memory warning.*" + kind, *(
+                screen = self.grade(*TWO_TESTS)
+                self.assert_shows(screen, "Memory warning.*" + kind, *(
                     f"{name.replace('at', '', name == 'at')} at "
                     + self.line(name) for name in names))
                 self.assertEqual(self.status, 0)
+
+    def test_a_single_test_is_checked_while_a_bug_is_known(self):
+        self.plant(SILENT[0][2])
+        self.grade(*TWO_TESTS)
+        self.assertIn("use after free", self.grade())
+        self.plant("", "")
+        self.assertNotIn("Memory", self.grade(*TWO_TESTS))
+        self.assertIn("Memory was not checked", self.grade())
 
     def test_a_double_free_explains_the_failure(self):
         self.plant("static char *volatile block;\nstatic void planted(void)\n"
@@ -280,8 +289,8 @@ class Memory(Planted):
         self.plant(SILENT[0][2])
         hashes = []
         for switch, warns in (("1", True), ("0", False)):
-            screen = self.grade("--only", "one_vote_a_term", "--world", "sim",
-                                "--trace-hash", CONCLAVE_MEMORY_CHECKS=switch)
+            screen = self.grade(*TWO_TESTS, "--trace-hash",
+                                CONCLAVE_MEMORY_CHECKS=switch)
             self.assertEqual("Memory warning" in screen, warns)
             hashes.append([(test["score"], test["trace_hash"]) for test
                            in self.results["labs"][0]["tests"]])

@@ -17,6 +17,7 @@ HEADERS = "".join(f"#include <{name}.h>\n"
                   for name in ("assert", "stdio", "stdlib", "string"))
 HEADERS += '#include "co.h"\n#include "event.h"\n#include "timer.h"\n'
 ONE_TEST = ("--only", "one_vote_a_term", "--world", "sim")
+TWO_TESTS = ("--only", "old_term_refused", *ONE_TEST)
 PART_A = ("--only", "election/A", "--world", "sim")
 
 
