@@ -76,7 +76,7 @@ class Hunts(unittest.TestCase):
         self.assertEqual(count(played).sound, [])
         said = "\n".join(told.remarks(played))
         self.assertIn(f"it flags {self.right}, which is correct", said)
-        self.assertIn("Asking again is not required", said)
+        self.assertIn("Retrying is optional", said)
 
     def test_a_check_accepts_any_value(self):
         for value in ("first", "None", "b'x'", "[1, {2}]"):
