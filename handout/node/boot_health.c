@@ -9,7 +9,6 @@
 #include "co.h"
 #include "node.h"
 #include "raft.h"
-#include "raft_msg.h"
 #include "retry.h"
 
 /* Times are upcall times, so that the request path reads no clock for them. */
@@ -153,24 +152,16 @@ void boot_health_take_view(struct bytes bytes)
 
 /* ---- Watching ------------------------------------------------------------ */
 
-static int await_calling(void *arg, struct rpc_chain rest,
-                         const struct rpc_call *call, struct buf *reply)
+void boot_health_note_append(int peer, const struct append_reply *answer)
 {
-    size_t begin = reply->len;
-    int outcome = await_next_client(rest, call, reply);
-    struct append_reply answer;
+    struct contact *contact = &contacts[peer];
 
-    if (outcome != OK || call->method != METHOD_APPEND_ENTRIES ||
-        get_append_reply(bytes_after(buf_span(reply), begin), &answer) != OK)
-        return outcome;
-    struct contact *contact = &contacts[call->peer];
     contact->seen_us = node_upcall_us();
-    if (answer.success && answer.term == raft.current_term &&
-        answer.match_index > boot_health_match_index(call->peer)) {
-        contact->match_index = answer.match_index;
-        contact->match_term = answer.term;
+    if (answer->success && answer->term == raft.current_term &&
+        answer->match_index > boot_health_match_index(peer)) {
+        contact->match_index = answer->match_index;
+        contact->match_term = answer->term;
     }
-    return outcome;
 }
 
 static int await_serving(void *arg, struct rpc_chain rest,
@@ -210,6 +201,5 @@ void boot_health_start(void)
         return;
     raft_reported_leader = reported_leader;
     rpc_intercept_server(await_serving, NULL);
-    rpc_intercept_client(await_calling, NULL);
     co_spawn("watch the leadership", watch_leadership, NULL);
 }

@@ -18,6 +18,7 @@
 
 #include <stdint.h>
 
+#include "raft_msg.h"
 #include "wire.h"
 
 /* Called once, before the other interceptors that may hold a request back. */
@@ -28,6 +29,9 @@ extern int (*raft_reported_leader)(void);
 
 /* The last entry that a peer has acknowledged to this leader; 0 if none. */
 uint64_t boot_health_match_index(int peer);
+
+/* Notes a reply to AppendEntries. boot_recall.c, which decodes it, calls this. */
+void boot_health_note_append(int peer, const struct append_reply *answer);
 
 /* Notes that a peer has shown that it follows this node. */
 void boot_health_note_follower(int peer);

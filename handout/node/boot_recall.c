@@ -4,6 +4,7 @@
 #include "boot_recall.h"
 
 #include "boot_handover.h"
+#include "boot_health.h"
 #include "co.h"
 #include "event.h"
 #include "node.h"
@@ -76,6 +77,7 @@ static void note_append(int peer, struct gap known, struct bytes body,
     if (get_append_entries(body, &args) != OK ||
         get_append_reply(reply, &answer) != OK)
         return;
+    boot_health_note_append(peer, &answer);
     struct promise more = {.term = answer.term};
     bool is_ours = raft.role == LEADER && args.term == answer.term &&
                    args.term == raft.current_term;
