@@ -130,6 +130,7 @@ static void begin(struct client_batch *batch)
             client->reply_bytes += run->reply.len;
         else
             add_running(run);
+        client->has_used_keys |= run->command && run->command->keys[0] > 0;
     }
     begin_runs(client);
 }
@@ -363,7 +364,8 @@ static void send_away(struct client *client, void *deposed_us)
         client->profile.began_us > *(uint64_t *)deposed_us)
         return;
     client->is_of_deposed = true;
-    if (!list_empty(&client->runs) || client->unparsed.len > 0 ||
+    if (!client->has_used_keys || !list_empty(&client->runs) ||
+        client->unparsed.len > 0 ||
         idle_us < 1000 * (uint64_t)node_config()->election_min_ms)
         return;
     client->is_ending = true;

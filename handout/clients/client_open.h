@@ -31,6 +31,7 @@ struct client {
     bool has_ended;     /* sends no more: closes when all it sent is answered */
     bool is_ending;     /* takes nothing more, closes when all is answered */
     bool is_gone;       /* closed; replies are dropped */
+    bool has_used_keys; /* it is not only a monitor */
     bool is_of_deposed; /* it is older than this node's loss of leadership */
     int moved_count;    /* how often it was told of the leader in a row, */
     uint64_t first_moved_us; /* since when, */

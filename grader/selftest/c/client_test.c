@@ -44,7 +44,7 @@ static void the_usual_commands(void)
                "-CLUSTERDOWN no leader is known; try again\r\n"
                "-CLUSTERDOWN no leader is known; try again\r\n");
     CHECK_TEXT(fake_client_asks(1, "CLUSTER INFO\r\n"),
-               "$194\r\ncluster_state:fail\r\n"
+               "$195\r\ncluster_state:fail\r\n"
                "cluster_slots_assigned:0\r\ncluster_slots_ok:0\r\n"
                "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n"
                "cluster_known_nodes:3\r\ncluster_size:0\r\n"

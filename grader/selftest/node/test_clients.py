@@ -56,7 +56,7 @@ class Clients(RealCluster):
 
     def test_the_documentation_names_all_commands(self):
         text = (ROOT / "docs" / "running.md").read_text()
-        table = text.split("| commands | |\n|---|---|\n")[1].split("\n\n")[0]
+        table = text.split("| Commands |\n|---|---|\n")[1].split("\n\n")[0]
         named = [word for row in table.splitlines()
                  for word in row.split("`")[1].split()]
         with self.cluster:

@@ -17,9 +17,6 @@ def lines(text):
 
 
 class Health(RealCluster):
-    config = {"heartbeat_ms": 50, "election_min_ms": 250,
-              "election_max_ms": 500, "rpc_timeout_ms": 45, "pre_vote": 1}
-
     def ask(self, node, *words):
         with Store(self.cluster.clients[node]) as store:
             return store(*words)
@@ -103,11 +100,16 @@ class Health(RealCluster):
     def test_a_deposed_leader_closes_its_idle_clients(self):
         with self.cluster as cluster:
             old = cluster.leader()
-            with Store(cluster.clients[old]) as idle:
-                idle("PING")
+            with Store(cluster.clients[old]) as idle, \
+                    Store(cluster.clients[old]) as monitor:
+                idle("GET", "key")
+                monitor("PING")
                 for node in set(cluster.clients) - {old}:
                     cluster.stop(node)
                 self.assertEqual(idle.replies.read(), b"")
+                self.assertEqual(monitor("PING"), "+PONG")
+                self.assertRegex(monitor("GET", "key"), "^-CLUSTERDOWN")
+                self.assertEqual(monitor.replies.read(), b"")
             self.assert_no_leader(old)
 
 
