@@ -7,6 +7,7 @@ its behavior.
 This file must parse on every Python 3, so that it can report an old version.
 """
 
+import gc
 import importlib
 import os
 import sys
@@ -28,7 +29,11 @@ def run(module: str) -> None:
     _use_utf8()
     # Recompiling the grader would double the time from an edit to a verdict.
     sys.dont_write_bytecode &= module != "conclave.cli"
-    sys.exit(importlib.import_module(module).main())
+    gc.disable()  # imports make no garbage, and looking for it takes time
+    command = importlib.import_module(module)
+    gc.freeze()
+    gc.enable()
+    sys.exit(command.main())
 
 
 def _use_utf8() -> None:

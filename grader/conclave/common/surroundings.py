@@ -41,20 +41,20 @@ _PLAIN = re.compile(r"[\w./+@~-]+")  # a path that is one word to make
 _CGROUPS = pathlib.Path("/sys/fs/cgroup")
 _OF_COMPILERS = "CC", "CFLAGS", "LDFLAGS"
 _CURES = {
-    errno.ENOSPC: "the disk is full: free some space in {where}, or use another "
-                  "disk with TMPDIR=DIR and BUILD=DIR",
-    errno.EDQUOT: "your disk quota is used up: free some space in {where}, or use "
+    errno.ENOSPC: "the disk is full: free some space in {where}, or use "
                   "another disk with TMPDIR=DIR and BUILD=DIR",
-    errno.EROFS: "{where} is read-only: copy the kit to a writable directory, or "
-                 "choose a build directory with BUILD=DIR",
-    errno.EMFILE: "the limit on open files is too low: raise it with ulimit -n "
-                  "1024",
+    errno.EDQUOT: "your disk quota is used up: free some space in {where}, or "
+                  "use another disk with TMPDIR=DIR and BUILD=DIR",
+    errno.EROFS: "{where} is read-only: copy the kit to a writable directory, "
+                 "or choose a build directory with BUILD=DIR",
+    errno.EMFILE: "the limit on open files is too low: raise it with ulimit "
+                  "-n 1024",
     errno.ENFILE: "the system has too many open files: close other programs",
-    errno.ENOMEM: "this machine is out of memory: close other programs, or raise "
-                  "the limit (ulimit -v, or --memory for a container)",
+    errno.ENOMEM: "this machine is out of memory: close other programs, or "
+                  "raise the limit (ulimit -v, or --memory for a container)",
     errno.EAGAIN: "the process limit is too low: a test needs up to "
-                  f"{TASKS_OF_A_TEST} processes. Raise the limit (ulimit -u, or "
-                  "--pids-limit for a container), or close other programs",
+                  f"{TASKS_OF_A_TEST} processes. Raise the limit (ulimit -u, "
+                  "or --pids-limit for a container), or close other programs",
 }
 _REFUSED = 80          # and errno: see grader/net/alloc.h
 _ROOM_BYTES = 8 << 20  # that a test's nodes write, and more
@@ -104,9 +104,10 @@ def _settle_folder() -> None:
         found = next(filter(fits, _others()), None)
         if found is None:
             raise Unfit(
-                f"cannot use {usual or 'any directory'} for temporary files, because "
-                f"{_trouble_of(usual)}. Set TMPDIR to a writable directory that "
-                "is not mounted noexec and has no spaces in its name")
+                f"cannot use {usual or 'any directory'} for temporary files, "
+                f"because {_trouble_of(usual)}. Set TMPDIR to a writable "
+                "directory that is not mounted noexec and has no spaces in "
+                "its name")
         usual = tempfile.tempdir = found
     if os.environ.get("TMPDIR", usual) != usual or usual != "/tmp":
         os.environ["TMPDIR"] = usual
@@ -182,8 +183,8 @@ def jobs_that_fit(wanted: int) -> int:
 
 def no_room(left: int) -> str:
     """The sentence on too few processes."""
-    return (f"this user may start only {left} more processes, but a test needs "
-            f"up to {TASKS_OF_A_TEST}. Raise the limit (ulimit -u, or "
+    return (f"this user may start only {left} more processes, but a test "
+            f"needs up to {TASKS_OF_A_TEST}. Raise the limit (ulimit -u, or "
             "--pids-limit for a container), or close other programs")
 
 

@@ -278,7 +278,7 @@ class Ending(NamedTuple):
 
 def prevented(process: Process) -> Optional[GraderError]:
     """Why the machine has kept a process from running; None: it has not. A
-    submission might look the same: it gains nothing (classroom/second.py)."""
+    submission might look the same: it gains nothing (retries.py)."""
     said = "".join(process.log.last(1)) if process.status == START_STATUS \
         else ""
     barrier = barrier_failed(process) if process.has_barrier else ""

@@ -34,12 +34,12 @@ def namespaces(said: str) -> str:
         return f"bubblewrap is installed, but does not work ({said})"
     for name, value, cause, cure in _SETTINGS:
         if _read(SYSTEM / "proc/sys" / name) == value:
-            return (f"bubblewrap is installed, but {cause}: run sudo sysctl -w "
-                    f"{cure}, or grade as root")
+            return (f"bubblewrap is installed, but {cause}: run sudo sysctl "
+                    f"-w {cure}, or grade as root")
     if any((SYSTEM / name).exists() for name in _OF_CONTAINERS):
         return ("bubblewrap is installed, but this container does not allow "
-                "namespaces: start it with --security-opt seccomp=unconfined, or "
-                "grade outside it")
+                "namespaces: start it with --security-opt seccomp=unconfined, "
+                "or grade outside it")
     return (f"bubblewrap is installed, but cannot create namespaces ({said}): "
             "grade as root, or on another machine")
 
