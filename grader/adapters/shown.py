@@ -33,7 +33,8 @@ UNSEEN = ("not shown, because your code ran with the reference solution of "
 ON_OWN = "with your own earlier labs: "
 NOT_RUN_YET = "not run, because grading stopped first"
 _SEED = "(secret)"
-_NUMBER = re.compile(r"(?<=seed )\d+|(?<=:)\d{5,}(?= |$)|\d{12,}")
+_LONG = 12  # digits of a number that is a seed wherever it appears
+_NUMBER = re.compile(rf"(?<=seed )\d+|(?<=:)\d{{5,}}(?= |$)|\d{{{_LONG},}}")
 # All that is kept of a hidden test; anything new is left out by itself.
 _KEPT = ("title", "part", "kind", "stack", "status", "score", "max_score",
          "hidden", "provisional")
@@ -154,7 +155,11 @@ def scrub(text: str, test: Test) -> str:
     seed = int(test["seed"])
     # The last seed tried is the one told; those before it led to it.
     least = seed - int(test.get("seeds") or 1)
-    return _NUMBER.sub(lambda found: _SEED if least < int(found[0]) <= seed
+    start = _start_of_seeds(test)
+    # A pattern with fixed first digits is found much faster in a timeline.
+    pattern = re.compile(rf"{start}(?<!\d{start})\d*") \
+        if len(str(least)) >= _LONG and start else _NUMBER
+    return pattern.sub(lambda found: _SEED if least < int(found[0]) <= seed
                        else found[0], text)
 
 
@@ -187,13 +192,14 @@ def _test(test: Test, names: Mapping[str, str], seeds: bool) -> Test:
 
 
 def _may_have_seed(text: str, test: Test) -> bool:
-    """A quick test: all seeds of a test start with the same digits."""
-    seed = test.get("seed")
-    if not isinstance(seed, int):
-        return False
-    first, last = str(seed - int(test.get("seeds") or 1)), str(seed)
-    return len(first) != len(last) or \
-        os.path.commonprefix([first, last]) in text
+    return isinstance(test.get("seed"), int) and _start_of_seeds(test) in text
+
+
+def _start_of_seeds(test: Test) -> str:
+    """The first digits that all seeds of a test have in common."""
+    first, last = str(test["seed"] - int(test.get("seeds") or 1)), \
+        str(test["seed"])
+    return os.path.commonprefix([first, last]) * (len(first) == len(last))
 
 
 def _scrubbed(value: Any, test: Test) -> Any:

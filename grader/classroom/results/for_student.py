@@ -13,11 +13,12 @@ the name that such a test's page has; whatever else lies there stays behind.
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import shlex
 import shutil
 import zipfile
-from typing import Optional
+from typing import Dict, Optional
 
 from conclave.course.results import replace_file
 from conclave.reports import timeline
@@ -61,11 +62,29 @@ def timelines(folder: pathlib.Path) -> Optional[pathlib.Path]:
     if len(pages) < 2:
         return None
     partial = path.with_suffix(".part")
+    scripts: Dict[bytes, str] = {}
     with zipfile.ZipFile(partial, "w") as archive:
         for page in pages:
-            archive.writestr(zip_member(page.name), page.read_bytes(),
+            archive.writestr(zip_member(page.name),
+                             _without_script(page.read_bytes(), scripts),
                              zipfile.ZIP_DEFLATED, 1)
+        for script, name in scripts.items():
+            archive.writestr(zip_member(name), script, zipfile.ZIP_DEFLATED, 1)
     return partial.replace(path)
+
+
+def _without_script(page: bytes, scripts: Dict[bytes, str]) -> bytes:
+    """Moves a timeline's script into scripts, so that it is packed only once.
+    It is most of each page, and the platforms limit the size of an upload."""
+    head, start, rest = page.partition(b"\n<script>")
+    script, end, tail = rest.partition(b"</script>")
+    if not (start and end) or b"<script" in tail:
+        return page
+    name = scripts.setdefault(script, f"timeline-{len(scripts) + 1}.js")
+    return (head.replace(b"script-src 'unsafe-inline'",
+                         b"script-src 'nonce-timeline'", 1)
+            + f'\n<script src="{name}" nonce="timeline">'.encode()
+            + end + tail)
 
 
 def zip_member(name: str, mode: int = 0o644) -> zipfile.ZipInfo:
@@ -102,14 +121,15 @@ def _take_pages(folder: pathlib.Path, place: pathlib.Path, view: View,
                 result: shown.Result, there: str) -> None:
     """Copies the pages of public tests; there is where the submission was."""
     secret = result.get("first_seeds") == "secret"
+    pages = set(os.listdir(folder / store.PAGES))
     for lab in result["labs"]:
         for test in (*lab["tests"], *lab.get("other_tests", ())):
             if test["name"] in view.names or \
                     test.get("stack") == shown.ON_REFERENCE:
                 continue
             for name in timeline.names_of(test):
-                path = folder / store.PAGES / name
-                if path.is_file():
+                if name in pages:
+                    path = folder / store.PAGES / name
                     page = _home(path.read_text(encoding="utf-8"), there)
                     replace_file(place / store.PAGES / name,
                                  _without_seed(page, test) if secret else page)

@@ -20,7 +20,7 @@ from .store import Graded
 NAME = "lost.txt"
 _WEAK = ("none", "limits", "")
 _LINE = re.compile(r"grader/grade (?=[^\n\"<]*--replay )")
-_GUARD = re.compile(r"(?<=grader/grade )--sandbox \w+ ")
+_GUARD = re.compile(r"grader/grade --sandbox \w+ ")
 
 
 def guard(text: str, sandbox: str) -> str:
@@ -31,7 +31,7 @@ def guard(text: str, sandbox: str) -> str:
 
 def bare(text: str) -> str:
     """The same for students, at whose home their own code runs."""
-    return _GUARD.sub("", text)
+    return _GUARD.sub("grader/grade ", text)
 
 
 def text(one: Graded) -> str:

@@ -1,9 +1,13 @@
-"""Searches and sorts the class page in a browser."""
+"""Uses the class page and the packed timelines in a browser."""
+
+import zipfile
 
 from browser import Browser
 from class_results import Results, one_lab, one_test
+from classroom.results import for_student
+from paths import ROOT
 
-SLOW = "grader/classroom/reports/page",
+SLOW = "grader/classroom/", "grader/conclave/reports/page/"
 NAMES = """[...document.querySelectorAll("#students tbody tr")]
     .filter(row => row.offsetParent).map(row => row.cells[0].textContent)"""
 SEARCH = """{{ const input = document.querySelector("#students input");
@@ -30,3 +34,20 @@ class Page(Results):
                                  ("pending", ["Ada Pine"])):
                 browser.run(SEARCH.format(text))
                 self.assertEqual(browser.run(NAMES), wanted, text)
+
+    def test_packed_timelines_share_a_script_that_still_runs(self):
+        frame = (ROOT / "grader/conclave/reports/page/timeline.html"
+                 ).read_text().replace("@SCRIPT@", "window.hasRun = true;")
+        pages = self.folder / "for-student/pages"
+        pages.mkdir(parents=True)
+        for name in "ab":
+            (pages / f"{name}.html").write_text(frame)
+        with zipfile.ZipFile(for_student.timelines(self.folder)) as archive:
+            self.assertEqual(archive.namelist(),
+                             ["a.html", "b.html", "timeline-1.js"])
+            archive.extractall(self.folder / "out")
+        with Browser() as browser:
+            browser.open((self.folder / "out/b.html").as_uri())
+            browser.until('document.readyState === "complete" && '
+                          'location.href.endsWith("b.html")')
+            self.assertIs(browser.run("window.hasRun"), True)

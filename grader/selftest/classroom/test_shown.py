@@ -3,6 +3,7 @@ or details, nor a secret seed, and that the instructor's own keep them."""
 
 import base64
 import json
+import random
 import unittest
 
 from class_results import Results, one_lab, one_test
@@ -55,6 +56,21 @@ def result():
 
 
 POINTS_ALONE = ("classroom50",)  # forms without a reason
+
+
+class Seeds(unittest.TestCase):
+    def test_every_seed_of_a_test_is_removed_and_no_other_number(self):
+        rng = random.Random(7)
+        for _ in range(300):
+            last = rng.choice((rng.randrange(10 ** 12, 10 ** 15),
+                               10 ** rng.randrange(12, 15) + 50))
+            count = rng.randrange(1, 60)
+            seed = last - rng.randrange(count)
+            kept = f"{last + 1} {last - count} 7{seed} {seed}7"
+            self.assertEqual(
+                shown.scrub(f"{seed},x{seed}) {kept}",
+                            {"seed": last, "seeds": count}),
+                f"(secret),x(secret)) {kept}")
 
 
 class Forms(unittest.TestCase):
