@@ -150,8 +150,9 @@ def _counts(told: Class) -> List[Figure]:
 def _summary(told: Class) -> str:
     present = told.present()
     finals = [mark.final for mark in present]
-    first = _counts(told) + [("warnings", len(told.warnings))] \
-        * bool(told.warnings)
+    count = len(told.warnings)
+    first = _counts(told) + [("warning" + "s" * (count != 1), count)] \
+        * bool(count)
     if not finals:
         return _figures(first)
     return _figures(first) + _figures([
@@ -167,7 +168,7 @@ def _summary(told: Class) -> str:
 
 def _figures(figures: Sequence[Figure]) -> str:
     return '<div class="figures">' + "".join(
-        "<div" + ' class="alert"' * (name in (PENDING, "warnings"))
+        "<div" + ' class="alert"' * (name.startswith((PENDING, "warning")))
         + f"><b>{_e(value)}</b>{_e(name)}</div>"
         for name, value in figures) + "</div>"
 
