@@ -28,7 +28,8 @@ class Trials(Base):
         status, text = self.explore("explore", "nodes=5", "seeds=20")
         self.assertEqual(status, 1)
         self.assertIn("explored seeds=20 failed=20", text)
-        self.assertRegex(text, r"rule=node-ends node=5 at_us=\d+ .*SIGSEGV in "
+        self.assertRegex(text, r"rule=node-ends node=5 at_us=\d+ .*SIGSEGV.* "
+                               r"in "
                                r"coroutine 'bad end' .*\(do_fault\)")
         self.assertRegex(text, r"rule=progress .*the cluster is deadlocked")
         again = self.explore("explore", "nodes=5", "seeds=20")[1]
@@ -152,7 +153,7 @@ class Reference(unittest.TestCase):
         world("resume", 1)
         world.run(3000)
         world.close()
-        self.assertEqual(world.ended(), "1 stopped stopped when it was told to")
+        self.assertEqual(world.ended(), "1 stopped stopped on request")
 
     def test_a_stuck_node_says_what_it_waits_for(self):
         sim, code = reference()
