@@ -43,7 +43,8 @@ async def no_entries(c):
     await same_place(c)
     for node in c.nodes:
         acts = applied(c, node)
-        grown = sum(act.term == acts[place - 1].term
+        # Lab 3 may confirm its leadership with an empty entry.
+        grown = sum(act.size > 0 and act.term == acts[place - 1].term
                     for place, act in enumerate(acts) if place >= before[node])
         c.check(grown <= 10, expected="a hundred reads append nothing to the "
                 "log", observed=f"{grown} entries were applied during the "
@@ -191,9 +192,9 @@ async def majority_confirms(c):
                                  "rounds, so at most 10 AppendEntries are "
                                  "sent",
             observed=f"{sent} were sent to node 2")
-    c.check(len(two.log) <= count + 3, expected="sixty reads add no log "
-            "entries",
-            observed=f"{len(two.log) - count} entries")
+    grown = sum(len(data) > 0 for _, data in two.log[count:])
+    c.check(grown <= 3, expected="sixty reads add no log entries",
+            observed=f"{grown} entries")
 
 
 async def any_reads(c: Any, turn: int) -> List[Ask]:

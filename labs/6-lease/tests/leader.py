@@ -89,8 +89,10 @@ async def lease_ends(c):
     await two.release()
     for one in (first, second, third):
         reply = await one.reply()
-        c.check(reply == b"1", expected="x is '1', after a majority has "
-                                        "confirmed the leader",
+        # A leader may step down when no majority replies (thesis, 6.2).
+        c.check(reply == b"1" or word_of(reply) in ("MOVED", "CLUSTERDOWN"),
+                expected="x is '1' after a majority has confirmed the leader, "
+                         "or the read is refused",
                 observed=repr(reply), rule=READS)
     three.holding = False
     await check_no_round(c, (two, three), "the voters are replying again")
