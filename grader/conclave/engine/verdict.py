@@ -193,10 +193,10 @@ def _exposes_earlier_bug(lab: LabResult) -> Optional[TestResult]:
     # A bug in this lab's own code can show in other tests on the other stack.
     # If there is such a bug, only another rule is evidence of a second one.
     known = {"", *(one.broken for one in failed)} if failed else set()
-    return min((one for one, final in zip(own.tests, settled(own.tests))
-                if _failed_in_simulator(final) and one.name in passed
-                and one.max_score > 0 and one.broken not in known),
-               key=lambda one: one.max_score, default=None)
+    found = [one for one, final in zip(own.tests, settled(own.tests))
+             if _failed_in_simulator(final) and one.name in passed
+             and one.max_score > 0 and one.broken not in known]
+    return min(found, key=lambda one: one.max_score) if found else None
 
 
 def settle(lab: LabResult) -> None:
