@@ -71,17 +71,19 @@ class Inputs:
 
     def read_rosters(self, paths: Sequence[pathlib.Path], encoding: str,
                      order: str, roles: Mapping[str, str]) -> None:
-        """Those of --roster, or else the course file's. Trouble."""
-        paths = paths or list(filter(None, [self.plan.roster]))
-        if roles and len(paths) != 1:
+        """The course file's, and then those of --roster. Trouble."""
+        course = [self.plan.roster] if self.plan.roster and not any(
+            path.name == self.plan.roster.name for path in paths) else []
+        if roles and len(paths or course) != 1:
             raise Trouble("--roster-column needs exactly one --roster")
-        for path in paths:
+        for path in (*course, *paths):
             # A file that is read again keeps the columns chosen for it.
             chosen = {heading: role for one in self.rosters
                       if one.roster.name == path.name
                       for heading, role in one.roster.chosen.items()}
-            self.add_roster(people.read(path, encoding, order, roles or chosen,
-                                        bool(roles)))
+            given = roles if path in (paths or course) else {}
+            self.add_roster(people.read(path, encoding, order, given or chosen,
+                                        bool(given)))
 
     def add_roster(self, roster: people.Roster) -> None:
         self.rosters = enrollment.added(self.rosters, roster)

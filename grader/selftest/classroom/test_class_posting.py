@@ -297,6 +297,12 @@ class CourseFile(Class):
         self.report(status=0)
         self.assertEqual(self.finals(), ["8", "4"])
 
+    def test_another_roster_adds_to_its_roster(self):
+        self.course("extensions = Bob Birch: 2026-10-02")
+        self.report("--roster", self.write("more.csv", "id,NetID\n1,aa1\n"),
+                    status=0)
+        self.assertEqual(self.finals(), ["8", "4"])
+
     def test_late_json_wins_with_a_warning(self):
         self.course()
         self.write("late.json", {"due": "2026-10-09"})
