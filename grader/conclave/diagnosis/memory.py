@@ -23,8 +23,8 @@ from .bug import LEAK, Bug
 from .rerun import Rerun
 from .sources import Sources
 
-SANITIZER_STEPS = 150_000  # see Script.steps
-VALGRIND_STEPS = 12_000
+SANITIZER_STEPS = 80_000   # see Script.steps
+VALGRIND_STEPS = 8_000
 MANY_TESTS = 5             # from so many on, Valgrind runs without a reason
 
 NO_VALGRIND = ("Uninitialized memory was not checked. Install Valgrind "

@@ -38,13 +38,13 @@ def path_of(folder: pathlib.Path, test: str, stack: str, seed: int
 
 
 def save(path: pathlib.Path, commands: Sequence[str], trace_hash: str,
-         upcalls: int) -> None:
+         work: int) -> None:
     """Keeps the commands up to the test's verdict."""
     last = max((at for at, one in enumerate(commands) if one == HASH),
                default=len(commands))
     text = "".join(f"{one}\n" for one in commands[:last]
                    if one not in TELLING and not one.startswith("describe "))
-    steps = (upcalls + len(text) // _BYTES_PER_STEP
+    steps = (work + len(text) // _BYTES_PER_STEP
              + _STEPS_PER_START * text.count("\nstart "))
     try:
         path.write_text(f"{trace_hash} {steps}\n{text}")

@@ -50,6 +50,10 @@ struct memory {
 /* What malloc fills with: MEMORY_FRESH, unless a memory check wants otherwise. */
 extern int memory_fresh_fill;
 
+/* Rises with all that nodes allocate: 1 per 8 blocks or 4 KiB, 10 per stack. The
+ * grader estimates from it how long a test would take under a memory checker. */
+extern double memory_work;
+
 /* An empty table. */
 void memory_init(struct memory *memory);
 
