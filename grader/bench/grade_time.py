@@ -9,7 +9,7 @@ own reference solution in a fresh students' package, in alternating runs:
     edit    one test of lab 2 in the simulator, after an edit
     lab     all of lab 2 after an edit, with the default memory checks
 
-The figures are medians of user plus system time, including all child processes.
+The figures are medians of user plus system time, including child processes.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ COMMANDS = {
     "edit": ["election", "--only", "one_vote_a_term", "--world", "sim"],
     "lab": ["election"],
 }
-# A compiler cache would hide the build, and make's variables are not a student's.
-_UNSET = ("MAKEFLAGS", "MAKELEVEL", "BUILD", "FLAVOUR", "CONCLAVE_MEMORY_CHECKS",
-          "PYTHONDONTWRITEBYTECODE")
+# A compiler cache would hide the build. A student sets none of these.
+_UNSET = ("MAKEFLAGS", "MAKELEVEL", "BUILD", "FLAVOUR",
+          "CONCLAVE_MEMORY_CHECKS", "PYTHONDONTWRITEBYTECODE")
 ENVIRONMENT = {**{name: value for name, value in os.environ.items()
                   if name not in _UNSET}, "CCACHE_DISABLE": "1"}
 
@@ -97,7 +97,8 @@ def main() -> int:
             seconds: Dict[str, List[float]] = {"base": [], "this": []}
             # The first run of edit and lab builds what is still missing.
             warm_up = int(name != "first")
-            for _ in range(options.runs + 1 if warm_up else options.first_runs):
+            runs = options.runs + 1 if warm_up else options.first_runs
+            for _ in range(runs):
                 for kit, package in packages.items():
                     seconds[kit].append(package.measure(name))
             base, this = (statistics.median(one[warm_up:])

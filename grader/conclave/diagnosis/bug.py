@@ -77,7 +77,7 @@ class Bug:
         return bug
 
     def _explain_overflow(self, frames: List[Place], sources: Sources) -> None:
-        """The faulting line says little: the cause is recursion or an array."""
+        """Looks for the cause: recursion, or a large array."""
         repeated = max(frames, key=frames.count)
         if frames.count(repeated) >= _RECURSION_FRAMES:
             self.detail, self.stack = "recursion", [repeated]

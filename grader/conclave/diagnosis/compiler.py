@@ -12,7 +12,8 @@ COLUMNS = 100
 _HEAD = re.compile(r"[^\s:][^:]*:\d+:(?:\d+:)? "
                    r"(?:fatal )?(?P<level>error|warning|note): ")
 _QUOTE = re.compile(r"\s|$")  # gcc indents what it quotes
-_CONTEXT = re.compile(r"In file included from |[^\s:]+: (In|At) |\s+from \S+[:,]$"
+_CONTEXT = re.compile(r"In file included from |[^\s:]+: (In|At) "
+                      r"|\s+from \S+[:,]$"
                       r"|\s+inlined from |In function |cc1: "
                       r"|\d+ (warning|error)s? .*generated")
 
@@ -40,7 +41,8 @@ def rows(lines: Sequence[str]) -> int:
     return sum(max(1, -(-len(line) // COLUMNS)) for line in lines)
 
 
-def first_that_fit(found: Sequence[Message], most: int, name: str) -> List[str]:
+def first_that_fit(found: Sequence[Message], most: int, name: str
+                   ) -> List[str]:
     """The first messages in about so many rows, and a count of the others."""
     lines: List[str] = []
     for number, message in enumerate(found):

@@ -20,8 +20,8 @@ MAX_WAITS = 3
 WARNING_ROWS = 14            # if the warnings end the report
 WARNING_ROWS_BEFORE_FAILURE = 8
 
-_WAITED = re.compile(r"no progress|no answer|no reply|did not|has not|within \d|"
-                     r"still (wait|run)|never |timed out|TIMEOUT")
+_WAITED = re.compile(r"no progress|no answer|no reply|did not|has not|"
+                     r"within \d|still (wait|run)|never |timed out|TIMEOUT")
 _WAIT = re.compile(r"waits: (?P<name>.*?) waits for (?P<what>.*?) since "
                    r"(?P<ms>\d+) ms at ")
 _IS_FRAME = re.compile(r"\s+(\w+ )?at ")
@@ -96,7 +96,8 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
         return memory + last
     room = max(3, most - len(memory) - len(last) - 1)
     return [*memory, "Compiler warnings (they cost no points, but are often "
-            "bugs):", *compiler.first_that_fit(compiled, room, "warning"), *last]
+            "bugs):",
+            *compiler.first_that_fit(compiled, room, "warning"), *last]
 
 
 def _memory_warnings(bugs: Sequence[Bug], most: int) -> List[str]:
@@ -108,7 +109,8 @@ def _memory_warnings(bugs: Sequence[Bug], most: int) -> List[str]:
     head = _wrap(f"Memory warning (it costs no points): {first.title}{test}")
     more = [f"  also: {bug.kind} at {bug.place}" for bug in others[:3]]
     more += [f"  ... and {len(others) - 3} more"] * (len(others) > 3)
-    lines = [f"  {line}" for line in first.lines(max(3, most - len(head + more)))]
+    room = max(3, most - len(head + more))
+    lines = [f"  {line}" for line in first.lines(room)]
     hint = _wrap(sim_end.hint_for(first.kind), "  ")
     fits = len(head + lines + hint + more) <= most
     return head + lines + hint * fits + more

@@ -5,14 +5,14 @@
 2. Valgrind looks for uninitialized memory. It is slow, so it runs only if step
    1 gives a reason, or on a smaller sample when many tests were graded.
 
-Samples are limited by counted work, not by time, so the same code gets the same
-warnings on every machine.
+Samples are limited by counted work, not by time, so the same code gets the
+same warnings on every machine.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Callable, List, Optional, Sequence
+from typing import Callable, List, Optional, Sequence, Set
 
 from ..common.failure import CRASHED, GraderError
 from ..course.results import TestResult
@@ -28,11 +28,12 @@ VALGRIND_STEPS = 8_000
 MANY_TESTS = 5             # from so many on, Valgrind runs without a reason
 
 NO_VALGRIND = ("Uninitialized memory was not checked. Install Valgrind "
-               "(apt-get install valgrind), and the grader will name the line.")
+               "(apt-get install valgrind), and the grader will name the "
+               "line.")
 DEPENDS_ON_MEMORY = ("{} behaves differently when fresh memory has other "
                      "contents, so your code probably reads uninitialized "
-                     "memory. Install Valgrind (apt-get install valgrind), and "
-                     "the grader will name the line.")
+                     "memory. Install Valgrind (apt-get install valgrind), "
+                     "and the grader will name the line.")
 
 
 @dataclass
@@ -162,7 +163,7 @@ class MemoryChecks:
 
 def sample(scripts: Sequence[Script], steps: int) -> List[Script]:
     """As many scripts as fit into so many steps, in their original order."""
-    chosen = set()
+    chosen: Set[Script] = set()
     for one in sorted(scripts, key=lambda one: one.steps):
         steps -= one.steps
         if steps < 0 and chosen:

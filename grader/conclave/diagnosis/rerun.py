@@ -12,14 +12,14 @@ import re
 import subprocess
 import tempfile
 from dataclasses import dataclass
-from typing import List, Mapping, Sequence
+from typing import Any, List, Mapping, Sequence
 
 from ..processes import process, reaper
 from ..processes.sandbox import OPEN
 from ..worlds.sim_process import MAX_OUTPUT_BYTES, launch
 from ..worlds.sim_script import Script
 
-LIMIT_S = 60  # of CPU time for one simulator; a sanitizer may hang at its start
+LIMIT_S = 60  # of CPU time per simulator; a sanitizer may hang at startup
 
 _HASH = re.compile(r"^ok ([0-9a-f]{16}) ", re.MULTILINE)
 
@@ -55,7 +55,7 @@ class Rerun:
                 tempfile.TemporaryFile("a+", errors="replace") as output:
             commands.writelines(one.commands() for one in self.scripts)
             commands.seek(0)
-            child = launch(
+            child: subprocess.Popen[Any] = launch(
                 subprocess.Popen, [*simulator, *command], [], OPEN, True,
                 MAX_OUTPUT_BYTES, stdin=commands, stdout=output, stderr=output,
                 env=process.environment(environment), start_new_session=True)

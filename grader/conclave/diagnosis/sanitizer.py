@@ -14,7 +14,8 @@ from .sources import Sources
 # The simulator looks for leaks and names source lines itself.
 _OPTIONS = {
     "ASAN_OPTIONS": "detect_leaks=0:symbolize=0:detect_odr_violation=0:"
-                    "detect_stack_use_after_return=1:max_uar_stack_size_log=16:"
+                    "detect_stack_use_after_return=1:"
+                    "max_uar_stack_size_log=16:"
                     "quarantine_size_mb=16:allocator_may_return_null=1:"
                     "verify_asan_link_order=0",
     "UBSAN_OPTIONS": "symbolize=0"}
@@ -40,7 +41,7 @@ def bugs_in(output: str, rerun: Rerun, sources: Sources) -> List[Bug]:
     for seed, text in _FINDING.findall(output):
         bug = Bug.parse(text, sources)
         bug.test = rerun.test_of(seed)
-        # Instrumented code is slower, so it may only look like an endless loop.
+        # Instrumented code is slower, so it may seem to loop endlessly.
         if bug.kind not in ("", "endless loop") and bug.place is not None:
             bugs.append(bug)
     return bugs

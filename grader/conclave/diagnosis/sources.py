@@ -60,7 +60,8 @@ class Sources:
         ends = [number for number, line in enumerate(lines, 1)
                 if line.startswith("}")]
         first = max((one for one in ends if one < place.line), default=0)
-        last = min((one for one in ends if one >= place.line), default=len(lines))
+        last = min((one for one in ends if one >= place.line),
+                   default=len(lines))
         sizes = {number: _size_rank(found["size"])
                  for number in range(first + 1, last + 1)
                  for found in [_ARRAY.match(lines[number - 1])] if found}

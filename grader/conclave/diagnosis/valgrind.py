@@ -68,8 +68,9 @@ class Valgrind:
 
 def bug_of(error: ElementTree.Element, sources: Sources) -> Bug:
     """From one error in Valgrind's XML: a stack, and the origin's stack."""
-    used, origin, *_ = [*(_places(stack, sources)
-                          for stack in error.findall("stack")), [], []]
+    stacks = [_places(stack, sources) for stack in error.findall("stack")]
+    used = stacks[0] if stacks else []
+    origin = stacks[1] if len(stacks) > 1 else []
     bug = Bug(UNINITIALIZED, used)
     if origin and "heap" in error.findtext("auxwhat", ""):
         bug.history["allocated"] = origin[0]

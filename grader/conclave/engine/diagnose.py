@@ -36,7 +36,7 @@ def is_enabled() -> bool:
 
 def diagnose(grade: Grade, builder: Builder, trials: Sequence[Trial],
              report: Report) -> None:
-    """Sets the location and diagnosis of failures, and the grade's warnings."""
+    """Sets the location and diagnosis of failures, and the warnings."""
     sources = Sources(builder.sources)
     failed = [test for test in grade.all_tests()
               if test.was_run and did_fail(test)]
@@ -67,8 +67,9 @@ def diagnose(grade: Grade, builder: Builder, trials: Sequence[Trial],
     text = "".join(builder.messages)
     compiled = compiler.messages(text, "warning")
     # After a failure, the list of changed files may have left the screen.
-    calls = [one for one in builder.salvage.forbidden_calls if failed and not any(
-        test.location.endswith(one.partition(" ")[0]) for test in failed)][:2]
+    calls = [one for one in builder.salvage.forbidden_calls
+             if failed and not any(test.location.endswith(one.split(" ")[0])
+                                   for test in failed)][:2]
     grade.warnings = explain.warnings(
         explain.distinct(checks.bugs, explained), compiled,
         [*calls, *checks.notices], explain.WARNING_ROWS_BEFORE_FAILURE
@@ -83,7 +84,8 @@ def _marker(job: Job) -> pathlib.Path:
     return job.build.recipe.out / f"memory-bug-{job.build.recipe.lab}"
 
 
-def _is_quick_pass(job: Job, builder: Builder, trials: Sequence[Trial]) -> bool:
+def _is_quick_pass(job: Job, builder: Builder, trials: Sequence[Trial]
+                   ) -> bool:
     """Whether a single test has passed, with no sign of a memory bug. Checking
     it would take longer than building and running it."""
     return len({one.name for one in trials}) == 1 and job.failure is None \

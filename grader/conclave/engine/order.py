@@ -32,16 +32,16 @@ class Order:
     junit: Optional[pathlib.Path]
     html: Optional[pathlib.Path] = None  # the folder of timeline pages
     world: str = BOTH              # SIM, REAL or BOTH
-    seeds: Optional[float] = None  # of each exploration; None: its own number;
-                                   # below 1: that share of it
+    # Of each randomized test. None: its own number; below 1: that share of it.
+    seeds: Optional[float] = None
     trace_hash: bool = False       # the JSON holds hashes
-    processes: bool = False          # simulated nodes in processes of their own
+    processes: bool = False        # simulated nodes in separate processes
     official: bool = False         # --official
     first_seeds: Optional[FirstSeeds] = None  # of each test; None: seed
     sandbox: str = NONE            # a level, or AUTO
     allow_weak: bool = False       # --official takes any sandbox
     hidden: str = ""               # how a replay line names the hidden tests
-    kit: Optional[str] = None      # the stages were made for; None: see older.py
+    kit: Optional[str] = None      # that the labs began with; None: older.py
     repeat: int = 1                # runs of each test, each with other seeds
     fail_fast: bool = False        # stop at the first failure
     pages: Optional[pathlib.Path] = None  # for timeline pages without --html

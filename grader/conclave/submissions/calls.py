@@ -18,7 +18,7 @@ from typing import Dict, Iterable, List, Set, Tuple
 from . import missing
 
 File = Tuple[str, str]  # ("1-rpc", "retry.c")
-PRELUDE = ".prelude"    # added to a file's name; the Makefile includes it first
+PRELUDE = ".prelude"  # added to a file's name; the Makefile includes it first
 _PREFIX = "kits_no_"
 _HEADERS = ("ctype", "stdio", "stdlib", "string", "strings", "time", "unistd")
 _UNDECLARED = re.compile(
@@ -42,9 +42,8 @@ _INSTEAD = {
     "use disk.h to keep data": "open openat creat read write pread pwrite "
                                "unlink "
     "remove rename mkdir stat fstat lseek ftruncate fsync fread fgets getline",
-    "use the functions in rpc.h": "socket connect bind listen accept send sendto "
-                              "recv "
-    "recvfrom poll select epoll_wait gethostbyname getaddrinfo",
+    "use the functions in rpc.h": "socket connect bind listen accept send "
+    "sendto recv recvfrom poll select epoll_wait gethostbyname getaddrinfo",
 }
 _ENDS = """
 void {prefix}{name}(void);
@@ -121,8 +120,8 @@ class Calls:
                 f"{where} without #include <{header}.h>. The grader added the "
                 "header; add it yourself"
                 if header else
-                f"{where}, which is not declared, so the compiler assumes that "
-                "it returns int: include the header that declares it"
+                f"{where}, which is not declared, so the compiler assumes "
+                "that it returns int: include the header that declares it"
                 if one in self._declared else
                 f"{where}, which C11 does not declare: write #define "
                 "_GNU_SOURCE above the first #include, and include the "

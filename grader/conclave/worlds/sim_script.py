@@ -27,7 +27,7 @@ class Script:
     steps: int       # an estimate of the work, the same on every machine
 
     def commands(self) -> str:
-        """For `sim drive`. Only the first command and the hash are answered."""
+        """For `sim drive`. Most of the commands are not answered."""
         _, cluster, rest = self.path.read_text().split("\n", 2)
         return f"{cluster}\nquiet 1\n{rest}quiet 0\n{HASH}\nrest\n"
 

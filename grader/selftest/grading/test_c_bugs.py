@@ -124,8 +124,9 @@ class Crashes(Planted):
         node = max(build.glob("submissions/*/own/node-election.so"),
                    key=lambda path: b"arg != NULL" in path.read_bytes())
         told = subprocess.run(
-            [build / "sim", "explore", node, "plan=election-crashes", "nodes=3",
-             "seed=1", "seeds=1"], text=True, stdout=subprocess.PIPE).stdout
+            [build / "sim", "explore", node, "plan=election-crashes",
+             "nodes=3", "seed=1", "seeds=1"],
+            text=True, stdout=subprocess.PIPE).stdout
         self.assertIn("failed an assertion in later", told)
         self.assertLess(int(told.rpartition("points=")[2]), 500)
 
@@ -306,6 +307,7 @@ static void example(void *arg)
 }""", 'co_spawn("example", example, NULL);')
         self.grade("--replay", "election/stands:1", "--world", "sim")
         self.assertNotIn("warning", self.output)
-        self.assertEqual(re.findall(r"n1  t\d+  race +(.*)", self.output)[:6], [
-            "lookup 10: OK", "result 10", "lookup 30: RPC_CANCELLED", "result -1",
-            "lookup 30: RPC_TIMEOUT", "lookup 10: RPC_TIMEOUT"])
+        logged = re.findall(r"n1  t\d+  race +(.*)", self.output)
+        self.assertEqual(logged[:6], [
+            "lookup 10: OK", "result 10", "lookup 30: RPC_CANCELLED",
+            "result -1", "lookup 30: RPC_TIMEOUT", "lookup 10: RPC_TIMEOUT"])

@@ -114,7 +114,8 @@ class Reports(unittest.TestCase):
         for most in (explain.WARNING_ROWS_BEFORE_FAILURE + 1,
                      explain.WARNING_ROWS):
             lines = explain.warnings(explain.distinct(bugs, []),
-                                     compiler.messages(GCC, "warning"), [], most)
+                                     compiler.messages(GCC, "warning"), [],
+                                     most)
             self.assertLessEqual(len(lines), most)
             self.assertRegex("\n".join(lines), r"(?s)rpc\.c:7 .*rpc\.c:20.*"
                              r"also: use after free at \S*:8\n.*own\.h:3")
@@ -138,23 +139,25 @@ class Checks(unittest.TestCase):
             script = sim_script.load(path, "rpc/echo")
             self.assertEqual((script.seed, script.trace_hash), ("42", "abc"))
             self.assertEqual(script.commands().splitlines(), [
-                "cluster 42 00", "quiet 1", "run 5", "quiet 0", "hash", "rest"])
+                "cluster 42 00", "quiet 1", "run 5", "quiet 0", "hash",
+                "rest"])
 
     def test_a_sample_leaves_out_the_largest_scripts(self):
         scripts = [sim_script.Script(str(steps), pathlib.Path(), "", "", steps)
                    for steps in (30, 500, 10, 20)]
         for steps, names in ((100, ["30", "10", "20"]), (1, ["10"])):
-            self.assertEqual([one.test for one in memory.sample(scripts, steps)],
-                             names)
+            chosen = memory.sample(scripts, steps)
+            self.assertEqual([one.test for one in chosen], names)
 
     def test_a_missing_sanitizer_is_reported_once(self):
         builder = mock.Mock(folder=pathlib.Path())
         builder.rebuild.return_value = ("ld: cannot find -lasan\n", [])
-        build = MemcheckBuild(builder, Recipe("rpc", [], pathlib.Path("o"), {}),
-                              pathlib.Path())
+        recipe = Recipe("rpc", [], pathlib.Path("o"), {})
+        job = memory.Job(MemcheckBuild(builder, recipe, pathlib.Path()), [],
+                         [], None, None)
         checks = memory.MemoryChecks(SOURCES, lambda step: None)
         for _ in range(2):
-            self.assertIsNone(checks.check(memory.Job(build, [], [], None, None)))
+            self.assertIsNone(checks.check(job))
         self.assertEqual(builder.rebuild.call_count, 1)
         self.assertRegex("\n".join(checks.notices),
                          r"\A[^\n]*has no AddressSanitizer[^\n]*\Z")
@@ -163,7 +166,8 @@ class Checks(unittest.TestCase):
 class Manual(unittest.TestCase):
     def test_it_lists_exactly_the_permitted_functions(self):
         def text(name, begin, end):
-            return (ROOT / name).read_text().partition(begin)[2].partition(end)[0]
+            whole = (ROOT / name).read_text()
+            return whole.partition(begin)[2].partition(end)[0]
 
         listed = set(re.findall(r"`(\w+)`", text(
             "docs/runtime.md", "| Group | Functions |", "\n\n")))
