@@ -4,8 +4,8 @@
     ...
     <!-- end -->
 
-In a table with a Meaning column, the code supplies the rows, and the page keeps
-the meanings. A new key or field is an error until the page has a row for it.
+In a table with a Meaning column, the code supplies the rows, and the page
+keeps the meanings. A new key or field is an error until it has a row.
 """
 
 from __future__ import annotations
@@ -55,8 +55,9 @@ def stale_pages() -> Dict[pathlib.Path, str]:
 
 def _table(head: Sequence[str], rows: Iterable[Sequence[Any]]) -> str:
     def line(cells: Iterable[Any]) -> str:
-        return "| " + " | ".join(" ".join(str(cell).split())
-                                 .replace("|", "\\|") for cell in cells) + " |\n"
+        texts = (" ".join(str(cell).split()).replace("|", "\\|")
+                 for cell in cells)
+        return f"| {' | '.join(texts)} |\n"
 
     return line(head) + "|---" * len(head) + "|\n" + "".join(map(line, rows))
 
@@ -140,8 +141,9 @@ def _configuration(_: str, old: str) -> str:
 
 def _rules(_: str, __: str) -> str:
     _make("sim")
-    sim = ROOT / build_word() / (os.environ.get("FLAVOUR") or "release") / "sim"
-    groups = [("Raft and the simulator", list(raft_rules.known_to(sim).values()))]
+    build = ROOT / build_word() / (os.environ.get("FLAVOUR") or "release")
+    groups = [("Raft and the simulator",
+               list(raft_rules.known_to(build / "sim").values()))]
     groups += [(course.lab.title, list(course.lab.rules))
                for course in discover.load_all(ROOT / "labs")]
     return "\n".join(f"## {title}\n\n" + _table(

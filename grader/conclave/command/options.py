@@ -242,7 +242,8 @@ def _add_staff(made: argparse.ArgumentParser) -> None:
         help="mutation testing: check that the tests catch a seeded bug (a "
              "name or number in solution/bugs) or pass a correct variant (a "
              "name in solution/right, or `right` for all of them); `all` "
-             "checks both kinds and writes their tables")
+             "checks both kinds and writes their tables; `above` runs the "
+             "variants under later labs")
     add("--first-seeds", metavar="N", type=_positive, default=1,
         help="with --bug: repeat with N consecutive starting seeds")
 
