@@ -19,7 +19,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 from typing import Any, Callable, Dict, Iterable, List, Sequence
 from unittest import mock
 
@@ -169,14 +168,16 @@ def _statuses(_: str, old: str) -> str:
         if name.isupper() and value == name.lower()), old)
 
 
-def _labs(_: str, __: str) -> str:
+def _labs(_: str, old: str) -> str:
     courses = discover.load_all(ROOT / "labs") + \
         discover.load_hunt(ROOT / "labs")
     numbers = {course.lab.name: course.lab.number for course in courses}
-    return _table(["Lab", "Hours", "Points", "Builds on"], (
+    topics = dict(re.findall(r"^\| \[(\d+)\..*? \| (.*?) \|", old, re.M))
+    return _table(["Lab", "Topics", "Hours", "Points", "Builds on"], (
         [f"[{course.lab.number}. {course.lab.title.rpartition(': ')[2]}]"
          f"(labs/{course.lab.folder}/README.md)"
          + " (elective)" * course.lab.elective,
+         topics.get(str(course.lab.number), ""),
          course.lab.hours.replace("-", "–"), sum(course.points().values()),
          "".join(f"lab {numbers[name]}" for name in course.lab.stages[-2:-1])]
         for course in courses))
@@ -184,16 +185,15 @@ def _labs(_: str, __: str) -> str:
 
 def grade_sample_bug(*options: str) -> str:
     """Grades a student whose node votes twice, and returns the report."""
-    with tempfile.TemporaryDirectory(prefix="cv-manual-") as directory:
-        labs = pathlib.Path(directory) / "labs"
-        bug = planted.load(planted.path_of(ROOT / "solution", SAMPLE_BUG))
-        planted.plant(bug, ROOT, labs)
-        shutil.copytree(ROOT / "solution" / "1-rpc", labs / "1-rpc")
-        return subprocess.run(
-            [sys.executable, "grader/grade", "election", "--submission",
-             str(labs), "--only", SAMPLE_TEST, "--world", "sim", *options],
-            cwd=ROOT, env=_ENV, text=True,
-            stdout=subprocess.PIPE).stdout.replace(str(labs), "labs")
+    labs = os.path.join(build_word(), "sample")
+    bug = planted.load(planted.path_of(ROOT / "solution", SAMPLE_BUG))
+    planted.plant(bug, ROOT, ROOT / labs)
+    shutil.copytree(ROOT / "solution" / "1-rpc", ROOT / labs / "1-rpc")
+    return subprocess.run(
+        [sys.executable, "grader/grade", "election", "--submission", labs,
+         "--only", SAMPLE_TEST, "--world", "sim", *options], cwd=ROOT,
+        env=_ENV, text=True,
+        stdout=subprocess.PIPE).stdout.replace(labs, "labs")
 
 
 def _failure(_: str, __: str) -> str:
