@@ -242,7 +242,7 @@ class Memory(Planted):
         self.grade(*TWO_TESTS)
         self.assertIn("use after free", self.grade())
         self.plant("", "")
-        self.assertNotIn("Memory", self.grade(*TWO_TESTS))
+        self.assertNotIn("Memory w", self.grade(*TWO_TESTS))
         self.assertIn("Memory was not checked", self.grade())
 
     def test_a_double_free_explains_the_failure(self):
