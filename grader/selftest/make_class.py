@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
-"""Makes up a class, to try grader/grade-class on.
+"""Generates a sample class for trying out grader/grade-class.
 
-    grader/selftest/make_class.py FOLDER            forty submissions
-    grader/selftest/make_class.py FOLDER --small    eight, of lab 1 alone
+    grader/selftest/make_class.py FOLDER            40 submissions
+    grader/selftest/make_class.py FOLDER --small    8 submissions of lab 1
     grader/selftest/make_class.py FOLDER --people FILE.csv
-                                                    who is in the course, too
+                                                    also write a roster
     grader/selftest/make_class.py FOLDER --platform moodle
-                                                    as its download lays them out
+                                                    use Moodle's download layout
 
-Of the reference, the skeletons and the seeded bugs: students who have it all,
-or nothing, or a mistake somewhere; who are half-way; whose files do not
-compile; who try something else than the labs; and who hand in strange archives.
-The same kit makes the same class. Needs solution/.
+The submissions are built from the reference solution, the skeletons and the
+seeded bugs. They include complete, empty, buggy and half-finished solutions,
+code that does not compile, attempts to cheat, and unusual archives. The same
+kit always generates the same class. Requires solution/.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ def with_statement(statement: str, names: Tuple[str, ...]) -> Files:
         if count:
             files[name] = (_HEADERS + text).encode()
             return files
-    raise AssertionError("the reference has no rpc_start")
+    raise AssertionError("the reference solution has no rpc_start")
 
 
 def edited(files: Files, name: str, old: str, new: str) -> Files:
@@ -323,14 +323,14 @@ def as_download(folder: pathlib.Path, platform: str, students: List[Student]
 
 
 def main(words: Optional[List[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Makes up a class.")
+    parser = argparse.ArgumentParser(description="Generates a sample class.")
     parser.add_argument("folder", type=pathlib.Path)
     parser.add_argument("--small", action="store_true")
     parser.add_argument("--platform", choices=tuple(downloads.PLATFORMS))
     parser.add_argument("--people", type=pathlib.Path, metavar="FILE.csv")
     options = parser.parse_args(words)
     if options.folder.exists() and any(options.folder.iterdir()):
-        parser.error(f"{options.folder} is not empty: name a new folder")
+        parser.error(f"{options.folder} is not empty: choose a new directory")
     students = a_few() if options.small else everybody()
     names = sorted(name for name, _ in students)
     if options.platform:

@@ -28,7 +28,8 @@ async def late_copy(c):
     await two.give(2, entries=entries(2, "a"))
     await two.give(2, 1, 2, entries(2, "b", "c"))
     await two.append(2, entries=entries(2, "a"))
-    c.check(await two.has(2, 3, 2), "entries 2 and 3 stay", "they are gone")
+    c.check(await two.has(2, 3, 2), "entries 2 and 3 are kept",
+            "they were removed")
 
 
 @hunt(peers=[2, 3], config=CALM)
@@ -38,7 +39,7 @@ async def old_leader(c):
     await three.give(5, entries=entries(5, "new"))
     msg = await two.append(4, entries=entries(4, "old"))
     c.check(not msg["success"], "the leader of term 4 is refused",
-            "it is followed")
+            "it is accepted")
 
 
 @hunt(peers=[2, 3], config=CALM, logs={1: [1]})
@@ -46,8 +47,8 @@ async def another_leaders_entry(c):
     """What node 3 has at entry 1 replaces what is there."""
     _, three = await sit(c, 2, 3)
     await three.give(3, entries=entries(3, "x"))
-    c.check(await three.has(3, 1, 3), "entry 1 is of term 3 now",
-            "it is still of term 1")
+    c.check(await three.has(3, 1, 3), "entry 1 now has term 3",
+            "it still has term 1")
 
 
 @hunt(peers=[2, 3], config=CALM)
@@ -68,7 +69,7 @@ async def commit_beyond_match(c):
     two, _ = await sit(c, 2, 3)
     await two.append(2, 1, 1, commit=3)
     await c.sleep(1000)
-    c.check(len(c.log.applied(1)) <= 1, "entry 1 is applied, and no more",
+    c.check(len(c.log.applied(1)) <= 1, "only entry 1 is applied",
             f"{len(c.log.applied(1))} entries are")
 
 
@@ -80,8 +81,8 @@ async def acknowledged(c):
     await two.give(2, entries=entries(2, "a"))
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
-    c.check(await two.has(2, 1, 2), "entry 1, which was acknowledged",
-            "it is gone")
+    c.check(await two.has(2, 1, 2), "the acknowledged entry 1 is kept",
+            "it was lost")
 
 
 @hunt(peers=[2, 3], config=CALM)
@@ -94,7 +95,7 @@ async def acknowledged_by_heartbeat(c):
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
     c.check(not msg["success"] or await two.has(2, 1, 2),
-            "entry 1, behind which it has matched", "it is gone")
+            "the matched entry 1 is kept", "it was lost")
 
 
 @hunt(peers=[2, 3], config=CALM)
@@ -107,7 +108,7 @@ async def repeated_request(c):
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
     c.check(msg["match_index"] < 1 or await two.has(2, 1, 2),
-            "entry 1, which was acknowledged", "it is gone")
+            "the acknowledged entry 1 is kept", "it was lost")
 
 
 @hunt(peers=[2, 3], config=CALM)
@@ -119,7 +120,7 @@ async def replaced_tail(c):
     await c.restart(1)
     two, three = await sit(c, 2, 3)
     c.check(await three.has(3, 2, 3) and not await three.has(3, 3, 2),
-            "entry 2 of term 3, and nothing behind it", "another log")
+            "the log ends with entry 2 of term 3", "a different log")
 
 
 @hunt(ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=SLOW)
@@ -131,7 +132,7 @@ async def minority(c):
         one.holding = True
     asked = asyncio.ensure_future(c.log.propose(1, b"x"))
     await c.sleep(900)
-    c.check(not asked.done(), "two of five commit nothing",
+    c.check(not asked.done(), "two of five nodes cannot commit",
             "the command is answered")
 
 
@@ -196,10 +197,10 @@ def check_kept(c):
     held = {act.head for act in c.log.applied(1) if act.size}
     known = {one.data[:64] for one in c.log.proposals}
     promised = {one.data[:64] for one in c.log.proposals if one.ok}
-    c.check(promised <= held, "all that was acknowledged",
+    c.check(promised <= held, "every acknowledged command is applied",
             f"{sorted(promised - held)[:3]} is gone")
-    c.check(held <= known, "what was proposed",
-            f"{sorted(held - known)[:3]}, which nobody did")
+    c.check(held <= known, "only proposed commands are applied",
+            f"{sorted(held - known)[:3]} was never proposed")
 
 
 @hunt(nodes=1, config=BRISK)

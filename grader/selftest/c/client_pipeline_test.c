@@ -205,14 +205,18 @@ int main(void)
     hold_start();
     client_batch_command("TOGETHER", 2, 2, await_together);
     client_batch_command("ALSO", 2, 2, await_together);
-    TEST("neighbours are a batch", neighbours_are_a_batch);
-    TEST("batches have a limit", batches_have_a_limit);
-    TEST("a pipeline has a limit", a_pipeline_has_a_limit);
-    TEST("all pipelines together have a limit", all_pipelines_have_a_limit);
+    TEST("adjacent commands with one handler form a batch",
+         neighbours_are_a_batch);
+    TEST("the size of a batch is limited", batches_have_a_limit);
+    TEST("running commands are limited per client", a_pipeline_has_a_limit);
+    TEST("running commands are limited across all clients",
+         all_pipelines_have_a_limit);
     client_batch_command("LARGE", 2, 2, await_large);
-    TEST("what is sent far ahead waits outside",
+    TEST("reading pauses when a client sends too far ahead",
          what_is_sent_ahead_waits_outside);
-    TEST("answers are made in parts", answers_are_made_in_parts);
-    TEST("all clients together have a limit", all_clients_have_a_limit);
+    TEST("a batch pauses until its replies are sent",
+         answers_are_made_in_parts);
+    TEST("the client with the most output is closed at the memory limit",
+         all_clients_have_a_limit);
     return selftest_end();
 }

@@ -282,21 +282,24 @@ int main(void)
                                         .fn = silent});
     client_text_command("get", await_get);
     client_text_command("set", await_get);
-    TEST("the commands of every node", the_usual_commands);
-    TEST("mistakes are answered as Redis does", mistakes_of_clients);
+    TEST("the built-in commands work", the_usual_commands);
+    TEST("invalid commands get the same errors as in Redis",
+         mistakes_of_clients);
     TEST("replies keep the order of requests", replies_keep_their_order);
     TEST("requests may be split anywhere", requests_may_be_split);
-    TEST("garbage ends the connection", garbage_ends_the_connection);
-    TEST("QUIT ends the connection", quit_ends_the_connection);
-    TEST("a gone client's commands end", a_gone_client_is_worked_for);
+    TEST("a protocol error closes the connection", garbage_ends_the_connection);
+    TEST("QUIT closes the connection", quit_ends_the_connection);
+    TEST("a disconnected client's commands finish",
+         a_gone_client_is_worked_for);
     TEST("a client that does not read has to wait",
          a_client_that_does_not_read);
-    TEST("a client that sends no more is answered",
+    TEST("a half-closed client still gets its replies",
          a_client_that_only_listens_on);
     TEST("the text port has its own commands",
          the_text_port_has_its_own_commands);
-    TEST("stirred bytes do no harm", stirred_bytes_do_no_harm);
+    TEST("randomly corrupted input is handled safely",
+         stirred_bytes_do_no_harm);
     TEST("log lines carry topic and term", lines_carry_topic_and_term);
-    TEST("a drain lets commands end", a_drain_lets_commands_end);
+    TEST("a shutdown lets running commands finish", a_drain_lets_commands_end);
     return selftest_end();
 }

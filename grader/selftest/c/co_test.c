@@ -275,13 +275,14 @@ static void many_timers_are_a_heap(void)
 int main(void)
 {
     fake_boot();
-    TEST("those that are ready take turns", ready_ones_take_turns);
-    TEST("sleepers wake in time", sleepers_wake_in_time);
-    TEST("stacks do not mix", stacks_do_not_mix);
-    TEST("many come and go", many_come_and_go);
-    TEST("floating point survives a switch", floating_point_survives);
-    TEST("a report says who waits for what", who_waits_is_told);
-    TEST("timers ring in order", timers_ring_in_order);
-    TEST("many timers ring in order", many_timers_are_a_heap);
+    TEST("ready coroutines take turns", ready_ones_take_turns);
+    TEST("sleeping coroutines wake on time", sleepers_wake_in_time);
+    TEST("each coroutine has a separate stack", stacks_do_not_mix);
+    TEST("many coroutines start and finish without a leak", many_come_and_go);
+    TEST("floating-point state survives a context switch",
+         floating_point_survives);
+    TEST("the report shows what each coroutine waits for", who_waits_is_told);
+    TEST("timers fire in order", timers_ring_in_order);
+    TEST("many timers fire in order", many_timers_are_a_heap);
     return selftest_end();
 }

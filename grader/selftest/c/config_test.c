@@ -279,14 +279,15 @@ static void stirred_bytes_do_no_harm(void)
 
 int main(void)
 {
-    TEST("a whole file is read", a_whole_file);
+    TEST("a complete file is parsed", a_whole_file);
     TEST("key = value is accepted", equals_signs);
     TEST("a restore changes only the cluster number", another_cluster_number);
-    TEST("what the file leaves out has a default", defaults);
-    TEST("a node sees those of its group", groups);
-    TEST("a spare has no vote at first", spares);
-    TEST("each mistake has its sentence", sentences);
+    TEST("omitted keys have defaults", defaults);
+    TEST("a node sees the nodes of its group", groups);
+    TEST("a node can be marked as a spare", spares);
+    TEST("each invalid setting has a specific error message", sentences);
     TEST("limits hold", limits);
-    TEST("stirred bytes do no harm", stirred_bytes_do_no_harm);
+    TEST("randomly corrupted input is handled safely",
+         stirred_bytes_do_no_harm);
     return selftest_end();
 }

@@ -355,20 +355,23 @@ static void a_wait_for_the_disk_goes_on(void)
 int main(void)
 {
     fake_boot();
-    TEST("an event happens once", in_events);
-    TEST("first of several, and some of several", in_first_and_some);
-    TEST("a condition keeps no memory", in_conditions);
-    TEST("a quorum is known as soon as it can be", in_quorums);
-    TEST("scopes end waits, and only theirs", in_scopes);
-    TEST("an outer deadline holds inside", in_an_outer_deadline_holds_inside);
-    TEST("the end of a scope cancels what it spawned",
+    TEST("an event fires only once", in_events);
+    TEST("a coroutine can wait for one or several of many events",
+         in_first_and_some);
+    TEST("a condition does not remember earlier signals", in_conditions);
+    TEST("a quorum is decided as early as possible", in_quorums);
+    TEST("a scope interrupts only the waits inside it", in_scopes);
+    TEST("an outer deadline applies in an inner scope",
+         in_an_outer_deadline_holds_inside);
+    TEST("leaving a scope cancels the coroutines it spawned",
          in_children_are_cancelled);
-    TEST("the end of a coroutine cancels what it spawned",
+    TEST("a coroutine's exit cancels the coroutines it spawned",
          in_the_end_of_a_coroutine_cancels);
     TEST("watchers are called once", in_watchers);
-    TEST("a token is fired by hand", in_by_hand);
-    TEST("event and token at once: one outcome", in_a_race_has_one_outcome);
+    TEST("a token can be fired explicitly", in_by_hand);
+    TEST("a wait has one outcome if its event and token both fire",
+         in_a_race_has_one_outcome);
     TEST("a wait for the disk is not cancelled", a_wait_for_the_disk_goes_on);
-    TEST("nothing is left behind", in_nothing_is_left);
+    TEST("no resources are leaked", in_nothing_is_left);
     return selftest_end();
 }

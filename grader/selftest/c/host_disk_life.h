@@ -164,7 +164,7 @@ static inline void check_file(const char *what, const char *path,
 static inline void make_durable(const char *path)
 {
     good("sync", on_path(DISK_SYNC, path));
-    good("sync of the folder", on_path(DISK_SYNC_DIR, NULL));
+    good("sync of the directory", on_path(DISK_SYNC_DIR, NULL));
 }
 
 /* ---- Lives ------------------------------------------------------------- */

@@ -48,7 +48,7 @@ static void compare_with_model(void)
         int outcome = finish((struct disk_op){
             .kind = DISK_READ, .path = model_name[i], .len = 1000});
         int file = model->names[i];
-        check_number("whether it exists", file < 0 ? DISK_NOT_FOUND : OK,
+        check_number("whether the file exists", file < 0 ? DISK_NOT_FOUND : OK,
                      outcome);
         if (file >= 0 && outcome == OK)
             check_bytes("a file", model->now[file].data, model->now[file].len);
@@ -111,7 +111,7 @@ static void random_life(void)
         int name = below(MODEL_NAMES);
         int kind = below(10);
         if (kind >= 8) {
-            good("sync of the folder", on_path(DISK_SYNC_DIR, NULL));
+            good("sync of the directory", on_path(DISK_SYNC_DIR, NULL));
             memcpy(model->kept_names, model->names, sizeof model->names);
         } else if (kind >= 5 || model->names[name] < 0) {
             model_write(name, kind & 1);

@@ -23,7 +23,7 @@ static void overlap_syncs(void)
     issue(on_path(DISK_SYNC, "a"));
     issue(append_op("a", "three"));
     issue(on_path(DISK_SYNC_DIR, NULL));
-    check_number("completions inside the calls", 0, (int64_t)end_count);
+    check_number("completions before the calls return", 0, (int64_t)end_count);
     finish_all();
     static const uint64_t in_order[][2] = {{1, 3}, {3, 5}, {2, 4}};
     for (size_t i = 0; i < 3; i++) {
@@ -36,12 +36,12 @@ static void overlap_syncs(void)
         }
         check_number("order of completions", 1, at[0] < at[1]);
     }
-    check_file("all of it", "a", "one two three");
+    check_file("the complete file", "a", "one two three");
 }
 
 static void see_overlap(void)
 {
-    check_file("what the two syncs covered", "a", "one two ");
+    check_file("data covered by the two syncs", "a", "one two ");
 }
 
 /* A limit on the size of files stands in for a full disk. */
@@ -58,7 +58,7 @@ static void fill_disk(void)
     finish_all();
     check_number("a sync of a full disk", DISK_FULL, result.outcome);
     good("read", (struct disk_op){.kind = DISK_READ, .path = "a", .len = 100});
-    check_number("length without what was lost", 16, (int64_t)result.len);
+    check_number("length after the failed sync", 16, (int64_t)result.len);
     check_number("a lost byte", 0, result.data[10]);
     good("the next sync", on_path(DISK_SYNC, "a"));
 }
@@ -73,18 +73,19 @@ static void see_full(void)
 
 static void misuse(void)
 {
-    check_number("a folder's name", DISK_ERROR, finish(append_op("a/b", "x")));
+    check_number("a name with a slash", DISK_ERROR,
+                 finish(append_op("a/b", "x")));
     check_number("a hidden name", DISK_ERROR, finish(append_op(".a", "x")));
     check_number("no name", DISK_ERROR, finish(append_op("", "x")));
-    check_number("sync of nothing", DISK_NOT_FOUND,
+    check_number("sync of a missing file", DISK_NOT_FOUND,
                  finish(on_path(DISK_SYNC, "none")));
-    check_number("rename of nothing", DISK_NOT_FOUND,
+    check_number("rename of a missing file", DISK_NOT_FOUND,
                  finish(rename_op("none", "a")));
-    good("append of nothing", append_op("a", ""));
+    good("append of zero bytes", append_op("a", ""));
     check_file("an empty file", "a", "");
-    check_number("a cut behind the end", DISK_BAD_RANGE,
+    check_number("truncation past the end", DISK_BAD_RANGE,
                  finish(cut_op("a", 2)));
-    check_number("a read behind the end", DISK_BAD_RANGE,
+    check_number("a read past the end", DISK_BAD_RANGE,
                  finish((struct disk_op){
                      .kind = DISK_READ, .path = "a", .offset = 2, .len = 1}));
     good("rename to itself", rename_op("a", "a"));
@@ -97,7 +98,7 @@ static void see_nothing(void)
     good("list", on_path(DISK_LIST, NULL));
     check_bytes("names", "", 0);
     good("room", on_path(DISK_ROOM, NULL));
-    check_number("there is some", 1, result.size > 0);
+    check_number("free space is reported", 1, result.size > 0);
 }
 
 static int ends[2];   /* of a pipe */
@@ -120,7 +121,7 @@ static void on_timer(uv_timer_t *timer)
         uv_timer_start(timer, on_timer, 20, 0);
         return;
     }
-    check_number("what came is read first", 1, has_read);
+    check_number("input is read before the timer fires", 1, has_read);
     uv_close((uv_handle_t *)timer, NULL);
 }
 
@@ -140,16 +141,16 @@ static void stall(void)
     disk.sync_delay_ms = 80;
     issue(append_op("a", "kept"));
     issue(on_path(DISK_SYNC, "a"));
-    check_number("it waits for the loop", 1, disk.here != NULL);
+    check_number("the sync runs on the event loop", 1, disk.here != NULL);
     signal(SIGALRM, send_byte);
     setitimer(ITIMER_REAL, &soon, NULL);
     uv_run(&loop, UV_RUN_DEFAULT);
-    good("sync of the folder", on_path(DISK_SYNC_DIR, NULL));
+    good("sync of the directory", on_path(DISK_SYNC_DIR, NULL));
 }
 
 static void see_kept(void)
 {
-    check_file("what the late sync covered", "a", "kept");
+    check_file("data covered by the delayed sync", "a", "kept");
 }
 
 /* ---- All of them ------------------------------------------------------- */
@@ -159,10 +160,10 @@ static const struct {
     void (*life)(void);  /* before the kill */
     void (*after)(void); /* after it */
 } tests[] = {
-    {"a sync covers what was issued before it", overlap_syncs, see_overlap},
+    {"a sync covers the writes issued before it", overlap_syncs, see_overlap},
     {"a failed sync loses its bytes", fill_disk, see_full},
-    {"bad names and files that are not there", misuse, see_nothing},
-    {"a disk that stalls makes no timer ring too early", stall, see_kept},
+    {"invalid names and missing files return errors", misuse, see_nothing},
+    {"after a disk stall, input is read before timers fire", stall, see_kept},
 };
 
 int main(void)

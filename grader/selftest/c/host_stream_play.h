@@ -57,7 +57,7 @@ static inline void hear(const char *expected)
     if (!fgets(line, sizeof line, lines))
         snprintf(line, sizeof line, "nothing more\n");
     line[strcspn(line, "\n")] = '\0';
-    check("what the node tells", expected, line);
+    check("the node's next output line", expected, line);
 }
 
 static inline struct sockaddr_in local(int port)

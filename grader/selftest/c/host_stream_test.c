@@ -143,7 +143,7 @@ static void large_writes(void)
     hear("bytes 2 1");
     shutdown(fd, SHUT_WR); /* the node sends the rest all the same */
     hear("down 2");
-    check_number("bytes in all", 2 * BIG_BYTES + 1, (long)drain(fd));
+    check_number("total bytes received", 2 * BIG_BYTES + 1, (long)drain(fd));
     close(fd);
     fd = dial_as_peer("c");
     hear("up 3 2 accepted");
@@ -182,7 +182,7 @@ static void backoff(void)
     long passed_ms = (long)(now.tv_sec - start.tv_sec) * 1000 +
                      (now.tv_nsec - start.tv_nsec) / 1000000;
     /* At least half of 10 + 20 + 40 + 80 + 160, but for rounding. */
-    check_number("whether there were pauses", 1, passed_ms >= 145);
+    check_number("whether the node paused between dials", 1, passed_ms >= 145);
     check_errors("cannot be reached: the connection was closed immediately");
     end();
 }
@@ -250,7 +250,7 @@ static void crashes(void)
     int fd = begin();
     send_text(fd, "x");
     hear("bytes 1 1");
-    check_number("how it ended", 1000 + SIGABRT, end_node());
+    check_number("exit status", 1000 + SIGABRT, end_node());
     check_errors("crashed: SIGABRT in coroutine 'tester'");
     close(fd);
 }
@@ -272,24 +272,24 @@ static void second_starts(void)
     start_node();
     hear("start 1 2");
     kill(process, SIGKILL);
-    check_number("how it ended", 1000 + SIGKILL, end_node());
+    check_number("exit status", 1000 + SIGKILL, end_node());
 }
 
 static const struct {
     const char *name;  /* what it proves */
     void (*run)(void); /* the test */
 } tests[] = {
-    {"streams that the node dials", dialled_streams},
-    {"streams that peers dial", accepted_streams},
+    {"outgoing streams work", dialled_streams},
+    {"incoming streams work", accepted_streams},
     {"wrong prefaces are refused", wrong_prefaces},
     {"silent connections are limited", silent_connections},
-    {"large writes arrive, too large ones are refused", large_writes},
-    {"failed dials wait longer and longer", backoff},
-    {"the alarm never rings early", alarms},
-    {"clients come and go", clients},
+    {"large writes arrive and oversized writes are refused", large_writes},
+    {"the delay grows after each failed dial", backoff},
+    {"the alarm never fires early", alarms},
+    {"clients connect and disconnect", clients},
     {"clients that read slowly", slow_clients},
     {"crashes are reported", crashes},
-    {"a data folder has one user and counts starts", second_starts},
+    {"a data directory is locked and counts node starts", second_starts},
 };
 
 int main(void)

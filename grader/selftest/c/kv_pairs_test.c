@@ -189,11 +189,9 @@ static void begins_anew(void)
 int main(void)
 {
     fake_boot();
-    TEST("a snapshot shows one moment, whatever is written meanwhile",
-         shows_one_moment);
-    TEST("a pair that a snapshot has kept leaves its place to the new one",
+    TEST("a snapshot is not affected by concurrent writes", shows_one_moment);
+    TEST("overwriting a key during a snapshot preserves key order",
          keeps_the_order);
-    TEST("nothing is left after pairs_clear, not in a snapshot either",
-         begins_anew);
+    TEST("pairs_clear removes all pairs, including a snapshot's", begins_anew);
     return selftest_end();
 }

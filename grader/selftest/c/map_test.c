@@ -141,10 +141,9 @@ int main(void)
 {
     TEST("every key is found, and no other", finds_what_is_there);
     TEST("keys are found while the map grows and shrinks", finds_at_any_moment);
-    TEST("many keys are found as each by itself", many_are_found_as_each);
-    TEST("an expected key is named two calls later",
+    TEST("map_find_many agrees with map_find", many_are_found_as_each);
+    TEST("map_expect returns a key's node two calls later",
          an_expected_key_is_named_two_calls_later);
-    TEST("nodes are walked in the order in which they were added",
-         the_order_is_that_of_adding);
+    TEST("nodes are iterated in insertion order", the_order_is_that_of_adding);
     return selftest_end();
 }

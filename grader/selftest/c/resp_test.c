@@ -260,16 +260,18 @@ static void case_does_not_matter(void)
 
 int main(void)
 {
-    TEST("requests are read, as arrays and as lines", requests_are_read);
-    TEST("quotes are taken off", quotes_are_taken_off);
-    TEST("one of several is taken", one_of_several);
+    TEST("array and inline requests are parsed", requests_are_read);
+    TEST("quotes are removed", quotes_are_taken_off);
+    TEST("only the first of several requests is consumed", one_of_several);
     TEST("a request may be split anywhere", split_anywhere);
-    TEST("garbage is refused with Redis's words", garbage_is_refused);
-    TEST("browsers are sent away", browsers_are_sent_away);
+    TEST("invalid input gets the same errors as in Redis", garbage_is_refused);
+    TEST("HTTP requests are rejected", browsers_are_sent_away);
     TEST("limits hold", limits_hold);
-    TEST("stirred bytes do no harm", stirred_bytes_do_no_harm);
+    TEST("randomly corrupted input is handled safely",
+         stirred_bytes_do_no_harm);
     TEST("replies are written", replies_are_written);
-    TEST("integers are whole", integers_are_whole);
-    TEST("the case of letters does not matter", case_does_not_matter);
+    TEST("integers are parsed strictly, with overflow checks",
+         integers_are_whole);
+    TEST("matching is case-insensitive", case_does_not_matter);
     return selftest_end();
 }

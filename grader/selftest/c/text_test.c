@@ -157,13 +157,14 @@ static void answers_are_lines(void)
 
 int main(void)
 {
-    TEST("requests are read", requests_are_read);
+    TEST("requests are parsed", requests_are_read);
     TEST("requests may be split anywhere", requests_may_be_split);
     TEST("a bad line is skipped", a_bad_line_is_skipped);
-    TEST("bytes of a value are never a command",
+    TEST("the bytes of a value are never parsed as a command",
          bytes_of_a_value_are_never_a_command);
-    TEST("a line has a limit", a_line_has_a_limit);
-    TEST("stirred bytes do no harm", stirred_bytes_do_no_harm);
-    TEST("answers are lines", answers_are_lines);
+    TEST("the length of a line is limited", a_line_has_a_limit);
+    TEST("randomly corrupted input is handled safely",
+         stirred_bytes_do_no_harm);
+    TEST("replies are written as lines", answers_are_lines);
     return selftest_end();
 }

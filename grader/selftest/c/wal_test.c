@@ -92,7 +92,7 @@ static void sync_and_note(void *arg)
     } else if (outcome == DISK_FULL) {
         disk_set(disk, "full=1000000000", world->sentence);
     } else if (!world->has_failed) {
-        fprintf(stderr, "a sync says %s\n", outcome_name(outcome));
+        fprintf(stderr, "a sync returned %s\n", outcome_name(outcome));
         _exit(1);
     }
 }
@@ -193,7 +193,7 @@ static void run_life(void)
         } else if (next_us != UINT64_MAX) {
             finish_first();
         } else {
-            fprintf(stderr, "nothing can happen any more\n");
+            fprintf(stderr, "no pending event can make progress\n");
             _exit(1);
         }
     }
@@ -316,9 +316,9 @@ int main(void)
     world = mmap(NULL, sizeof *world, PROT_READ | PROT_WRITE,
                  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     assert(world != MAP_FAILED);
-    TEST("a log gives back what was synced, whenever its node dies",
+    TEST("the log recovers synced data after a crash at any point",
          every_promise_is_kept);
-    TEST("a flipped bit is told, or takes the last batch at most",
+    TEST("a flipped bit is reported or loses at most the last batch",
          no_damage_is_believed);
     return selftest_end();
 }

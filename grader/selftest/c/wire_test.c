@@ -132,10 +132,11 @@ static void outcomes_have_names(void)
 int main(void)
 {
     TEST("integers are little-endian", integers_are_little_endian);
-    TEST("what is put is got", what_is_put_is_got);
+    TEST("encoded values decode unchanged", what_is_put_is_got);
     TEST("a decoder's error is sticky", an_error_is_sticky);
-    TEST("a length is not believed", a_length_is_not_believed);
-    TEST("no bytes are bytes too", nothing_is_something);
+    TEST("oversized lengths and invalid booleans are rejected",
+         a_length_is_not_believed);
+    TEST("empty byte strings are valid", nothing_is_something);
     TEST("a buffer grows and shrinks", a_buffer_grows_and_shrinks);
     TEST("outcomes have names", outcomes_have_names);
     return selftest_end();

@@ -32,7 +32,7 @@ MISTAKES = (
 RIGHT = ("begins-by-probing", "one-append-at-a-time")
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Class(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="cv-bake-")

@@ -13,7 +13,7 @@ from paths import ROOT, SELFTEST
 REFUSED = ["dora", "egon", "farida", "jan", "ulf", "vera"]
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "no reference is here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Made(unittest.TestCase):
     def look(self, *words):
         with tempfile.TemporaryDirectory(prefix="cv-test-") as name:

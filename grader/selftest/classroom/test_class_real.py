@@ -27,7 +27,7 @@ CHOSEN = ("ada", "carla", "rosa", "mallory-exits", "mallory-archive")
 class Real(unittest.TestCase):
     def setUp(self):
         if not (ROOT / "solution").is_dir():
-            self.skipTest("there is no reference here to make a class of")
+            self.skipTest("solution/ is missing")
         self._folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.folder = pathlib.Path(self._folder.name)
         self.out = self.folder / "results"

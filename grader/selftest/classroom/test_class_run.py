@@ -222,7 +222,7 @@ class Stopped(Class):
             if what():
                 return
             time.sleep(0.05)
-        self.fail("it did not come about")
+        self.fail("timed out waiting for the condition")
 
     def left(self):
         """Processes that still speak of our folder."""

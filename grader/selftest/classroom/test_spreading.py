@@ -54,7 +54,7 @@ def blocks(heading):
     return re.findall(r"(?ms)^```\w*\n(.*?)^```$", part)
 
 
-@unittest.skipUnless(PAGE.is_file(), "students do not get that page")
+@unittest.skipUnless(PAGE.is_file(), "the student package omits this page")
 class Spreading(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="cv-test-")

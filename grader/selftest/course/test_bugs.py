@@ -131,7 +131,7 @@ class Counting(unittest.TestCase):
             ["--world", "sim", "--processes"])
 
 
-@unittest.skipUnless(BUGS.is_dir(), "there is no solution/bugs here")
+@unittest.skipUnless(BUGS.is_dir(), "solution/bugs is missing")
 class Planted(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

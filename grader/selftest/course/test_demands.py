@@ -50,7 +50,7 @@ class Sentences(unittest.TestCase):
 
 
 @unittest.skipUnless((ROOT / "solution" / "bugs").is_dir(),
-                     "there is no solution/bugs here")
+                     "solution/bugs is missing")
 class Guarded(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -62,9 +62,9 @@ class Guarded(unittest.TestCase):
     def test_every_sentence_has_a_guard_or_a_reason(self):
         self.assertEqual([f"{one.path}: {one.text}" for one in self.demands
                           if not one.bugs and not one.why_not], [],
-                         "say in a seeded bug's header whom it breaks "
-                         "(Against), or in solution/bugs/unguarded.md why "
-                         "nobody does")
+                         "quote each requirement in a seeded bug's Against "
+                         "header, or explain in solution/bugs/unguarded.md "
+                         "why no bug violates it")
 
     def test_what_is_quoted_is_said(self):
         self.assertEqual(self.strays, [])

@@ -19,7 +19,7 @@ ENV = {name: value for name, value in os.environ.items() if name not in (
     "BUILD", "FLAVOUR", "MAKEFLAGS", "MAKELEVEL", "PYTHONPATH")}
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class NewLab(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -40,7 +40,7 @@ class NewLab(unittest.TestCase):
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             timeout=LIMIT_S)
         if done.returncode not in fine:
-            raise AssertionError(f"{words} ended with status "
+            raise AssertionError(f"{words} exited with status "
                                  f"{done.returncode}:\n{done.stdout}")
         return done.stdout
 

@@ -19,7 +19,7 @@ WARNINGS = ["-Wall", "-Wextra", "-Wno-unused-parameter",
 
 
 @unittest.skipUnless((ROOT / "solution" / "bugs").is_dir(),
-                     "there is no solution/bugs here")
+                     "solution/bugs is missing")
 class Planted(unittest.TestCase):
     def test_each_compiles_without_a_warning(self):
         headers = [f"-I{folder}" for folder in (

@@ -25,7 +25,7 @@ from demo_driver import (LIMIT_S, OVER, ROOT, Bare, Demo, Writer,
 REFERENCE = (ROOT / "solution" / "5-kv").is_dir()
 
 
-@unittest.skipUnless(REFERENCE, "there is no solution/5-kv here")
+@unittest.skipUnless(REFERENCE, "solution/5-kv is missing")
 class Drive(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -180,7 +180,7 @@ class Drive(unittest.TestCase):
         limit_s = time.monotonic() + LIMIT_S
         role = "leader"
         while role not in ("follower", "candidate"):
-            self.assertLess(time.monotonic(), limit_s, f"it is still {role}")
+            self.assertLess(time.monotonic(), limit_s, f"the role is still {role}")
             demo.type("status")
             role = demo.until(rf"^ +{old}  \S+ +(\w+) .*cut off")[1]
         demo.type("quit")
@@ -282,7 +282,7 @@ class Drive(unittest.TestCase):
         self.on_terminal(80, 24, end=signal.SIGQUIT)  # it sends that
 
     @unittest.skipUnless(sys.platform.startswith("linux"),
-                         "only Linux tells a process of its parent's death")
+                         "only Linux signals a process when its parent exits")
     def test_no_node_outlives_a_demo_that_is_killed(self):
         demo = self.demo("--nodes", "3")
         demo.type("load 2")

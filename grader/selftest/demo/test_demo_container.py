@@ -62,7 +62,7 @@ class DemoInContainer(unittest.TestCase):
             if "inside" in line and "SET" not in line:
                 break
         if "no network namespace" in output:
-            self.skipTest("this machine offers no network namespaces")
+            self.skipTest("network namespaces are not available")
         link = re.search(rf"http://127\.0\.0\.1:{port - 1}(/\S*)", output)
         self.assertTrue(link, output)
 

@@ -139,7 +139,7 @@ class Finding(unittest.TestCase):
         self.assertEqual(watch.leader(), 2)
 
     @unittest.skipUnless(sys.platform.startswith("linux"),
-                         "elsewhere a full queue is not silent")
+                         "only Linux ignores connections to a full listen queue")
     def test_a_connection_is_not_waited_for_for_ever(self):
         with socket.create_server(("127.0.0.1", 0), backlog=1) as full:
             address = full.getsockname()

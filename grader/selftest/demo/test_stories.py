@@ -20,7 +20,7 @@ PAUSE_S = 7.0
 FAULTS = "partition", "pause", "prepare"
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Stories(unittest.TestCase):
     def start(self, *words):
         folder = tempfile.TemporaryDirectory()

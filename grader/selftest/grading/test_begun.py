@@ -158,7 +158,7 @@ class Begun(unittest.TestCase):
                              (0, sum(course.points().values()), False))
 
     @unittest.skipUnless((ROOT / "solution").is_dir(),
-                         "there is no solution/ here")
+                         "solution/ is missing")
     def test_full_marks_above_an_untouched_lab_say_nothing_of_it(self):
         self.take("labs", "1-rpc")
         self.take("solution", "7-register")

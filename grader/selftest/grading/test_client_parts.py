@@ -165,7 +165,7 @@ class Time(unittest.TestCase):
         self.assertAlmostEqual(patience.used_s, 0.02 * 0.2)
 
     @unittest.skipUnless(os.path.exists("/proc/self/schedstat"),
-                         "this system does not say who waits")
+                         "/proc/self/schedstat is not available")
     def test_who_shares_a_processor_is_kept_waiting(self):
         spin = (f"import os; os.sched_setaffinity(0, "
                 f"{{{min(os.sched_getaffinity(0))}}})\nwhile True: pass")

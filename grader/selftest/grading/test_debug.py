@@ -81,12 +81,12 @@ class Orders(unittest.TestCase):
 
 
 @unittest.skipUnless(shutil.which("gdb"), "gdb is not installed")
-@unittest.skipUnless(BUGS.is_dir(), "there is no solution/bugs here")
+@unittest.skipUnless(BUGS.is_dir(), "solution/bugs is missing")
 class Stops(unittest.TestCase):
     def debug(self, *words, gdb=()):
         text = make_debug(*words, gdb=gdb)
         if "lets no debugger" in text or "does this system let" in text:
-            self.skipTest("this system lets no debugger near a process")
+            self.skipTest("this system does not allow debugging")
         self.assertNotIn("Traceback", text)
         return text
 

@@ -22,7 +22,7 @@ from conclave.engine import explore
 NUMBER = kit.number(ROOT)
 HIDDEN = ROOT / "solution" / "hidden"
 NEEDS_SOLUTION = unittest.skipUnless(HIDDEN.is_dir(),
-                                     "there is no solution/ here")
+                                     "solution/ is missing")
 SECRET = b"a secret that is long enough"
 
 

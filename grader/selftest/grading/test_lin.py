@@ -59,13 +59,13 @@ class Verdicts(unittest.TestCase):
                 text = path.read_text()
                 self.assertTrue(text.startswith(
                     "# linearizable: " if good else "# not linearizable: "),
-                    "the reason stands first")
+                    "the first line must give the verdict and the reason")
                 status, printed = check("--format", "conclave", path)
                 self.assertEqual(status, 0 if good else 1, printed)
                 self.assertEqual(printed.splitlines()[0], VERDICTS[status])
                 self.assertEqual(good, printed.count("\n") == 1, printed)
 
-    @unittest.skipUnless(RECORDED.is_dir(), f"no {RECORDED.name} beside it")
+    @unittest.skipUnless(RECORDED.is_dir(), f"{RECORDED.name} is missing")
     def test_histories_recorded_from_real_systems(self):
         known = recorded_verdicts()
         files = [one for folder in ("kv", "etcd")

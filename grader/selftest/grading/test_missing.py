@@ -152,7 +152,7 @@ class Submissions(unittest.TestCase):
     def change(self, file, place, better):
         path = self.stage / file
         text, count = re.subn(place, better, path.read_text())
-        self.assertEqual(count, 1, f"the place to change: {place}")
+        self.assertEqual(count, 1, f"matches of the code to change: {place}")
         path.write_text(text)
 
     def test_a_stage_without_one_of_its_files(self):
@@ -268,7 +268,7 @@ class Submissions(unittest.TestCase):
             self.assertRegex(note, rf"^3-replication/{name}\.c was left out\W.* "
                                    rf"defines {name}\(\)")
 
-    @unittest.skipUnless(shutil.which("nm"), "no nm here")
+    @unittest.skipUnless(shutil.which("nm"), "nm is not installed")
     def test_libraries_keep_what_a_stage_calls_its_own(self):
         """Libuv calls them, and the kit does not."""
         (self.stage / "own.c").write_text(

@@ -68,7 +68,7 @@ class ProxyTest(ProxyCase):
             read(two, 100 - len(piece))
             if len(piece) <= 4:
                 break
-            self.assertLess(time.monotonic(), end_s, "no piece came alone")
+            self.assertLess(time.monotonic(), end_s, "no chunk arrived separately")
 
     def test_garbage_passes_untouched(self) -> None:
         net = self.net()
@@ -205,4 +205,5 @@ class ProxyTest(ProxyCase):
         done = [line[2] for line in net.record.of("L")]
         done += [line[2] for line in net.record.of("D") if line[3] == "0"]
         self.assertLessEqual(set(done), known)
-        self.assertEqual(len(done), len(set(done)), "two fates of one frame")
+        self.assertEqual(len(done), len(set(done)), "a frame is recorded as "
+                         "lost or delivered more than once")

@@ -111,7 +111,7 @@ class ProxyLifeTest(ProxyCase):
                 sizes += done
         except TimeoutError:
             pass
-        self.assertLess(sizes, 100 << 20, "the proxy takes without end")
+        self.assertLess(sizes, 100 << 20, "the proxy buffers without limit")
         whole = sizes // len(chunk)
         for _ in range(whole):
             self.assertEqual(read(two, len(chunk)), chunk)

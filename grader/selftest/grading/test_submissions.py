@@ -53,7 +53,7 @@ class BadSubmissions(unittest.TestCase):
                 if count:
                     text = "#define _GNU_SOURCE\n" + HEADERS + text
                 (self.folder / stage / path.name).write_text(text)
-        self.assertEqual(done, 1, f"the place to sabotage: {place}")
+        self.assertEqual(done, 1, f"matches of the code to break: {place}")
 
     def grade(self, *words):
         """(exit status, JSON, output) of a grade of lab 1."""
@@ -87,7 +87,7 @@ class BadSubmissions(unittest.TestCase):
 
     def test_a_broken_file_below_costs_no_points_here(self):
         if not (ROOT / "solution").is_dir():
-            self.skipTest("there is no reference here")
+            self.skipTest("solution/ is missing")
         self.sabotage(START, "this is not C;")
         path = self.folder / "result.json"
         done = subprocess.run(

@@ -44,7 +44,7 @@ class Clients(RealCluster):
                     heard = user.stdout.readline().strip()
                     if heard != line:
                         said.seek(0)
-                        self.fail(f"said {heard!r}, not {line!r}\n{said.read()}")
+                        self.fail(f"got {heard!r}, expected {line!r}\n{said.read()}")
                     if line == "10":
                         self.kill_leader()
                     if line not in ("ready", "19"):

@@ -13,18 +13,19 @@ LOW = 500_000             # bytes: less than it should be
 ENOUGH = 1 << 30
 
 
-@test("Disks that fill up stop writes, and nothing else", points=1, nodes=3,
+@test("Nearly full disks block writes but not reads", points=1, nodes=3,
       config=ROOMY)
 async def fills_up(c):
-    """The leader's disk is nearly full: another leads, and writes go on. Then all
-    are: reads go on. Then there is room."""
+    """When the leader's disk is nearly full, another node takes over and
+    writes continue. When all disks are nearly full, only reads succeed. Writes
+    resume when space is freed."""
     kv = c.kv.client()
     await kv.run("SET", "a", "1")
     first = kv.found
     await c.disk.set(first, room=LOW)
     await c.sleep(5_000)
     await kv.run("SET", "a", "2")
-    c.check(kv.found != first, expected="a node with room leads",
+    c.check(kv.found != first, expected="a node with free space leads",
             observed=f"node {first} leads")
 
     for node in c.ids:
@@ -42,9 +43,10 @@ async def fills_up(c):
     await kv.run("SET", "a", "4")
 
 
-@test("A disk without any room is waited for", points=1, nodes=3, config=ROOMY)
+@test("A follower waits for free disk space", points=1, nodes=3, config=ROOMY)
 async def is_waited_for(c):
-    """A follower can write nothing, while the others go on; then it can."""
+    """A follower's disk is full while the other nodes commit writes. The
+    follower catches up when space is freed."""
     kv = c.kv.client()
     await kv.run("SET", "a", "0")
     late = next(node for node in c.ids if node != kv.found)
@@ -57,10 +59,10 @@ async def is_waited_for(c):
         await c.sleep(100)
 
 
-@test("Disks of a majority that are full to the end", points=1, nodes=3, config=ROOMY)
+@test("Clients get errors while most disks are full", points=1, nodes=3, config=ROOMY)
 async def are_full(c):
-    """The followers', then all: in between there is room. Nobody can lead then, but
-    everybody is answered."""
+    """First the followers' disks fill up completely, and later all disks. Each
+    time, no node can lead and clients get errors until space is freed."""
     kv = c.kv.client()
     await kv.run("SET", "a", "1")
     for full in ([node for node in c.ids if node != kv.found], c.ids):

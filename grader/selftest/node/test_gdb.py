@@ -37,7 +37,7 @@ class Gdb(unittest.TestCase):
             text=True, timeout=600, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if "ptrace" in done.stdout and "permitted" in done.stdout:
-            self.skipTest("this system lets no debugger near a process")
+            self.skipTest("this system does not allow debugging")
         return done.stdout
 
     def check_backtraces(self, text):
@@ -70,7 +70,7 @@ class Gdb(unittest.TestCase):
             self.gdb("-ex", "break co_describe", "-ex", "run",
                      "-ex", f"generate-core-file {core}", program)
             if not core.exists():
-                self.skipTest("gdb writes no core file here")
+                self.skipTest("gdb cannot write a core file here")
             self.check_backtraces(self.gdb("-ex", f"source {HELPER}",
                                            "-ex", "co", program, core))
 

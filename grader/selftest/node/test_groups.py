@@ -9,10 +9,11 @@ from sim_world import holds
 GROUPS = {1: [1, 2, 3], 2: [4, 5, 6], 3: [7]}
 
 
-@test("Groups lose their leaders, and keep what is theirs", points=1,
+@test("Each group keeps its data when leaders fail", points=1,
       groups=GROUPS)
 async def side_by_side(c):
-    """Each is told another value for one key; then two leaders die."""
+    """Each group stores a different value for the same key. Then the leaders
+    of two groups are killed."""
     async def writes(group, value):
         async def is_done():
             for node in filter(c.alive, GROUPS[group]):

@@ -24,7 +24,7 @@ async def write_to_leaders(c, nodes, writes):
 
 @test("No node exits under random faults", points=1, nodes=5, config=CONFIG)
 async def survives(c):
-    """Partitions, crashes and power cuts, with a leader's writes between."""
+    """Writes are mixed with partitions, crashes and power failures."""
     up, writes = set(c.nodes), []
     for _ in range(40):
         node = c.rng.choice(list(c.nodes))

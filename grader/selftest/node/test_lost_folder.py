@@ -31,23 +31,23 @@ async def lose(c, silence_ms):
     await same_place(c)
 
 
-@test("A lost folder's node gets all again", points=1, nodes=3, config=CONFIG)
+@test("A node recovers from an empty disk", points=1, nodes=3, config=CONFIG)
 async def at_once(c):
-    """It is asked what it holds as soon as it runs."""
+    """The leader can reach the follower as soon as it restarts."""
     await lose(c, 0)
 
 
-@test("A lost folder's node is unheard at first", points=1, nodes=3,
+@test("A node with an empty disk starts isolated", points=1, nodes=3,
       config=CONFIG)
 async def after_a_while(c):
-    """Nobody answers while it asks what it has promised."""
+    """The follower is isolated while it asks its peers for its lost state."""
     await lose(c, 200)
 
 
-@test("A folder is lost right after a snapshot came", points=1, nodes=3,
+@test("A node loses its disk just after a snapshot", points=1, nodes=3,
       config={**CONFIG, "snapshot_log_bytes": 4096})
 async def after_a_snapshot(c):
-    """The leader has sent the snapshot, and nothing behind it yet."""
+    """The leader has sent the snapshot, but no later entries yet."""
     first = await leader(c)
     lost = c.rng.choice([node for node in c.nodes if node != first])
     for _ in range(2):

@@ -18,11 +18,11 @@ STAYS = {"heartbeat_ms": 50, "election_min_ms": 250, "election_max_ms": 500,
          "rpc_timeout_ms": 40, "pre_vote": 1}
 
 
-@test("Who was cut off deposes nobody when it returns", points=1, nodes=3,
+@test("A partitioned follower does not depose the leader", points=1, nodes=3,
       config=STAYS)
 async def returns_quietly(c):
-    """A follower is alone for ten timeouts, and comes back. Then it alone does
-    not hear the leader, and reaches everybody."""
+    """A follower is isolated for ten election timeouts and then reconnected.
+    Next, only the leader's messages to that follower are dropped."""
     leader, term = await agree(c)
     lonely = c.rng.choice(others(c, leader))
     await c.isolate(lonely)
@@ -32,17 +32,17 @@ async def returns_quietly(c):
     await c.cut_one_way(leader, lonely)
     await c.sleep(5_000)
     c.check(not [one for one in campaigns(c, lonely) if one > term],
-            expected="no campaign without a majority to vote for it",
+            expected="no election starts unless a majority would grant its votes",
             observed=f"node {lonely} asked for votes in terms "
                      f"{campaigns(c, lonely)}")
     c.check(top_term(c) == term, expected=f"term {term}, as before",
             observed=f"term {top_term(c)}")
 
 
-@test("A leader that hears nobody gives way", points=1, nodes=3, config=STAYS)
+@test("A leader that receives no replies steps down", points=1, nodes=3, config=STAYS)
 async def gives_way(c):
-    """All hear the leader, and it hears nobody. Another one is elected, though
-    nobody stops its heartbeats."""
+    """The followers receive the leader's heartbeats, but their replies are
+    dropped. They must elect a new leader."""
     leader, term = await agree(c)
     for other in others(c, leader):
         await c.cut_one_way(other, leader)
@@ -51,7 +51,8 @@ async def gives_way(c):
 
 @test("A leader that dies is replaced", points=1, nodes=5, config=STAYS)
 async def is_replaced(c):
-    """Three times; who was killed comes back, with what it knew."""
+    """The leader is killed three times. Each time, it restarts with its disk
+    intact after a new leader is elected."""
     term = 0
     for _ in range(3):
         leader, term = await agree(c, above_term=term)
@@ -60,16 +61,17 @@ async def is_replaced(c):
         await c.restart(leader)
 
 
-@test("A log that is too short does not stand for election", points=1, nodes=3,
+@test("A node with an outdated log starts no election", points=1, nodes=3,
       config=STAYS, logs={1: [1], 2: [1, 2], 3: [1, 2]}, start=False)
 async def short_log_waits(c):
-    """Node 1 lacks an entry, and is the only one that times out: node 2 has
-    just been started, again and again."""
+    """Only nodes 1 and 2 run. Node 1 lacks an entry, so node 2 must win
+    without node 1 requesting a vote."""
     await c.start(1)
     await c.start(2)
     await agree(c, [1, 2])
-    c.check(not campaigns(c, 1), expected="node 1 asks for no vote: nobody would "
-            "give it one", observed=f"it did in terms {campaigns(c, 1)}")
+    c.check(not campaigns(c, 1),
+            expected="node 1 requests no votes, because it cannot win",
+            observed=f"it requested votes in terms {campaigns(c, 1)}")
 
 
 SCENARIOS = (returns_quietly, gives_way, is_replaced, short_log_waits)
@@ -79,18 +81,18 @@ PREVOTE = ROOT / "handout" / "node" / "boot_prevote.c"
 # scenario that must fail, whatever the seed. The stage is the kit's: no patch of
 # solution/bugs reaches it.
 BUGS = {
-    "a voter does not mind that it has a leader": (
+    "a voter ignores its current leader": (
         "!has_leader() && is_up_to_date",
         "(!has_leader() || true) && is_up_to_date", returns_quietly),
-    "a voter believes in its leader for ever": (
+    "a voter never times out its leader": (
         "node_now_us() - heard_us < quiet_us", "quiet_us > 0", is_replaced),
-    "any log will do": (
+    "a voter skips the log check": (
         "is_up_to_date(&args);", "(is_up_to_date(&args) || true);",
         short_log_waits),
-    "who is refused campaigns all the same": (
+    "a node campaigns after a failed PreVote": (
         "await_poll(false, CANDIDATE_ASKS) &&",
         "(await_poll(false, CANDIDATE_ASKS) || true) &&", returns_quietly),
-    "a PreVote raises the term of who is asked": (
+    "a PreVote raises the term of the receiver": (
         "    put_vote_reply(", "    election_saw_term(args.term);\n"
         "    put_vote_reply(", returns_quietly),
     "a leader without a majority stays": (
@@ -102,7 +104,7 @@ class Prevote(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         if not (ROOT / "solution").is_dir():
-            raise unittest.SkipTest("there is no solution/ here")
+            raise unittest.SkipTest("solution/ is missing")
         cls.sim, cls.code = reference()
 
     def planted(self, name):

@@ -199,5 +199,5 @@ class Same(unittest.TestCase):
             for seed in SEEDS:
                 for words, ours, theirs in differences(seed, COUNT, known,
                                                        our_port, their_port):
-                    self.fail(f"seed {seed}: {words}: ours {ours}, theirs "
+                    self.fail(f"seed {seed}: {words}: Conclave {ours}, Redis "
                               f"{theirs}")

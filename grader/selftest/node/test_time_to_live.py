@@ -22,10 +22,11 @@ async def check_left(c, kv, least_ms):
             observed=f"PTTL {left_ms}")
 
 
-@test("All nodes of an idle store are down for a moment", points=1, nodes=3,
+@test("A TTL survives a restart of all nodes", points=1, nodes=3,
       config=BRISK)
 async def all_at_once(c):
-    """Meanwhile their clocks jump: an hour ahead, an hour back, and not at all."""
+    """While the nodes are down, one wall clock jumps an hour ahead, one jumps
+    an hour back, and one is unchanged."""
     kv = c.kv.client()
     await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
     await c.sleep(15_000)
@@ -39,10 +40,11 @@ async def all_at_once(c):
     c.check(value is None, expected="the key is gone", observed=repr(value))
 
 
-@test("One after the other is started again, and nobody writes", points=1, nodes=3,
+@test("A TTL survives a rolling restart without writes", points=1, nodes=3,
       config=BRISK)
 async def one_by_one(c):
-    """In the end no node runs that has seen the last write. The time went on."""
+    """Every node restarts after the last write. The elapsed time must still
+    count against the TTL."""
     kv = c.kv.client()
     await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
     for node in c.ids:
@@ -52,9 +54,10 @@ async def one_by_one(c):
     await check_left(c, kv, GIVEN_MS - 3 * 8_000 - 2_000)
 
 
-@test("Time passes while one write follows the other", points=1, nodes=3, config=BRISK)
+@test("A key expires during continuous writes", points=1, nodes=3, config=BRISK)
 async def under_load(c):
-    """No moment is without a write under way: what those take counts, too."""
+    """A write is always in flight. The time spent on writes must count against
+    the TTL."""
     kv = c.kv.client()
     await kv.run("SET", "lock", "me", "PX", 500)
     end_ms = c.now_ms() + 500
@@ -71,10 +74,10 @@ async def first_write(c, node, *words):
         await c.sleep(1)
 
 
-@test("A write comes before the log is applied again", points=1, nodes=1,
+@test("A TTL survives a write that precedes log replay", points=1, nodes=1,
       config=BRISK)
 async def write_before_replay(c):
-    """The clock on the wall has jumped ahead meanwhile."""
+    """The wall clock jumps an hour ahead while the node is down."""
     kv = c.kv.client()
     await kv.run("SET", "lock", "me", "PX", GIVEN_MS)
     await c.kill(1)
@@ -84,11 +87,12 @@ async def write_before_replay(c):
     await check_left(c, kv, GIVEN_MS - 2_000)
 
 
-@test("Such a write is the last one of its leader", points=1, nodes=3,
+@test("A TTL set before log replay survives a failover", points=1, nodes=3,
       config=BRISK, clocks={1: 3.0})
 async def last_write_before_replay(c):
-    """Node 1 leads, for its clock is fast. The others have measured a long time
-    without a write, which the new key has not lived through."""
+    """Node 1 leads because its clock is fast. The other nodes have measured a
+    long idle period before the key was set. That period must not count against
+    the key's TTL."""
     await first_write(c, 1, "SET", "other", "x")
     await c.sleep(20_000)
     await c.kill(1)

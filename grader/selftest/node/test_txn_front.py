@@ -17,12 +17,13 @@ from conclave_lab_11_transactions.words import prepare, end
 ONE_WAY_MS = 30
 
 
-@test("A read behind a write waits for every lock", points=1, groups={1: [1, 2, 3]},
+@test("A read pipelined after a write waits for every lock",
+      points=1, groups={1: [1, 2, 3]},
       config={**CALM, "lock_ms": HOUR_MS})
 async def read_behind_a_write(c):
-    """A client sends a write and a read together, and the read meets a lock. When it
-    ends, another transaction is on its way, which is prepared while the leader
-    makes sure that it still leads."""
+    """A client pipelines a write and a read, and the read waits for a lock.
+    After that lock is released, a second transaction locks the key while the
+    leader is confirming its leadership."""
     node, _ = await c.wait_for_leader()
     key, free = key_in(3, "key"), key_in(3, "free")
     await c.cmd(node, "SET", key, "old")

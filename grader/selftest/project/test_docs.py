@@ -34,7 +34,7 @@ NUMBERS = {word: number for number, word in enumerate(
     "one two three four five six seven eight nine ten eleven".split(), 1)}
 _SOME = re.compile(rf"\b({'|'.join(NUMBERS)})\b"
                    rf"(?: (?:to|or) ({'|'.join(NUMBERS)}))?")
-NOT_HERE = "there is no solution/ here, of which pages and comments speak"
+NOT_HERE = "solution/ is missing, and pages and comments refer to it"
 
 
 def is_example(sentence):

@@ -27,38 +27,39 @@ ONLY = os.environ.get("DOCS", "").split()
 
 # A command, and why it is not run here.
 NOT_RUN = (
-    (r"^make (test(-all)?|help)\b", "runs this test, or is read below"),
-    (r"^CONCLAVE_ATTACKS=all", "test_attacks.py, for an hour"),
+    (r"^make (test(-all)?|help)\b", "would run this test again, or is checked "
+     "below"),
+    (r"^CONCLAVE_ATTACKS=all", "runs test_attacks.py for an hour"),
     (r"^grader/container", "needs a container engine; test_other_systems.py "
      "and test_demo_container.py use a stand-in"),
     (r"--node .*my-node", "needs the reader's node; "
      "test_node_command.py grades ours"),
-    (r"^make bench", "measures: it needs a quiet machine, and minutes"),
-    (r"^git clone \.\.\.", "the address is each course's own"),
+    (r"^make bench", "takes minutes and needs an idle machine"),
+    (r"^git clone \.\.\.", "the URL depends on the course"),
     (r"^ssh |--sshlogin", "needs other machines"),
     (r"^ls .*\| parallel|^sbatch|SLURM|^mapfile|^job=|^count=",
      "needs GNU parallel, or Slurm"),
-    (r"^kill ", "is typed in the demo, or ends what runs"),
+    (r"^kill ", "is a demo command, or stops a running process"),
     (r"^valgrind .*\.\.\.$|^redis-cli -c -p 7001$|^redis-cli -p 7001$",
-     "goes on until somebody ends it"),
-    (r"^redis-cli -c -p 7001 member", "needs the machines of its page; "
-     "test_electives.py adds and removes members"),
+     "runs until it is interrupted"),
+    (r"^redis-cli -c -p 7001 member", "needs the cluster that the page "
+     "describes; test_electives.py adds and removes members"),
     (r"^build/release/check FILE", "test_lin.py runs it on histories"),
     (r"^grader/grade-class (made-up|--loads)", "a class takes minutes; "
      "test_class_real.py grades one"),
-    (r"^grader/selftest/make_class", "needs all seeded bugs, and has few "
-     "here; test_class_made.py runs it"),
+    (r"^grader/selftest/make_class", "needs all seeded bugs, but this copy "
+     "has only a few; test_class_made.py runs it"),
     (r"^grader/bake-off ", "a class takes minutes; "
      "test_bake_off_class.py runs one"),
     (r"^(make format|make check-format|clang-format)", "needs clang-format"),
-    (r"^make update KIT=\.\./", "is typed in the students' package: "
-     "docs/student.md has it"),
+    (r"^make update KIT=\.\./", "runs in the student package; it is tested "
+     "with docs/student.md"),
     (r"^make (shared-lines|skeletons)$", "writes into solution/ and labs/; "
      "test_handout.py and test_skeleton.py try both"),
     (r"^make debug$", "needs the name of a test; docs/student.md has one"),
-    (r"^make demands", "needs all tests, and here are few; test_demands.py "
-     "makes it"),
-    (r"^make asan$|FLAVOUR=asan", "compiles the kit anew for minutes; "
+    (r"^make demands", "needs all tests, but this copy has only a few; "
+                       "test_demands.py runs it"),
+    (r"^make asan$|FLAVOUR=asan", "rebuilds the kit, which takes minutes; "
      "test_reference_real.py grades that build"),
 )
 # Words that a page leaves to its reader.
@@ -101,7 +102,7 @@ def named_tests():
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir() and (ROOT / ".git").exists(),
-                     "this is no clone of the whole kit")
+                     "this is not a full clone of the kit")
 class Run(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -160,7 +161,7 @@ class Run(unittest.TestCase):
                           text, re.MULTILINE)
         if status in fine and not wrong:
             return ""
-        return f"ended with status {status}\n{text[-1500:]}"
+        return f"exited with status {status}\n{text[-1500:]}"
 
     def page(self, name, cwd=None):
         if not is_wanted(name):

@@ -18,7 +18,7 @@ from paths import ROOT
 STAGES = {"STAGE_rpc": "1-rpc", "STAGE_election": "2-election"}
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Make(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

@@ -9,7 +9,7 @@ from paths import ROOT
 RELEASED = sorted((ROOT / "solution" / "released").glob("*/formats"))
 
 
-@unittest.skipUnless(RELEASED, "there is no solution/ here")
+@unittest.skipUnless(RELEASED, "solution/ is missing")
 class Formats(unittest.TestCase):
     def test_bytes_are_what_they_were(self):
         import formats

@@ -21,7 +21,7 @@ from paths import ROOT
 
 HAS_SOLUTION = (ROOT / "solution").is_dir()
 NEEDS_SOLUTION = unittest.skipUnless(HAS_SOLUTION,
-                                     "there is no solution/ here")
+                                     "solution/ is missing")
 _LINK = re.compile(r"\]\(([^)#:]+)(#[^)]*)?\)")
 
 
@@ -177,7 +177,7 @@ class Package(unittest.TestCase):
         for path in sorted((ROOT / "solution").glob("*-*/*.c")):
             found = leaks.search({"labs/x.c": Entry(path.read_bytes())},
                                  ROOT / "solution")
-            self.assertTrue(found, f"{path.name} could be handed out")
+            self.assertTrue(found, f"{path.name} is not detected as a leak")
 
     def test_leaves_out_what_is_the_instructors(self):
         tops = {name.split("/")[0] for name in self.files}

@@ -29,7 +29,7 @@ ENV["CFLAGS"] = "-O0 -g0"  # compiles in a third of the time
 LIMIT_S = 900
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Alone(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

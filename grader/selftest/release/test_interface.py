@@ -88,7 +88,7 @@ def complaints(kit, promised, folder, headers):
     return re.findall(r"error: (.*)", done.stderr)
 
 
-@unittest.skipUnless(RELEASED, "there is no solution/ here")
+@unittest.skipUnless(RELEASED, "solution/ is missing")
 class Interface(unittest.TestCase):
     def test_what_a_release_declared_is_declared(self):
         for path in RELEASED:

@@ -62,7 +62,8 @@ class Begun(unittest.TestCase):
             "labs/5-kv/state.c:9:5: error: expected ';'\n", [lab]))
         kits = self.kits()
         self.assertTrue(kits.retry(OTHER_TYPE, [lab]))
-        self.assertTrue(kits.retry(OTHER_TYPE, [lab]), "no better: back again")
+        self.assertTrue(kits.retry(OTHER_TYPE, [lab]), "a retry that does not "
+                        "help must be reverted")
         self.assertFalse(kits.retry(OTHER_TYPE, [lab]))
         self.assertEqual(kits.of(lab), kit.number(ROOT))
 

@@ -43,7 +43,7 @@ def made_of(path):
             re.findall(r"^(\w+\.\w+) := (.*)", text, re.MULTILINE)]
 
 
-@unittest.skipUnless(RELEASED, "there is no solution/ here")
+@unittest.skipUnless(RELEASED, "solution/ is missing")
 class Released(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

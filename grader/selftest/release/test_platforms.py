@@ -47,7 +47,7 @@ def patient(text):
     return json.dumps(settings)
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Platforms(standin.Folder):
     WORDS = ["LABS=rpc"]
     LABS = ["1-rpc"]

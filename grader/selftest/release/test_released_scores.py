@@ -66,7 +66,7 @@ def grade(archive, work):
             for test in settled(lab.counted.tests)]
 
 
-@unittest.skipUnless(ARCHIVES, "there is no solution/ here")
+@unittest.skipUnless(ARCHIVES, "solution/ is missing")
 class ReleasedScores(unittest.TestCase):
     def test_only_the_listed_tests_lose_points(self):
         for archive in ARCHIVES:

@@ -14,7 +14,7 @@ from packing.tracked import Trouble
 SECRET = "labs/1-rpc/exam-answers.txt"
 
 
-@unittest.skipUnless(shutil.which("git"), "there is no git here")
+@unittest.skipUnless(shutil.which("git"), "git is not installed")
 class Tracked(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="cv-test-")
@@ -73,7 +73,7 @@ class Tracked(unittest.TestCase):
         self.git(self.top, "init", "-q")
         self.assertRegex(self.refused(), "git tracks no file in")
 
-    @unittest.skipUnless(os.geteuid() == 0, "only root can give files away")
+    @unittest.skipUnless(os.geteuid() == 0, "only root can change a file's owner")
     def test_another_users_folder_gives_no_package(self):
         self.git(self.kit, "init", "-q")
         self.git(self.kit, "add", ".")

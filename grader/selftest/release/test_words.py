@@ -19,7 +19,7 @@ def make(*words):
                           capture_output=True)
 
 
-@unittest.skipUnless(RELEASED, "there is no solution/ here")
+@unittest.skipUnless(RELEASED, "solution/ is missing")
 class Words(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -234,9 +234,9 @@ class Attacks(unittest.TestCase):
 def _method(number, attack):
     def test(self):
         if attack.slow and not ALL:
-            self.skipTest("it is slow: CONCLAVE_ATTACKS=all tries it")
+            self.skipTest("slow; set CONCLAVE_ATTACKS=all to run it")
         if attack.base == "reference" and not (ROOT / "solution").is_dir():
-            self.skipTest("there is no reference here")
+            self.skipTest("solution/ is missing")
         chosen = self.levels if ALL else \
             [self.levels[number % len(self.levels)]]
         worlds = attack.worlds if ALL else \

@@ -30,7 +30,7 @@ ODD = {
 }
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Machines(standin.Folder):
     def setUp(self):
         super().setUp()

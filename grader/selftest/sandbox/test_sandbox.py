@@ -90,7 +90,7 @@ class Levels(unittest.TestCase):
 
     def test_a_node_starts_no_process(self):
         if not self.kernel.filters:
-            self.skipTest("this kernel filters no system calls")
+            self.skipTest("this kernel cannot filter system calls")
         for level in self.each():
             done = self.run_in(level, NODE, ["/bin/sh", "-c", "id; echo here"])
             self.assertEqual(level.status(done.returncode), -signal.SIGSYS,
@@ -146,7 +146,7 @@ class Levels(unittest.TestCase):
 
     def test_a_user_owns_nothing(self):
         if os.geteuid() != 0:
-            self.skipTest("only root can be another user")
+            self.skipTest("only root can switch users")
         for level in self.each():
             if level.user is None:
                 continue
@@ -263,7 +263,7 @@ class Levels(unittest.TestCase):
 
     def test_without_a_fence_the_reference_must_be_closed(self):
         if os.geteuid() != 0:
-            self.skipTest("only root can be another user")
+            self.skipTest("only root can switch users")
         kernel = sandbox_probe.Kernel(0, self.kernel.filters)
         (level,) = sandbox_probe._candidates("user", self.confine, kernel)
         kit = self.folder / "kit"
@@ -276,7 +276,7 @@ class Levels(unittest.TestCase):
 
     def test_every_grade_has_a_user_of_its_own(self):
         if os.geteuid() != 0:
-            self.skipTest("only root can be another user")
+            self.skipTest("only root can switch users")
         users = {sandbox_probe.claim_user() for _ in range(5)}
         self.assertEqual(len(users), 5)
 

@@ -8,7 +8,7 @@ import unittest
 from sim_world import ROOT, Base, World, reference
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Guests(Base):
     """The reference, and the rogue as another author's node."""
 

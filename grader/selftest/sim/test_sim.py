@@ -18,7 +18,7 @@ class Endings(Base):
             self.assertFalse(survives, "the simulator has died")
             self.assertEqual(world.process.wait(timeout=60), 70)
             return world.ended()
-        self.assertTrue(survives, "the simulator should have ended")
+        self.assertTrue(survives, "the simulator should have exited")
         self.assertEqual(world.ask(2, "PING"), "PONG")
         return world.ended()
 

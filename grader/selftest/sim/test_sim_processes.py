@@ -60,7 +60,7 @@ class Equality(Base):
         self.assertEqual(self.story(()), self.story((PROCESSES,)))
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Reference(unittest.TestCase):
     def test_explored_seeds_have_the_same_hashes(self):
         for flavour, seeds in (("release", 60), ("asan", 6)):

@@ -55,7 +55,7 @@ class Trials(Base):
             self.assertEqual(self.explore("explore", *words)[0], 2)
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Reference(unittest.TestCase):
     """The reference under the swarm: no alarm, and one hash for all builds."""
 

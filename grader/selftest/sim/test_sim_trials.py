@@ -24,7 +24,7 @@ def build(out, *words):
     return folder / "sim", folder / out
 
 
-@unittest.skipUnless((ROOT / "solution").is_dir(), "there is no solution/ here")
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Trials(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

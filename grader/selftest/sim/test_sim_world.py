@@ -41,7 +41,7 @@ async def agrees(c):
 
 @test("A claim", points=1, nodes=2, peers=[2])
 async def sits(c):
-    """A seat dials and is dialled."""
+    """A scripted peer opens a stream and accepts one."""
     peer = await c.peer(2)
     asked = await peer.accept(1)
     stream = await peer.dial(1)
@@ -55,32 +55,32 @@ async def sits(c):
 
 @test("A claim", points=1, nodes=1)
 async def waits_in_vain(c):
-    """Something never happens."""
+    """The test waits for a condition that never becomes true."""
     await c.until(lambda: False, what="the end of the world")
 
 
 @test("A claim", points=1, nodes=2)
 async def talks_to_the_dead(c):
-    """A command to a node that was killed."""
+    """The test sends a command to a node that was killed."""
     await c.kill(2)
     await c.cmd(2, "PING")
 
 
 @test("A claim", points=1, nodes=1, worlds=(SIM,))
 async def refuses(c):
-    """An order that the simulator does not know."""
+    """The test sends an unknown simulator command."""
     await c.proxy.command("dance", 1)
 
 
 @test("A claim", points=2, nodes=1)
 async def fails(c):
-    """A check does not hold."""
+    """A check fails."""
     c.check(False, expected="yes", observed="no")
 
 
 @exploration("A claim", points=1, seeds=200)
 def swarm():
-    """All that can go wrong."""
+    """Every kind of fault is injected."""
 
 
 class Built(unittest.TestCase):
@@ -89,7 +89,7 @@ class Built(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         if not SOLUTION.is_dir():
-            raise unittest.SkipTest("there is no solution/ here")
+            raise unittest.SkipTest("solution/ is missing")
         cls.run_folder = pathlib.Path(tempfile.mkdtemp(prefix="cv-test-"))
         cls.builder = Builder(ROOT, cls.run_folder)
         cls.sim = cls.builder.tools([SIM])[SIM]
@@ -123,7 +123,7 @@ class Built(unittest.TestCase):
         shutil.copytree(SOLUTION / "2-election", folder / "2-election")
         path = folder / "2-election" / "election.c"
         text, count = re.subn(place, better, path.read_text())
-        self.assertEqual(count, 1, f"the place to spoil: {place}")
+        self.assertEqual(count, 1, f"matches of the code to mutate: {place}")
         path.write_text("#include <stdio.h>\n#include <stdlib.h>\n"
                         "#include <unistd.h>\n" + head + text)
         return self.build(folder, name)

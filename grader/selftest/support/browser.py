@@ -86,7 +86,7 @@ class Browser:
                 raise AssertionError("the browser does not answer")
             data = os.read(self._in, 1 << 20)
             if not data:
-                raise AssertionError("the browser has ended")
+                raise AssertionError("the browser has exited")
             self._rest += data
         line, self._rest = self._rest.split(b"\0", 1)
         return json.loads(line)
@@ -112,7 +112,7 @@ class Browser:
             if value:
                 return value
             time.sleep(0.1)
-        raise AssertionError(f"it never comes true: {script}")
+        raise AssertionError(f"timed out waiting for: {script}")
 
     def click(self, selector):
         """With the mouse, in the middle of an element."""

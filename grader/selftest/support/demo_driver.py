@@ -141,7 +141,7 @@ class Bare:
             else:
                 self.turn((self.at + 1) % len(self.addresses))
             time.sleep(0.05)
-        raise AssertionError(f"nobody answers {words}")
+        raise AssertionError(f"no node answers {words}")
 
     def turn(self, at):
         self.close()
@@ -173,7 +173,7 @@ class Writer(threading.Thread):
                     "SET", f"key-{self.acknowledged}",
                     f"value-{self.acknowledged}")
                 if reply != ("+", "OK"):
-                    raise AssertionError(f"SET is answered {reply}")
+                    raise AssertionError(f"SET returned {reply}")
                 self.acknowledged += 1
         except BaseException as error:
             self.wrong = error

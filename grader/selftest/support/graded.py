@@ -16,7 +16,7 @@ LABS = [path.parent.name.partition("-")[2]      # electives, too
 def results(*words, **env):
     """The results of all labs' tests. AssertionError has what was printed."""
     if not (ROOT / "solution").is_dir():
-        raise unittest.SkipTest("there is no solution/ here")
+        raise unittest.SkipTest("solution/ is missing")
     with tempfile.TemporaryDirectory() as folder:
         path = pathlib.Path(folder) / "results.json"
         ran = subprocess.run(

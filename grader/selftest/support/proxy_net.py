@@ -106,7 +106,7 @@ class Net:
             if self._launch(count, seed):
                 break
         else:
-            raise AssertionError("the proxy does not start")
+            raise AssertionError("the proxy did not start")
         self.control = Lines(self.path)
         self.record = Lines(self.path)
         if watch:
@@ -226,7 +226,7 @@ class ProxyCase(unittest.TestCase):
         return net
 
     def _close(self, net: Net) -> None:
-        self.assertEqual(net.close(), 0, "the proxy did not end well")
+        self.assertEqual(net.close(), 0, "the proxy did not exit cleanly")
 
     def silent(self, end: socket.socket, wait_s: float = 0.2) -> None:
         """Nothing is there to read, now and for a moment."""

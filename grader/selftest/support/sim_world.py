@@ -44,7 +44,7 @@ def holds(case, lab, function, seeds, replaced=()):
     """A scenario must pass in the simulated world, on the reference of a lab.
     replaced: rules that do not hold there."""
     if not (ROOT / "solution").is_dir():
-        raise unittest.SkipTest("there is no solution/ here")
+        raise unittest.SkipTest("solution/ is missing")
     sim, code = reference(lab=lab)
     folder, = (ROOT / "labs").glob(f"*-{lab}")
     has_raft = "election" in discover.stages_of(folder.parent, folder.name)
@@ -61,7 +61,7 @@ def holds(case, lab, function, seeds, replaced=()):
 def real_node(lab="kv"):
     """The reference of a lab as a program. SkipTest where there is none."""
     if not (ROOT / "solution").is_dir():
-        raise unittest.SkipTest("there is no solution/ here")
+        raise unittest.SkipTest("solution/ is missing")
     out = f"{BUILD}/release/ref"
     make(f"node-{lab}", f"OUT={out}", *SOLUTION)
     return ROOT / out / f"node-{lab}"

@@ -37,7 +37,7 @@ static uint64_t expect_frames(struct frame_decoder *decoder, uint64_t next_id)
     struct frame frame;
 
     while (frame_next(decoder, &frame) == FRAME_WHOLE) {
-        check(frame.call_id == next_id, "frame %llu came where %llu was due",
+        check(frame.call_id == next_id, "got frame %llu, expected frame %llu",
               (unsigned long long)frame.call_id, (unsigned long long)next_id);
         check(frame.len == frame.payload_len + FRAME_HEAD_BYTES,
               "the length is %zu", frame.len);
@@ -66,7 +66,7 @@ static void test_frames_cut_anywhere(void)
                        piece < len - at ? piece : len - at);
             next_id = expect_frames(&decoder, next_id);
         }
-        check(next_id == 40, "%llu frames came of pieces of %zu bytes",
+        check(next_id == 40, "got %llu frames from chunks of %zu bytes",
               (unsigned long long)next_id, piece);
         check(decoder.offset == len, "offset is %llu",
               (unsigned long long)decoder.offset);
@@ -125,11 +125,11 @@ static void test_garbage_at_once(void)
             frame_feed(&decoder, &cases[i].bytes[at], 1);
             check((frame_next(&decoder, &frame) == FRAME_BROKEN) ==
                       (at + 1 == cases[i].wrong),
-                  "case %zu: byte %zu is judged wrongly", i, at);
+                  "case %zu: wrong result at byte %zu", i, at);
         }
         rest = frame_rest(&decoder, &len);
         check(len == cases[i].wrong && memcmp(rest, cases[i].bytes, len) == 0,
-              "case %zu: the rest is not what came", i);
+              "case %zu: the remaining bytes differ from the input", i);
         check(decoder.offset == good, "case %zu: the offset is wrong", i);
         frame_feed(&decoder, bytes, good);
         check(frame_next(&decoder, &frame) == FRAME_BROKEN,
@@ -170,7 +170,7 @@ static void test_messages_exact(void)
     check(!message_append_request(bytes, 40, &append), "2^32 - 1 entries");
     end = put(put(put(end, 1, 4), 7, 8), 3, 4);
     check(!message_append_request(bytes, (size_t)(end - bytes) + 2, &append),
-          "an entry that is cut off");
+          "a truncated entry");
     check(message_append_request(bytes, (size_t)(end - bytes) + 3, &append) &&
               append.count == 1,
           "one entry");
@@ -186,9 +186,12 @@ static void test_messages_exact(void)
 }
 
 static const struct claim claims[] = {
-    {"frames come out whole wherever they are cut", test_frames_cut_anywhere},
-    {"the largest frame passes and no larger", test_frame_limits},
-    {"garbage is noticed at once and kept", test_garbage_at_once},
+    {"frames are reassembled wherever the stream is split",
+     test_frames_cut_anywhere},
+    {"the largest frame is accepted and a larger one is not",
+     test_frame_limits},
+    {"invalid bytes are detected immediately and preserved",
+     test_garbage_at_once},
     {"messages decode exactly or not at all", test_messages_exact},
 };
 

@@ -159,7 +159,7 @@ static void step(struct play *play, char **word, int count)
     else if (strcmp(what, "arrive") == 0)
         judge_came(play->judge, play->slow, play->now_us);
     else if (!live(play, word, count)) {
-        printf("FAIL judge_test: no command '%s' in a story\n", what);
+        printf("FAIL judge_test: unknown command '%s' in a scenario\n", what);
         exit(1);
     }
 }
@@ -206,7 +206,7 @@ static bool tell(const struct story *story, int nodes, const char *but_for)
         printf("ok %s\n", story->name);
         return true;
     }
-    printf("FAIL %s: expected %s of node %d, found %s of node %d: %s; but %s\n",
+    printf("FAIL %s: expected %s on node %d, found %s on node %d: %s; but %s\n",
            story->name, expected, story->node,
            first.rule != NULL ? first.rule : "nothing", first.node,
            first.expected, first.observed);
@@ -230,8 +230,7 @@ static bool stops_in_time(void)
     is_kept = is_kept && play.last == NULL &&
               !judge_found(play.judge, &violation);
     judge_free(play.judge);
-    printf("%s a run without end is judged up to its limit\n",
-           is_kept ? "ok" : "FAIL");
+    printf("%s checking stops at the message limit\n", is_kept ? "ok" : "FAIL");
     return is_kept;
 }
 

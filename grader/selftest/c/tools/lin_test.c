@@ -36,18 +36,19 @@ struct family {
 static const struct family families[] = {
     {"reads and writes", "0033", 7, 1, NOTHING, 0.25},
     {"compare-and-set by value", "03388", 7, 1, NOTHING, 0.25},
-    {"all that looks at values", "02345568", 6, 1, NOTHING, 0.25},
+    {"all value operations", "02345568", 6, 1, NOTHING, 0.25},
     {"versions", "113377", 5, 1, NOTHING, 0.25},
-    {"versions, deletions and the rest", "1345678", 5, 1, NOTHING, 0.25},
+    {"versions, deletions and other operations", "1345678", 5, 1, NOTHING,
+     0.25},
     {"appends", "00066", 7, 1, NOTHING, 0.25},
     {"two keys", "033558", 6, 2, NOTHING, 0.25},
     {"two keys at once", "033558", 5, 2, MULTIS, 0.25},
     {"joined keys", "03388", 8, 2, MGETS, 0.5},
-    {"joined keys, all that looks at values", "02345568", 7, 2, MGETS, 0.5},
+    {"joined keys, all value operations", "02345568", 7, 2, MGETS, 0.5},
     {"joined keys, appends", "004666", 8, 2, MGETS, 0.6},
     {"joined keys, versions", "0134677", 6, 2, MGETS, 0.5},
-    {"one key, most lost", "013346788", 6, 1, NOTHING, 0.6},
-    {"two keys at once, most lost", "033466", 6, 2, MULTIS, 0.6},
+    {"one key, most replies lost", "013346788", 6, 1, NOTHING, 0.6},
+    {"two keys at once, most replies lost", "033466", 6, 2, MULTIS, 0.6},
 };
 
 /* ---- histories ------------------------------------------------------------*/
@@ -236,7 +237,7 @@ static bool test_family(const struct family *family, uint64_t seed,
     }
     if (good < histories / 10 || good > histories * 19 / 20)
         wrong++; /* the test itself is not worth much */
-    printf("%s %s, as all orders say: %d of %d are linearizable\n",
+    printf("%s %s, compared with brute force: %d of %d are linearizable\n",
            wrong == 0 ? "ok" : "FAIL", family->name, good, histories);
     return wrong == 0;
 }
@@ -250,7 +251,7 @@ static bool test_bound(void)
                 lin_check(lin, 0) == LIN_UNKNOWN;
 
     lin_free(lin);
-    printf("%s a search that is given up is unknown\n", fine ? "ok" : "FAIL");
+    printf("%s an abandoned search returns unknown\n", fine ? "ok" : "FAIL");
     return fine;
 }
 

@@ -101,7 +101,8 @@ static void test_chances(void)
     check(lost > 2700 && lost < 3300, "%d of 10,000 lost", lost);
     check(copies > 3200 && copies < 3800, "%d of 10,000 copied", copies);
     set_all(&link, "loss=1");
-    check(link_fate(&link, &order, 2, 0).lost != NULL, "loss=1 lets one pass");
+    check(link_fate(&link, &order, 2, 0).lost != NULL,
+          "loss=1 lets a frame pass");
     set_all(&link, "loss=0 cut=1");
     check(strcmp(link_fate(&link, &order, 2, 0).lost, "cut") == 0, "cut");
     link.faults = (struct link_faults){.withheld = 2};
@@ -162,7 +163,7 @@ static void test_end_comes_last(void)
 
         last_us = fate.copy_at_us > last_us ? fate.copy_at_us : last_us;
     }
-    check(link_raw_at(&link, &order, 100) >= last_us, "it is early");
+    check(link_raw_at(&link, &order, 100) >= last_us, "the delivery is early");
 }
 
 /* Pieces are 1 to chunk bytes, and a long frame takes no thousands of them. */
@@ -174,12 +175,13 @@ static void test_pieces(void)
     int pieces = 0;
 
     link_init(&link, 1, 1, 2);
-    check(link_piece(&link, 1234) == 1234, "cut without chunk");
+    check(link_piece(&link, 1234) == 1234,
+          "a frame is split although chunk is not set");
     set_all(&link, "chunk=7");
     while (left > 0) {
         size_t piece = link_piece(&link, left);
 
-        check(piece >= 1 && piece <= left, "a piece of %zu", piece);
+        check(piece >= 1 && piece <= left, "a chunk of %zu bytes", piece);
         largest = left < 1000 && piece > largest ? piece : largest;
         left -= piece;
     }
@@ -269,14 +271,15 @@ static void test_queue(void)
 }
 
 static const struct claim claims[] = {
-    {"a perfect link is perfect", test_perfect_link},
-    {"delays keep bounds and order", test_delays_in_order},
-    {"reorder lets frames overtake", test_reordering},
-    {"loss and dup keep to their probabilities", test_chances},
-    {"chance depends on seed, link and use alone", test_chance_is_seeded},
-    {"a stream's end comes last", test_end_comes_last},
-    {"pieces have the size asked for", test_pieces},
-    {"bad settings are explained", test_settings},
+    {"a link without faults delivers every frame unchanged", test_perfect_link},
+    {"delays stay within bounds and preserve order", test_delays_in_order},
+    {"reorder changes the order of frames", test_reordering},
+    {"loss and dup match their probabilities", test_chances},
+    {"random choices depend only on seed, link and purpose",
+     test_chance_is_seeded},
+    {"a stream's end is delivered last", test_end_comes_last},
+    {"chunks have the requested size", test_pieces},
+    {"invalid settings get an error message", test_settings},
     {"the queue orders deliveries", test_queue},
 };
 

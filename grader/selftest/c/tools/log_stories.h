@@ -13,11 +13,11 @@
 /* Of logs, among nodes 1 to 3. Who leads does so without votes. */
 static const struct story log_stories[] = {
     /* Histories of correct nodes. */
-    {NULL, 0, "a plain commit raises nothing",
+    {NULL, 0, "a normal commit violates no rule",
      ONE_ENTRY "apply 1 1 1=a; append 1 2 1 1 1 1; deliver; apply 2 1 1=a; "
                "append 1 3 1 0 0 1 1=a; deliver; sync 3; synced 3; yes 3 1 1 "
                "1; deliver; apply 3 1 1=a"},
-    {NULL, 0, "copies, retransmissions and overtaken frames raise nothing",
+    {NULL, 0, "duplicated, resent and reordered frames violate no rule",
      ONE_ENTRY
      "append 1 2 1 1 1 0 1=b 1=c; slow; append 1 2 1 0 0 0 1=a 1=b; deliver; "
      "deliver; sync 2; synced 2; yes 2 1 1 2; arrive; sync 2; synced 2; yes 2 "
@@ -26,52 +26,49 @@ static const struct story log_stories[] = {
     {NULL, 0, "a leader counts itself once its own disk holds the entry",
      "sync 1; synced 1; ask 1 2 1;" ONE_ENTRY
      "sync 1; synced 1; apply 1 1 1=a"},
-    {NULL, 0, "two others are a majority, whatever the leader's own disk does",
+    {NULL, 0, "two followers are a majority without the leader's disk",
      "sync 1; synced 1; ask 1 2 1;" ONE_ENTRY
      "append 1 3 1 0 0 0 1=a; deliver; sync 3; synced 3; yes 3 1 1 1; deliver; "
      "apply 1 1 1=a"},
-    {NULL, 0, "what is committed may be missing on a minority of disks",
+    {NULL, 0, "committed entries may be missing on a minority of disks",
      ONE_ENTRY "append 1 2 1 1 1 1; start 3; opened 3 9 -1 0 0; start 1; "
                "opened 1 9 -1 1 1; start 2; opened 2 9 -1 1 1"},
-    {NULL, 0,
-     "a node that has heard a leader holds more than its store brought back",
+    {NULL, 0, "a node may gain entries from a leader after it recovers",
      "append 1 3 1 0 0 0; start 2; opened 2 9 -1 0 0; start 3; opened 3 9 -1 0 "
      "0;" ONE_ENTRY "append 1 2 1 1 1 1; start 3; opened 3 9 -1 0 0"},
-    {NULL, 0, "a disk that the test has changed may lack anything",
+    {NULL, 0, "a disk that the test modified may lack any entry",
      ONE_ENTRY "append 1 2 1 1 1 1; start 3; opened 3 9 -1 0 0; spoil 2; start "
                "2; opened 2 9 -1 0 0"},
-    {NULL, 0, "a follower may confirm only the first part of what it was sent",
+    {NULL, 0, "a follower may acknowledge a prefix of the entries sent",
      "append 1 2 1 0 0 0 1=a 1=b 1=c; deliver; sync 2; synced 2; yes 2 1 1 1; "
      "deliver; append 1 3 1 0 0 1 1=a 1=b; deliver"},
-    {NULL, 0, "an uncommitted entry gives way to that of a later leader",
+    {NULL, 0, "a later leader may overwrite an uncommitted entry",
      "append 1 2 1 0 0 0 1=a; end 1; append 3 2 2 0 0 0 2=b; deliver; sync 2; "
      "synced 2; yes 2 3 2 1; deliver; append 3 2 2 1 2 1; deliver; apply 2 1 "
      "2=b; start 1; append 3 1 2 0 0 1 2=b; deliver; sync 1; synced 1; yes 1 3 "
      "2 1; apply 1 1 2=b"},
-    {NULL, 0, "an old leader's frames accuse nobody",
+    {NULL, 0, "frames from a deposed leader violate no rule",
      "append 1 2 1 0 0 0 1=x; slow; append 3 2 2 0 0 0 2=b; deliver; sync 2; "
      "synced 2; yes 2 3 2 1; deliver; arrive; append 3 2 2 1 2 1; deliver; yes "
      "2 3 2 1; append 3 2 2 0 0 1 2=b; deliver; yes 2 3 2 1; append 1 3 1 0 0 "
      "0 1=x"},
-    {NULL, 0,
-     "a leader elected anew sends again what its followers hold already",
+    {NULL, 0, "a new leader may resend entries that its followers already have",
      ONE_ENTRY "end 2; start 2; append 3 2 2 0 0 0 1=a 2=; deliver; sync 2; "
                "synced 2; yes 2 3 2 2; deliver; append 3 2 2 2 2 2"},
     {NULL, 0,
-     "a deposed leader is sent back its own entries and need not sync them",
+     "a deposed leader need not sync its own entries when they are sent back",
      ONE_ENTRY "append 2 1 2 0 0 0 1=a; deliver; yes 1 2 2 1"},
-    {NULL, 0, "a new leader announces what the one before told it",
+    {NULL, 0, "a new leader may announce its predecessor's commit index",
      ONE_ENTRY "append 1 2 1 1 1 1; deliver; end 1; append 2 3 2 1 1 1"},
-    {NULL, 0,
-     "a leader elected anew knows what it counted before, announced or not",
+    {NULL, 0, "a re-elected leader may announce a commit from its earlier term",
      ONE_ENTRY "append 3 1 2 0 0 0 1=a; deliver; append 1 2 3 1 1 1"},
-    {NULL, 0, "older entries are committed through one of the leader's term",
+    {NULL, 0, "an entry of the leader's term commits older entries",
      "append 3 2 2 0 0 0 1=a 2=; deliver; sync 2; synced 2; yes 2 3 2 2; "
      "deliver; append 3 1 2 2 2 2"},
     {NULL, 0, "a restarted node applies from the first entry again",
      ONE_ENTRY "apply 1 1 1=a; append 1 2 1 1 1 1; deliver; end 1; start 1; "
                "append 2 1 2 1 1 1; deliver; apply 1 1 1=a"},
-    {NULL, 0, "a node starts from its snapshot and goes on after it",
+    {NULL, 0, "a node restores its snapshot and applies later entries",
      ONE_ENTRY
      "append 1 2 1 1 1 1; deliver; apply 2 1 1=a; snap 2 1 1=s; end 2; start "
      "2; restore 2 1 1=s; append 1 2 1 1 1 1 1=b; deliver; sync 2; synced 2; "
@@ -87,38 +84,39 @@ static const struct story log_stories[] = {
      "sync 3; synced 3; yes 3 1 1 2; deliver; apply 1 1 1=a; apply 1 2 1=b; "
      "snap 1 2 1=s; install 1 2 1 2 1 1; deliver; sync 2; synced 2; got 2 1 1 "
      "4; deliver; arrive; append 1 2 1 0 0 2 1=a 1=b; deliver; yes 2 1 1 2"},
-    {NULL, 0, "a sync in flight when a second entry comes covers the first",
+    {NULL, 0, "a sync covers an entry even if another arrives meanwhile",
      "append 1 2 1 0 0 0 1=a; deliver; sync 2; append 1 2 1 1 1 0 1=b; "
      "deliver; synced 2; yes 2 1 1 1"},
-    {NULL, 0, "what came in an earlier life may be durable already",
+    {NULL, 0, "an entry received before a restart may already be durable",
      "append 1 2 1 0 0 0 1=a; deliver; end 2; start 2; append 1 2 1 0 0 0 1=a; "
      "deliver; yes 2 1 1 1"},
-    {NULL, 0, "a vote that was asked for in an earlier life may be durable",
+    {NULL, 0, "a vote requested before a restart may already be durable",
      "sync 3; synced 3; ask 3 2 5; deliver; end 2; start 2; ask 3 2 5; "
      "deliver; grant 2 3 5"},
-    {NULL, 0, "a refusal of a heartbeat that came before what it needs",
+    {NULL, 0, "a follower may reject a heartbeat that is ahead of its log",
      "append 1 2 1 1 1 0; deliver; append 1 2 1 0 0 0 1=a; deliver; sync 2; "
      "synced 2; yes 2 1 1 1; append 1 2 1 2 1 0; deliver; no 2 1 1"},
-    {NULL, 0, "a refusal below what may have gone into a snapshot",
+    {NULL, 0, "a follower may reject an index that it may have compacted",
      ONE_ENTRY
      "append 1 2 1 1 1 1; deliver; append 1 2 1 1 1 1; deliver; no 2 1 1"},
-    {NULL, 0, "a remembered answer to a call with a sequence",
+    {NULL, 0, "a possibly cached rejection does not imply a lost entry",
      ONE_ENTRY "once 1 2 1 1 1 0; deliver; no 2 1 1"},
-    {NULL, 0, "entries of given logs may differ",
+    {NULL, 0, "entries of preloaded logs may differ",
      "given 1 3; append 1 2 4 0 0 0 3=a; append 3 2 5 0 0 0 3=b"},
-    {NULL, 0, "a seat may claim and announce what it likes",
+    {NULL, 0, "the log rules do not apply to a scripted peer",
      "seat 3; append 3 1 1 0 0 9 1=a; deliver; append 3 2 1 0 0 9 1=b; "
      "deliver; apply 1 1 1=a; apply 2 1 1=b; append 1 2 2 0 0 9 1=a; append 2 "
      "1 3 0 0 0 1=b"},
     {NULL, 0, "a single node commits alone", "nodes 1; apply 1 1 1=a"},
     {NULL, 0,
-     "given logs that no cluster could hold may be committed as they are",
+     "safety is not checked for preloaded logs that Raft cannot produce",
      "given 1 1 2; given 2 2 2; given 3 2 2; append 1 2 3 0 0 0 1=a 2=b 3=; "
      "deliver; sync 2; synced 2; yes 2 1 3 3; deliver; append 1 3 3 2 2 3 3=; "
      "deliver; apply 1 1 1=a; apply 3 1 2=c"},
     /* Broken rules. */
     {"state-machine-safety", 3,
-     "state-machine-safety: given logs are judged if a cluster can hold them",
+     "state-machine-safety: preloaded logs are checked if Raft can produce "
+     "them",
      "given 1 1 2; given 2 1; given 3 2; append 1 2 3 0 0 0 1=a 2=b 3=; "
      "deliver; sync 2; synced 2; yes 2 1 3 3; deliver; append 1 3 3 2 2 3 3=; "
      "deliver; apply 1 1 1=a; apply 3 1 2=c"},
@@ -126,73 +124,76 @@ static const struct story log_stories[] = {
      "leader-append-only: an entry replaced within a term",
      "append 1 2 2 0 0 0 1=a; append 1 3 2 0 0 0 2=b"},
     {"leader-append-only", 1,
-     "leader-append-only: a heartbeat that names another term",
+     "leader-append-only: a heartbeat changes an entry's term",
      "append 1 2 2 0 0 0 1=a 2=b; append 1 3 2 1 2 0"},
-    {"log-matching", 3, "log-matching: another entry before it",
+    {"log-matching", 3,
+     "log-matching: equal entries have different predecessors",
      "append 1 2 3 0 0 0 1=a 3=b; append 3 2 4 1 2 0 3=b"},
     {"leader-completeness", 3,
      "leader-completeness: a committed entry is missing",
      ONE_ENTRY "append 1 3 1 1 1 1; append 3 2 2 0 0 0 2=b"},
     {"leader-completeness", 1,
-     "leader-completeness: of the old leader, which voted for the new one",
+     "leader-completeness: the old leader votes for a node without a committed "
+     "entry",
      ONE_ENTRY
      "append 1 3 1 1 1 1; sync 3; synced 3; ask 3 1 2 9 1; deliver; sync 1; "
      "synced 1; grant 1 3 2; deliver; append 3 2 2 0 0 0 2=b"},
     {"leader-completeness", 2,
-     "leader-completeness: of a leader that has lost what it had confirmed",
+     "leader-completeness: a new leader lost an entry that it had acknowledged",
      ONE_ENTRY
      "append 1 3 1 1 1 1; sync 2; synced 2; ask 2 1 2 9 1; deliver; sync 1; "
      "synced 1; grant 1 2 2; deliver; append 2 3 2 0 0 0 2=b"},
     {"commit-quorum", 1,
-     "commit-quorum: announced before anybody has confirmed",
+     "commit-quorum: a commit is announced before any follower acknowledges",
      "append 1 2 1 0 0 0 1=a; deliver; append 1 3 1 1 1 1"},
     {"commit-quorum", 1,
-     "commit-quorum: what was sent counts, not what was confirmed",
+     "commit-quorum: a leader counts sent entries as acknowledged",
      "append 1 2 1 0 0 0 1=a 1=b; deliver; sync 2; synced 2; yes 2 1 1 1; "
      "deliver; append 1 3 1 0 0 2 1=a 1=b"},
     {"commit-own-term", 1,
      "commit-own-term: Figure 8, an entry of an earlier term is counted",
      "append 1 2 4 0 0 0 2=a; deliver; sync 2; synced 2; yes 2 1 4 1; deliver; "
      "append 1 2 4 1 2 1"},
-    {"match-kept", 2, "match-kept: a follower refuses what it had confirmed",
+    {"match-kept", 2,
+     "match-kept: a follower loses an entry that it acknowledged",
      ONE_ENTRY "end 2; start 2; append 1 2 1 1 1 0; deliver; no 2 1 1"},
     {"state-machine-safety", 2,
      "state-machine-safety: two entries at one index",
      ONE_ENTRY "apply 1 1 1=a; append 1 2 1 1 1 1; deliver; apply 2 1 1=b"},
     {"apply-order", 1, "apply-order: an entry is applied twice",
      ONE_ENTRY "apply 1 1 1=a; apply 1 1 1=a"},
-    {"apply-order", 1, "apply-order: an entry is left out",
+    {"apply-order", 1, "apply-order: an entry is skipped",
      "append 1 2 1 0 0 0 1=a 1=b; deliver; sync 2; synced 2; yes 2 1 1 2; "
      "deliver; apply 1 2 1=b"},
-    {"apply-order", 1, "apply-order: a restore goes back",
+    {"apply-order", 1, "apply-order: a restore undoes applied entries",
      "append 1 2 1 0 0 0 1=a 1=b; deliver; sync 2; synced 2; yes 2 1 1 2; "
      "deliver; apply 1 1 1=a; apply 1 2 1=b; restore 1 1 1=s"},
     {"apply-committed", 2,
-     "apply-committed: a follower applies what it was only sent",
+     "apply-committed: a follower applies an uncommitted entry",
      "append 1 2 1 0 0 0 1=a; deliver; apply 2 1 1=a"},
     {"apply-committed", 1,
-     "apply-committed: a leader applies what it only appended",
+     "apply-committed: a leader applies an uncommitted entry",
      "append 1 2 1 0 0 0 1=a; deliver; apply 1 1 1=a"},
-    {"snapshot-equal", 2, "snapshot-equal: two states after one entry",
+    {"snapshot-equal", 2, "snapshot-equal: two snapshots at one index differ",
      ONE_ENTRY "append 1 2 1 1 1 1; deliver; apply 1 1 1=a; apply 2 1 1=a; "
                "snap 1 1 1=s; snap 2 1 1=t"},
     {"snapshot-equal", 3,
-     "snapshot-equal: what is restored is not what was taken",
+     "snapshot-equal: the restored snapshot differs from the original",
      ONE_ENTRY "apply 1 1 1=a; snap 1 1 1=s; install 1 3 1 1 1 1; deliver; "
                "sync 3; synced 3; got 3 1 1 4; restore 3 1 1=t"},
-    {"durable", 2, "durable: confirmed without a sync",
+    {"durable", 2, "durable: an entry is acknowledged without a sync",
      "append 1 2 1 0 0 0 1=a; deliver; yes 2 1 1 1"},
-    {"durable", 2, "durable: the sync was issued before the entry came",
+    {"durable", 2, "durable: the sync was issued before the entry arrived",
      "sync 2; append 1 2 1 0 0 0 1=a; deliver; synced 2; yes 2 1 1 1"},
-    {"durable", 2, "durable: the sync has not ended",
+    {"durable", 2, "durable: the sync has not completed",
      "append 1 2 1 0 0 0 1=a; deliver; sync 2; yes 2 1 1 1"},
     {"durable", 2, "durable: a vote without a sync",
      "sync 3; synced 3; ask 3 2 5; deliver; grant 2 3 5"},
     {"durable", 3, "durable: a candidate without a sync", "ask 3 2 5"},
-    {"durable", 2, "durable: a term that came during the sync is shown",
+    {"durable", 2, "durable: a reply has a term that arrived during the sync",
      "opened 2 0 -1 0 0; sync 3; synced 3; ask 3 2 5; deliver; sync 2; "
      "ask 3 2 9; deliver; synced 2; refuse 2 3 9"},
-    {NULL, 0, "a node may have stood in a term before it hears of it",
+    {NULL, 0, "a node may have synced a term in its own earlier election",
      "opened 2 0 -1 0 0; at 900; sync 2; synced 2; sync 3; synced 3; "
      "ask 3 2 5; deliver; refuse 2 3 5"},
     {"durable", 3, "durable: a snapshot accepted without a sync",
@@ -204,12 +205,13 @@ static const struct story log_stories[] = {
      "append 1 2 2 0 0 0 2=a; deliver; sync 2; synced 2; yes 2 1 2 1; deliver; "
      "append 1 2 2 1 2 1; start 3; opened 3 9 -1 1 1; start 2; opened 2 9 -1 1 "
      "1"},
-    {"commit-kept", 2, "commit-kept: a new leader forgets what it has applied",
+    {"commit-kept", 2,
+     "commit-kept: a new leader's commit index is below its applied index",
      ONE_ENTRY "append 1 2 1 1 1 1; deliver; apply 2 1 1=a; sync 2; synced 2; "
                "ask 2 3 2; append 2 3 2 1 1 0"},
-    {"own-disk", 1, "own-disk: a leader applies what its own disk lacks",
+    {"own-disk", 1, "own-disk: a leader applies an entry it has not synced",
      "sync 1; synced 1; ask 1 2 1;" ONE_ENTRY "apply 1 1 1=a"},
-    {"own-disk", 1, "own-disk: a leader announces what its own disk lacks",
+    {"own-disk", 1, "own-disk: a leader commits an entry it has not synced",
      "sync 1; synced 1; ask 1 2 1;" ONE_ENTRY "append 1 2 1 1 1 1"},
 };
 

@@ -53,7 +53,7 @@ static int node_of(const char *word)
     uint64_t id = number(word);
 
     if (id < 1 || id > NODES_MAX) {
-        printf("FAIL judge_test: no node '%s' in a story\n", word);
+        printf("FAIL judge_test: unknown node '%s' in a scenario\n", word);
         exit(1);
     }
     return (int)id;

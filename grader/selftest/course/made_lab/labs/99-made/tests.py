@@ -10,16 +10,16 @@ LAB = Lab(title="A made-up lab", hours="0-1", parts={"A": "doubling"},
 
 
 @test("Seven doubled is fourteen", part="A", points=1, nodes=1,
-      hint="Look into made.c.")
+      hint="Check made.c.")
 async def doubles(c):
-    """One node is asked by a client."""
+    """A client sends DOUBLE 7 to a node."""
     answer = await c.cmd(1, "DOUBLE", 7)
     c.check(answer == 14, expected="14", observed=str(answer))
 
 
-@test("Another node doubles, too", part="A", points=1, nodes=2, peers=[2])
+@test("A peer can call Twice", part="A", points=1, nodes=2, peers=[2])
 async def doubles_for_others(c):
-    """The test sits in node 2's place and calls node 1."""
+    """The test acts as node 2 and calls node 1."""
     seat = await c.peer(2)
     stream = await seat.dial(1)
     await stream.request(TWICE, 1, number=21)
