@@ -24,7 +24,8 @@ async def ten_thousand_timeouts(c):
     reply = await c.cmd(1, "RPC.MANY", 2, "echo", "x", 10000, "TIMEOUT", 10,
                         "WINDOW", 2500, timeout_s=40)
     check_answer(c, reply, [b"RPC_TIMEOUT", 10000],
-                 "the outcome of 10,000 calls, and how many had it")
+                 "[outcome, number of calls with that outcome] for the "
+                 "10,000 calls")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
     await c.heal()
     await calls_again(c, 1, 2)
@@ -61,10 +62,11 @@ async def cancel_is_told(c):
                 "Fire the token on CANCEL, at the deadline, and when the "
                 "stream ends.")
 async def cancel_stops_work(c):
-    """Node 2 asks node 1 to sleep for a minute, several times. One request is
-    cancelled, some have a budget of 100 ms, two are on a stream that breaks,
-    and two are on a stream that delivers an invalid header. Other calls must
-    still be served. Finally, a request and its CANCEL arrive together."""
+    """Node 2 sends node 1 several requests whose handlers sleep for a minute.
+    One request is cancelled, and some have a budget of 100 ms. Two requests
+    are on a stream that breaks, and two are on a stream that delivers an
+    invalid header. Other calls must still be served. Finally, a request and
+    its CANCEL arrive together."""
     [seat] = await around(c, 1, 2)
     stream, spoiled = await seat.peer.dial(1), await seat.peer.dial(1)
     first = await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -78,8 +80,8 @@ async def cancel_stops_work(c):
                        "a CANCEL frame stops one of the five handlers")
     await spoiled.send_raw(bytes(16))
     await until_served(c, 1, "sleep", [5, 3, 3],
-                       "closing a stream after a bad header stops the handlers "
-                       "of its two requests",
+                       "closing a stream after a bad header stops the "
+                       "handlers of the two requests on that stream",
                        "Cancel a link's requests in link_close too. The host "
                        "does not call rpc_stream_down for a stream that you "
                        "closed.")
@@ -159,9 +161,10 @@ async def same_ids(c):
 @peer_test("Nested calls inherit the deadline and cancellation",
            part="A", points=3, ids=[1, 2, 3], peers=[1, 3],
            rule="docs/protocol.md, budget_ms; labs/1-rpc/rpc.h, await_rpc_call",
-           hint="Run a handler under a token with its request's deadline. A "
-                "call must send the time left until the earliest deadline, "
-                "whether that is its own or its token's.")
+           hint="Run each handler under a token that has the request's "
+                "deadline. As budget_ms, a call must send the time left "
+                "until the call's own deadline or the token's deadline, "
+                "whichever is earlier.")
 async def deadline_travels(c):
     """Node 1 calls node 2 with a budget of 60 s. After 100 ms, node 2's handler
     calls node 3, and may pass on only the remaining time. Next, node 1 cancels
@@ -191,7 +194,7 @@ async def deadline_travels(c):
             expected="a cancelled handler sends CANCEL for its nested call",
             observed=f"{frame.type} with id {frame.call_id}",
             hint="A handler's calls run under the request's token, so firing "
-                 "that token must cancel them.")
+                 "that token must cancel those calls.")
 
     last = await timed_out(c, 2, three, "x", "TIMEOUT", LONG_MS, "WITHIN", 150)
     budget_ms = fields(c, last)["budget_ms"]
@@ -264,8 +267,8 @@ async def large_bodies(c):
                      "is one byte too large")
     await c.settle()
     asked = [one for one in c.frames if one.type == "REQUEST"]
-    c.check(len(asked) == 2, expected="2 requests are sent; the oversized body "
-                                      "is not",
+    c.check(len(asked) == 2, expected="2 requests are sent; the request with "
+                                      "the oversized body is not sent",
             observed=f"{len(asked)}")
     if not c.kit_at_least("1.1"):  # kit 1.0 did not specify oversized replies
         return
@@ -282,9 +285,9 @@ async def large_bodies(c):
                    "directly instead of writing them to a stream.")
 async def calls_itself(c):
     """With every link cut, node 1 calls its own services. One call succeeds,
-    one names an unknown method, one is cancelled and one times out; the last
-    two must stop their handlers. Another times out while its handler keeps
-    running. No request may be sent over the network."""
+    and one names an unknown method. One call is cancelled and one times out,
+    and the handlers of both must stop. A last call must time out although its
+    handler keeps running. No request may be sent over the network."""
     await c.isolate(1)
     reply = await c.cmd(1, "RPC.CALL", 1, "echo", "me")
     check_answer(c, reply, b"me", "reply to node 1's echo call to itself")
@@ -336,8 +339,7 @@ async def calls_itself(c):
                    "Never treat the old stream as up again.")
 async def resets(c):
     """Ten calls are waiting when their stream is reset. Then the streams are
-    reset fifteen times in quick succession, some while they are being
-    dialled."""
+    reset fifteen times in quick succession, sometimes during dialling."""
     await linked(c, 1, 2)
     await c.cmd(2, "SERVICE.GATE", "CLOSED")
     order = await begin_all(c, 1, 10 * [
@@ -366,8 +368,8 @@ async def resets(c):
       part="A", points=2,
       nodes=2, start=False, config=CALM, needs="echo", rule=CALLS)
 async def comes_back(c):
-    """Node 1 calls node 2 before node 2 starts, after it starts, after it is
-    killed, and after it restarts. It also calls node 9, which does not
+    """Node 1 calls node 2 four times: before node 2 starts, and after node 2
+    starts, is killed and restarts. Node 1 also calls node 9, which does not
     exist."""
     async def is_unreachable() -> bool:
         reply = await c.cmd(1, "RPC.CALL", 2, "echo", "?", "TIMEOUT", LONG_MS)

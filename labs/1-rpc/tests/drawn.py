@@ -30,7 +30,7 @@ def check_adds(c: Any, told: Told, total: int) -> None:
                     "exactly once, because it returned "
                     "OK" if found is not None else
                     "at most once, because its caller timed out"),
-                observed=f"it was executed {times} times",
+                observed=f"the add was executed {times} times",
                 hint="The add received another operation's reply. Check that "
                      "no two operations have the same client and "
                      "sequence." if times == 0 else None)
@@ -75,12 +75,12 @@ async def add_all(c: Any, sessions: int, times_ms: Sequence[int],
 @cluster_test("Updates execute exactly once over an unreliable network",
               part="B", points=2, nodes=3, rule=ONCE, needs="echo",
               hint="To recognize a retry, the server must remember each "
-                   "client's latest sequence and the reply that it sent.")
+                   "client's latest sequence and the reply to that sequence.")
 async def exactly_once(c):
     """Four sessions on each of nodes 1 and 2 add numbers to node 3's counter
     while frames are lost, duplicated, delayed and reordered. Each add must be
-    executed exactly once. So must a call from node 3 to itself that takes
-    longer than one attempt."""
+    executed exactly once. Node 3 also calls itself, and the handler takes
+    longer than one attempt. That call must also be executed exactly once."""
     await linked(c, 1, 3)
     await linked(c, 2, 3)
     await c.link("*", "*", loss=0.12, dup=0.25, jitter_ms=3,
@@ -89,7 +89,7 @@ async def exactly_once(c):
     await c.cmd(3, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100, "TIMEOUT", 5000,
                 "SESSION", "own")
     begun = (await served(c, 3, "hold"))[0]
-    c.check(begun == 1, observed=f"it was executed {begun} times",
+    c.check(begun == 1, observed=f"the call was executed {begun} times",
             expected="a session's call to its own node is executed exactly "
                      "once",
             hint="Pass client and sequence on every link, including the link "
@@ -99,15 +99,16 @@ async def exactly_once(c):
 @cluster_test("Updates execute at most once under random faults",
               part="B", points=3, nodes=3, seeds=14, rule=ONCE, needs="echo",
               hint="Run the replay command to see which frames were lost, "
-                   "duplicated or delayed. Follow the client and sequence of "
-                   "one session through them.")
+                   "duplicated or delayed. Follow the client number and "
+                   "sequence of one session through those frames.")
 async def drawn_faults(c):
     """Each seed chooses which faults occur and when: loss, duplication, delay,
     reordering, split frames, one-way cuts, resets, pauses and a slow server.
-    Meanwhile, two nodes add to a third node's counter; one of them also did so
-    before a restart. Some calls time out, and their sessions continue. After
-    the faults stop, every add that returned OK must have been executed exactly
-    once, and every other add at most once."""
+    Meanwhile, two nodes add to a third node's counter. One of the two nodes
+    has restarted, and also added to the counter before its restart. Some calls
+    time out, and their sessions continue. After the faults stop, every add
+    that returned OK must have been executed exactly once, and every other add
+    at most once."""
     await linked(c, 1, 3)
     await c.cmd(1, "RPC.CALL", 3, "add", 0, "SESSION", "earlier")
     await c.restart(1)

@@ -86,9 +86,9 @@ async def refuse_twice(c: Any, seat: Seat, call: Call) -> None:
 def check_same(c: Any, call: Call, request: Frame, when: str) -> None:
     """Another attempt names the same operation."""
     first, again = operation(c, call.request), operation(c, request)
-    c.check(again == first, rule=RETRIES, observed="it has client and "
-                                                   f"sequence {again}",
-            expected=f"the attempt {when} has the same client and sequence as "
+    c.check(again == first, rule=RETRIES, observed="the attempt has (client, "
+                                                   f"sequence) = {again}",
+            expected=f"the attempt {when} has the same (client, sequence) as "
                      f"the previous attempt: {first}")
 
 
@@ -99,8 +99,9 @@ async def check_session(c: Any, seat: Seat, call: Call, ending: str) -> None:
     seen = operation(c, after.request)
     c.check(seen[0] == client and seen[1] > sequence, rule=RETRIES,
             expected=f"after a call {ending}, the session's next call has "
-                     f"client {client} and a sequence above {sequence}",
-            observed=f"it has client {seen[0]} and sequence {seen[1]}",
+                     f"client number {client} and a sequence above {sequence}",
+            observed=f"the next call has client number {seen[0]} and sequence "
+                     f"{seen[1]}",
             hint="Increase the sequence for every call, however the previous "
                  "call ended. Otherwise the server may answer with the "
                  "previous call's reply.")
@@ -148,8 +149,8 @@ async def break_stream(c: Any, seat: Seat, ending: str) -> None:
                      "the previous stream",
             observed="node 1 closed the stream",
             hint="Fail a pending PING when its stream ends, like any other "
-                 "call. When its timeout expires, there may already be a "
-                 "newer stream to that peer.")
+                 "call. When the PING's timeout expires, there may already "
+                 "be a newer stream to that peer.")
 
 
 async def end_call(c: Any, seat: Seat, kind: str, ending: str,
@@ -166,8 +167,8 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
         await refuse_twice(c, seat, call)
     budget_ms = call.request.msg["budget_ms"]
     c.check(not options or budget_ms <= SHORT_MS, observed=f"{budget_ms} ms",
-            expected=f"{kind} with a limit of {SHORT_MS} ms sends a budget of "
-                     "at most that")
+            expected=f"{kind} with a limit of {SHORT_MS} ms sends a budget_ms "
+                     "that does not exceed that limit")
     outcomes = {call.name: wanted, twin.name: twin.name}
     if wanted == "RPC_CANCELLED":
         await cancel(c, call, kind)
@@ -240,8 +241,8 @@ async def join_late(c: Any, seat: Seat) -> None:
     check_answer(c, await c.cmd(1, "GROUP.MEMBERS"), [2],
                  "the members, after node 1 was removed during node 2's "
                  "health check",
-                 hint="The group can change during the health check. Read it "
-                      "again after the reply arrives.")
+                 hint="The group can change during the health check. Read "
+                      "the list of members again after the reply arrives.")
 
 
 async def fill_stream(c: Any) -> None:
@@ -250,11 +251,13 @@ async def fill_stream(c: Any) -> None:
     reply = await c.cmd(1, "RPC.MANY", 2, "echo", bytes(100_000), 170,
                         "WINDOW", 170, "TIMEOUT", SHORT_MS)
     c.check(isinstance(reply, list) and b"RPC_UNREACHABLE" in reply,
-            expected="of 170 calls of 100 kB each, the calls that exceed the "
-                     "stream's 16 MiB queue fail with RPC_UNREACHABLE",
+            expected="RPC_UNREACHABLE for the calls that do not fit into the "
+                     "stream's 16 MiB queue (the test makes 170 calls of 100 "
+                     "kB each)",
             observed=short(reply), rule=f"{LINK}, link_send",
-            hint="Check the result of stream_write. If it refuses the bytes, "
-                 "the request was not sent and no reply will arrive.")
+            hint="Check the result of stream_write. If stream_write refuses "
+                 "the bytes, the request was not sent and no reply will "
+                 "arrive.")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
                  "number of pending calls")
 
@@ -265,10 +268,11 @@ async def fill_stream(c: Any) -> None:
            needs=("group_first", "same_operation", "keepalive"),
            behind=("cancel_is_told", "resets", "garbage", "group_members"))
 async def every_ending(c):
-    """Plain calls, calls with retries, calls in a session and group calls each
-    fail, are cancelled, time out and lose their stream, while a second call of
-    the same kind is in flight. A session must remain usable afterwards.
-    Finally, a body is too large, and a stream's queue fills up."""
+    """The test makes plain calls, calls with retries, calls in a session and
+    group calls. For each kind, one call fails, one is cancelled, one times out
+    and one loses its stream. Each time, a second call of the same kind is in
+    flight. A session must remain usable afterwards. Finally, a body is too
+    large, and a stream's queue fills up."""
     [seat] = await around(c, 1, 2)
     await join_late(c, seat)
     retrying = [kind for kind in KINDS if KINDS[kind][1]]
@@ -305,9 +309,9 @@ async def answer_pings(c: Any, seat: Seat, delay_ms: int,
 def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
     """A peer that answers in time keeps its stream, and is pinged."""
     c.check(not seat.asked_on.is_closed, observed="node 1 closed the stream",
-            expected=f"the stream to node {seat.id} stays open, because its "
-                     f"PONGs take {delay_ms} ms and the limit is {PERIOD_MS} "
-                     "ms")
+            expected=f"the stream to node {seat.id} stays open, because that "
+                     f"node's PONGs take {delay_ms} ms and the limit is "
+                     f"{PERIOD_MS} ms")
     times_ms = [one.time_us / 1000 for one in c.frames
                 if one.type == "PING" and one.to == seat.id]
     gaps_ms = [round(later - one) for one, later
@@ -316,7 +320,8 @@ def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
             and max(gaps_ms) <= PERIOD_MS + delay_ms + SLACK_MS,
             expected=f"node {seat.id} is pinged every {PERIOD_MS} ms, "
                      "independently of other peers",
-            observed=f"the intervals after its PINGs are {short(gaps_ms)} ms")
+            observed="the intervals between the PINGs to that node (the last "
+                     f"interval ends now) are {short(gaps_ms)} ms")
 
 
 async def next_ping(c: Any, seat: Seat, before: str) -> None:
@@ -328,8 +333,9 @@ async def next_ping(c: Any, seat: Seat, before: str) -> None:
         raise Failure(
             f"node {seat.id} is pinged on its new stream, after {before}",
             f"no PING within {2 * PERIOD_MS} ms", node=1,
-            hint="Keep a peer's keepalive loop running after its stream ends, "
-                 "whatever the outcome of the last PING.") from None
+            hint="Keep a peer's keepalive loop running after the stream to "
+                 "that peer ends, whatever the outcome of the last "
+                 "PING.") from None
 
 
 async def only_replies(c: Any, seat: Seat) -> None:

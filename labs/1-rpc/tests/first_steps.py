@@ -27,7 +27,7 @@ async def check_read(c: Any, chunks: Sequence[bytes], wanted: List[Any],
                      what: str) -> None:
     """Passes chunks to frame_next, and compares the results."""
     found = await c.cmd(1, "FRAME.READ", *chunks)
-    c.check(found == wanted, observed=f"it returned {short(found)}",
+    c.check(found == wanted, observed=f"frame_next returned {short(found)}",
             expected=f"for {what}, frame_next returns {short(wanted)}")
 
 
@@ -37,8 +37,9 @@ async def check_read(c: Any, chunks: Sequence[bytes], wanted: List[Any],
            "its own 4 bytes. Keep an incomplete frame in the reader. Frames "
            "are shown as [type, method, call id, payload].")
 async def frame_codec(c: Any) -> None:
-    """Calls the two functions directly, without a network. Three frames are
-    decoded from chunks of several sizes, and invalid headers are rejected."""
+    """The test calls frame_put_header and frame_next directly, without a
+    network. Three frames are decoded from chunks of several sizes, and invalid
+    headers are rejected."""
     frames: List[Any] = [
         [1, 32, MANY + c.rng.randint(1, 99), b"hello"],
         [4, 0, c.rng.randint(1, 99), b""],
@@ -48,7 +49,8 @@ async def frame_codec(c: Any) -> None:
         found = await c.cmd(1, "FRAME.HEADER", kind, method, call_id,
                             len(payload))
         shown = found.hex(" ") if isinstance(found, bytes) else short(found)
-        c.check(found == wanted, observed=f"it appended {shown or 'nothing'}",
+        c.check(found == wanted, observed="frame_put_header appended "
+                                          f"{shown or 'nothing'}",
                 expected=f"for type {kind}, method {method}, call id "
                          f"{call_id} and a payload of {len(payload)} bytes, "
                          f"frame_put_header appends {wanted.hex(' ')}")
@@ -69,7 +71,7 @@ async def frame_codec(c: Any) -> None:
            rule="labs/1-rpc/link.h",
            hint="Keep one struct link per stream. Pass the bytes from "
                 "rpc_stream_bytes to frame_next, and answer a PING on the "
-                "link that it arrived on.")
+                "link that the PING arrived on.")
 async def dials_peers(c: Any) -> None:
     """Node 1 must dial nodes 2 and 3 and answer their PINGs. The test then
     resets each stream that node 1 dialled, and node 1 must dial again."""

@@ -68,8 +68,8 @@ async def frames_as_drawn(c):
 @cluster_test("Frames are reassembled wherever the stream splits them",
               part="A", points=2, nodes=2, rule=FRAMES,
               hint="rpc_stream_bytes may receive part of a frame, or several "
-                   "frames and part of another. Keep an incomplete frame for "
-                   "the next call.")
+                   "frames and part of another. Keep an incomplete frame "
+                   "until more bytes arrive.")
 async def split_anywhere(c):
     """Concurrent echo calls of many sizes run while the network splits the
     stream into chunks of 1 byte, up to 3 bytes, and up to 64 bytes."""
@@ -106,15 +106,15 @@ BAD_HEADS = (
 @peer_test("A stream that delivers an invalid header is closed", part="A",
            points=3, ids=[1, 2], peers=[2], rule=FRAMES,
            hint="Check a header's length, magic and type before you wait for "
-                "the payload or allocate memory for it. If the header is "
-                "invalid, call link_close.")
+                "the payload or allocate memory for the payload. If the "
+                "header is invalid, call link_close.")
 async def garbage(c):
-    """Node 2 sends invalid headers, the first with a length of 4 GiB, each
-    followed by a valid request. It sends them whole and in chunks. Node 1 must
-    close the stream immediately, ignore the request, and keep serving other
-    streams. The stream that node 1 dialled also delivers an invalid header, and
-    must be dialled again. Finally, one stream in each direction ends in the
-    middle of a frame."""
+    """Node 2 sends invalid headers, each followed by a valid request. The
+    first header has a length of 4 GiB. The headers are sent both whole and in
+    chunks. Node 1 must close the stream immediately, ignore the request, and
+    keep serving other streams. The stream that node 1 dialled also delivers an
+    invalid header, and must be dialled again. Finally, one stream in each
+    direction ends in the middle of a frame."""
     [seat] = await around(c, 1, 2)
     late = encode_frame("REQUEST", Service.ADD, 99,
                         encode_request(Service.ADD, amount=1000))
@@ -219,8 +219,9 @@ async def many_at_once(c):
            about="call_ids_are_unique")
 async def late_reply(c):
     """A call times out. While the next call waits, node 2 replies to the first
-    call, then to a call that was never made, and then twice to the second call.
-    Node 1 is paused, so it receives both of those replies at once."""
+    call, then to a call that was never made, and then twice to the second
+    call. Node 1 is paused, so it receives both replies to the second call at
+    once."""
     [seat] = await around(c, 1, 2)
     first = await timed_out(c, 1, seat, "first", "TIMEOUT", 100)
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "second")

@@ -28,8 +28,8 @@ async def join(c: Any, node: int, seats: Sequence[Seat]) -> None:
 @peer_test("A node joins a group only after a health check", part="C", points=3,
            ids=[1, 2, 3, 7], peers=[2, 3, 7], needs="health",
            rule=f"{GROUPS}, await_group_add",
-           hint="Call the health method first. Read the group again after the "
-                "reply arrives, because it may have changed.")
+           hint="Call the health method first. Read the group again after "
+                "the reply arrives, because the group may have changed.")
 async def group_members(c):
     """Node 2 is healthy and is added twice concurrently. Node 3 refuses its
     first health check and passes the second. Node 7 is not running, and node 4
@@ -81,16 +81,16 @@ async def group_members(c):
     result = result_of(c, await order.answer())
     wanted = {1: (b"OK", b"hi"), 2: (b"OK", b"2"), 3: (b"OK", b"3")}
     c.check(result == (b"YES", 3, wanted), rule=GROUPS, observed=f"{result}",
-            expected="YES with replies from nodes 1, 2 and 3: a call keeps the "
-                     "members that it started with, and lists each reply under "
-                     "its member",
+            expected="verdict YES, with each reply listed under its sender "
+                     "(nodes 1, 2 and 3), because a group call keeps the "
+                     "members that it started with",
             hint="Copy the list of members before you call the first member.")
 
 
 @cluster_test("A crashed member does not block a group call",
               part="C", points=2, nodes=4, needs="health", rule=GROUPS,
-              hint="Call each member in its own coroutine. Count a failed call "
-                   "as a no.")
+              hint="Call each member in its own coroutine. Count a failed "
+                   "call as a 'no' vote.")
 async def dead_members(c):
     """Node 4, the first member of a group of four, is killed. The other three
     must still reply. Then node 3 is killed too, so a quorum of three is
@@ -152,7 +152,8 @@ async def group_first(c):
     for seat, request in (seats[0], asked[0]), (seats[2], asked[2]):
         frame = await seat.asked_on.recv_of("CANCEL", 10)
         c.check(frame.call_id == request.call_id, observed=f"{frame.call_id}",
-                expected=f"node {seat.id} receives a CANCEL with its call's id")
+                expected=f"node {seat.id} receives a CANCEL with the call id "
+                         "of the request that it received")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
 
 
@@ -185,8 +186,9 @@ async def quorum_yes(c):
            part="C", points=3,
            ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
            rule=f"{GROUPS}, await_group_quorum",
-           hint="Return NO as soon as too few members remain to reach `need`. "
-                "Count a failed call as a no, whatever its outcome and text.")
+           hint="Return NO as soon as too few members remain to reach "
+                "`need`. Count a failed call as a 'no' vote, whatever its "
+                "outcome and text.")
 async def quorum_no(c):
     """Three of five members must say yes. Node 2 says no, node 3 fails with the
     text "yes", and node 4's stream breaks. The verdict is NO, although node 5
@@ -204,8 +206,9 @@ async def quorum_no(c):
     async def has_ended() -> bool:
         return await c.cmd(1, "RPC.PENDING") == 0
     await c.until(has_ended,
-                  "the call returns without waiting for node 5, because after "
-                  "one no and two errors 3 members can no longer agree",
+                  "the call returns without waiting for node 5, because one "
+                  "'no' vote and two errors leave fewer than the 3 members "
+                  "needed",
                   limit_s=10)
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed) == (b"NO", 1), observed=f"{verdict}, {agreed}",
@@ -357,13 +360,14 @@ async def drawn_votes(c: Any, seats: Sequence[Seat], members: List[int]
 @peer_test("Each member has one vote, including the caller", part="C",
            points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], needs="health",
            rule=f"{GROUPS}, await_group_quorum; event.h, struct quorum",
-           hint="Treat the caller like any other member: call it, and count "
-                "its vote once. Each group call needs its own vote count and "
-                "its own copy of the members.")
+           hint="Treat the caller like any other member: call the caller's "
+                "own node, and count that vote once. Each group call needs "
+                "its own vote count and its own copy of the members.")
 async def even_sizes(c):
-    """The caller is a member of groups of two and four, and always says yes. 2
-    of 2 and 3 of 4 are majorities; 1 of 2 and 2 of 4 are not. Then pairs of
-    concurrent calls get random replies while members are added and removed."""
+    """The caller is a member of groups of two and four, and always says yes. A
+    majority is 2 of 2 members, or 3 of 4 members; exactly half is not enough.
+    Then pairs of concurrent calls get random replies. During those calls,
+    members are added and removed."""
     seats = await around(c, 1, 2, 3, 4)
 
     async def vote(need: int, words: Sequence[bytes]) -> Any:

@@ -18,23 +18,25 @@ LONG_BYTES = 10000  # of a reply that has to be remembered whole
            hint="Save each client's latest sequence with its outcome and "
                 "reply. Save errors too.")
 async def remembered(c):
-    """Node 2 repeats an operation on the same stream and on another. It then
-    sends the next operation, the old one again, and one that fails while an
-    interceptor wraps the reply. Requests with sequence 0 must be executed every
-    time. Finally, operations with various outcomes are repeated during and
-    after their execution."""
+    """Node 2 repeats an operation on the same stream and on another. Node 2
+    then sends the next operation, followed by the old operation again. Another
+    operation fails, and an interceptor wraps its reply. Requests with sequence
+    0 must be executed every time. Finally, operations with various outcomes
+    are repeated during and after their execution."""
     [seat] = await around(c, 1, 2)
     other = await seat.peer.dial(1)
     one = {"client": 99, "sequence": 3, "amount": 5}
     for stream in None, None, other:
         reply = await seat.call(Service.ADD, stream, **one)
         c.check(reply.get("previous") == 0, observed=short(reply),
-                expected="a repeated request gets the same reply: 0")
+                expected="a repeated add request gets the same reply each "
+                         "time: the previous counter value 0")
     check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 5,
                  "value of the counter")
     reply = await seat.call(Service.ADD, client=99, sequence=MANY + 2, amount=1)
     c.check(reply.get("previous") == 5, observed=short(reply),
-            expected=f"a later operation, with sequence {MANY + 2}, returns 5")
+            expected=f"a later operation, with sequence {MANY + 2}, returns "
+                     "the previous counter value 5")
     reply = await seat.call(Service.ADD, **one)
     c.check(reply.get("outcome") == REFUSED, observed=short(reply),
             expected="a request with an older sequence returns RPC_REFUSED")
@@ -57,7 +59,8 @@ async def remembered(c):
     await seat.call(Service.ECHO, client=97, body=b"")
     counts = [(await served(c, 1, name))[0] for name in ("add", "fail", "echo")]
     c.check(counts == [3, 1, 2], observed=f"{counts}",
-            expected="3 adds, 1 fail and 2 echoes were executed")
+            expected="the add method ran 3 times, the fail method once, and "
+                     "the echo method twice")
     await c.cmd(1, "INTERCEPT", "server-outer", "OFF")
     answers = [{"outcome": 0, "body": body}
                for body in (b"", b"x" * LONG_BYTES)]
@@ -103,13 +106,13 @@ async def check_remembered(c: Any, seat: Seat, sequence: int,
 @peer_test("A duplicate request waits for the first execution",
            part="B", points=2, ids=[1, 2], peers=[2], rule=ONCE,
            hint="Record the operation before you run it, and run it under no "
-                "token (co_use(NULL)). Make duplicates wait until it "
-                "completes.")
+                "token (co_use(NULL)). Make duplicates wait until the "
+                "operation completes.")
 async def duplicate_waits(c):
-    """While an add is blocked, the same request arrives twice more, once on
-    another stream, and the first request's stream breaks. The deadline of
-    another add passes while it is blocked. Both adds must run to completion,
-    once each."""
+    """While the handler of an add is blocked, the same request arrives twice
+    more, once on another stream. Then the first request's stream breaks. A
+    second add is blocked too, until after its deadline. Both adds must run to
+    completion, once each."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
     first = await seat.peer.dial(1)
@@ -134,11 +137,13 @@ async def duplicate_waits(c):
     for call, stream in zip(again, (None, other)):
         reply = await seat.answered(call, stream)
         c.check(reply.get("previous") == 0, observed=short(reply),
-                expected="a duplicate gets the reply of the first execution: 0")
+                expected="a duplicate gets the reply of the first execution: "
+                         "the previous counter value 0")
     reply = await seat.call(Service.ADD, **two)
     c.check(reply.get("previous") == 5, observed=short(reply),
             expected="the add whose deadline passed still ran to completion "
-                     "after the first add, and returns 5")
+                     "after the first add, and returns the previous counter "
+                     "value 5")
     await until_served(c, 1, "add", [2, 2, 0], "two executions in total")
     check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 8,
                  "value of the counter")
@@ -171,11 +176,11 @@ async def table_full(c):
         reply = await seat.call(Service.ADD, client=client, sequence=1, amount=1)
         c.check(reply.get("previous") == client - 1, observed=short(reply),
                 expected=f"client {client} retries and gets its saved reply: "
-                         f"{client - 1}")
+                         f"the previous counter value {client - 1}")
     reply = await seat.call(Service.ADD, client=3, sequence=2, amount=1)
     c.check(reply.get("previous") == 8, observed=short(reply),
             expected="client 3's next add is the ninth to be executed, and "
-                     "returns 8")
+                     "returns the previous counter value 8")
 
 
 @peer_test("A silent client is evicted to admit a new client",
@@ -183,11 +188,11 @@ async def table_full(c):
            ids=[1, 2], peers=[2], config={**CALM, "once_max": 2,
                                           "once_keep_ms": 100}, rule=ONCE)
 async def makes_room(c):
-    """Two clients fill the table and fall silent. A third retries until it is
-    served. The table must never hold more than two clients. Then a client's
-    requests end in every possible way, and two new clients must get both
-    entries. The first stays active, and the second is evicted for later
-    clients."""
+    """Two clients fill the table and fall silent. Client 3 retries until it is
+    served. The table must never hold more than two clients. Then client 3's
+    requests end in every possible way. After that, the new clients 4 and 5
+    must get the two table entries. Client 4 stays active, so client 5 must be
+    evicted to admit later clients."""
     [seat] = await around(c, 1, 2)
     for client in 1, 2:
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)
@@ -254,8 +259,8 @@ async def end_in_every_way(c: Any, seat: Seat, client: int) -> None:
 @peer_test("A client is not evicted while its request is executing", part="B",
            points=1, ids=[1, 2], peers=[2],
            config={**CALM, "once_max": 1, "once_keep_ms": 50}, rule=ONCE,
-           hint="Never evict a record that a coroutine is still using, however "
-                "old it is.")
+           hint="Never evict a record that a coroutine is still using, "
+                "however old the record is.")
 async def busy_is_kept(c):
     """The table holds one client, whose add is blocked for longer than
     once_keep_ms. Another client must be refused meanwhile. Then the add
@@ -280,7 +285,7 @@ async def busy_is_kept(c):
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     reply = await seat.answered(call)
     c.check(reply.get("previous") == 0, observed=short(reply),
-            expected="client 1's add returns 0")
+            expected="client 1's add returns the previous counter value 0")
     check_answer(c, await c.cmd(1, "SERVICE.COUNTER"), 5,
                  "value of the counter")
 
@@ -288,12 +293,13 @@ async def busy_is_kept(c):
 @peer_test("A client's newest request gets its own reply, not an older one",
            part="B", points=1, ids=[1, 2, 3], peers=[2], rule=ONCE,
            hint="After waiting for an execution to finish, check whether "
-                "another one has started. Wait in a while loop, not an if.")
+                "another execution has started. Wait in a while loop, not an "
+                "if.")
 async def gave_up(c):
     """A client sends three requests with increasing sequences while the first
-    is still executing, as it would after two timeouts. The last must get its
-    own reply, and must pass through the interceptors after the one in which it
-    waited."""
+    is still executing, as a client does after two timeouts. The last request
+    must get its own reply. That request waits inside one interceptor, and must
+    afterwards pass through the remaining interceptors."""
     [seat] = await around(c, 1, 2)
     await linked(c, 1, 3)
     await c.cmd(1, "SERVICE.FORWARD", 3, 30)
@@ -326,13 +332,13 @@ async def ask_adds(c: Any, seat: Seat, sequences: Dict[int, int],
            ids=[1, 2], peers=[2], worlds=("sim",), rule=ONCE,
            config={**CALM, "once_max": PLACES, "once_keep_ms": 100},
            hint="Restart a client's once_keep_ms period on every request, "
-                "including duplicates. Check that evicting one client does not "
-                "hide others from the lookup.")
+                "including duplicates. Check that evicting one client does "
+                "not make the lookup miss other clients.")
 async def asks_again(c):
-    """Six clients fill the table. Every 85 ms, each repeats its latest add or
-    an older one, and new clients try to get in. Occasionally some clients fall
-    silent and are replaced. Clients that keep sending must keep their entries
-    and their saved replies."""
+    """Six clients fill the table. Every 85 ms, each client repeats its latest
+    add or an older add, and new clients try to get a table entry. Occasionally
+    some clients fall silent and are replaced. Clients that keep sending must
+    keep their entries and their saved replies."""
     [seat] = await around(c, 1, 2)
     # Six after six, they have the same place in a table of any usual size.
     numbers = [3 * MANY * high + 7 * (high // PLACES)

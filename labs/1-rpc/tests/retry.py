@@ -16,13 +16,13 @@ from .words import (FAILED, INTERCEPTORS, MANY_MS, REFUSED, RETRIES,
 @cluster_test("Interceptors run in order and can reply without the handler",
               part="B", points=2, nodes=2, rule=INTERCEPTORS,
               hint="await_next_server(rest) calls interceptor rest.next and "
-                   "passes it {rest.next + 1}. After the last interceptor, it "
-                   "calls the handler.")
+                   "passes {rest.next + 1} to that interceptor. After the "
+                   "last interceptor, await_next_server calls the handler.")
 async def interceptors(c):
     """Two interceptors on each side wrap the reply in their names. Then a
-    server interceptor refuses a request, and a client interceptor replies
-    itself. Interceptors must also see the attempts of await_call_retry and a
-    node's calls to itself."""
+    server interceptor refuses a request, and a client interceptor answers a
+    call without sending a request. Interceptors must also see the attempts of
+    await_call_retry and a node's calls to itself."""
     await linked(c, 1, 2)
     for node, name in (1, "client-outer"), (1, "client-inner"), \
             (2, "server-outer"), (2, "server-inner"):
@@ -76,9 +76,9 @@ async def interceptors(c):
            hint="In await_serve, compare the deadline with the clock before "
                 "you call any interceptor.")
 async def expired(c):
-    """Node 2 sends adds with a budget of 0 ms, with and without a sequence. It
-    repeats one of them with a budget of 25 days, and then sends one with the
-    largest possible budget."""
+    """Node 2 sends adds with a budget of 0 ms, with and without a sequence.
+    Node 2 repeats one of those adds with a budget of 25 days, and then sends
+    an add with the largest possible budget."""
     [seat] = await around(c, 1, 2)
     for client, sequence, amount in (0, 0, 1000), (7, 1, 1000), (8, 1, 5):
         await seat.ask(Service.ADD, client=client, sequence=sequence,
@@ -87,9 +87,9 @@ async def expired(c):
         reply = await seat.call(Service.ADD, client=client, sequence=1,
                                 amount=5, budget_ms=budget_ms)
         c.check(reply.get("previous") == before, observed=short(reply),
-                expected="adds with a budget of 0 ms are not executed, so the "
-                         f"add with a budget of {budget_ms} ms returns "
-                         f"{before}",
+                expected="adds with a budget of 0 ms are not executed, so "
+                         f"the add with a budget of {budget_ms} ms returns "
+                         f"the previous counter value {before}",
                 hint=None if reply.get("outcome") == 0 else "budget_ms is a "
                                                             "u32, and needs 64 "
                                                             "bits after "
@@ -116,9 +116,10 @@ def operation(c: Any, frame: Frame) -> Tuple[int, int]:
                 "attempt.")
 async def same_operation(c):
     """Node 2 refuses the first attempt, ignores the second and answers the
-    third. The session's next call times out, and the one after it fails. Calls
-    in another session and without a session follow. Finally, a call's first
-    attempt is ignored and the rest are refused until its deadline."""
+    third. The session's next call times out, and the call after that fails.
+    Calls in another session and without a session follow. Finally, a call's
+    first attempt is ignored and the other attempts are refused until the
+    call's deadline."""
     [seat] = await around(c, 1, 2)
     attempts: List[Frame] = []
     first: Set[Tuple[int, int]] = set()  # the first call's operation
@@ -172,9 +173,10 @@ async def later_calls(c: Any, seat: Seat, first: Set[Tuple[int, int]]) -> None:
     client, sequence = max(first)
     c.check(operation(c, attempts[0]) > (client, sequence)
             and operation(c, attempts[0])[0] == client,
-            expected=f"the session's next call has client {client} and a "
-                     f"sequence above {sequence}",
-            observed=f"client and sequence {operation(c, attempts[0])}",
+            expected=f"the session's next call has client number {client} and "
+                     f"a sequence above {sequence}",
+            observed="the next call has (client, sequence) = "
+                     f"{operation(c, attempts[0])}",
             hint="A call that timed out may have been executed. Give the "
                  "session's next call a higher sequence, whatever the outcome "
                  "was.")
@@ -186,7 +188,8 @@ async def later_calls(c: Any, seat: Seat, first: Set[Tuple[int, int]]) -> None:
     c.check(operation(c, attempts[1])[0] not in (0, client),
             expected="a second session has a different client number, which is "
                      "not 0",
-            observed=f"it has client number {operation(c, attempts[1])[0]}")
+            observed="the second session has client number "
+                     f"{operation(c, attempts[1])[0]}")
     c.check(operation(c, attempts[2])[1] == 0,
             expected="a call without a session has sequence 0",
             observed=f"sequence {operation(c, attempts[2])[1]}")
@@ -218,22 +221,23 @@ async def refused_at_last(c: Any, seat: Seat) -> None:
     twice = [one for one, seen in methods.items() if len(seen) > 1]
     c.check(not twice, expected="each call of a session has a different "
                                 "sequence",
-            observed=f"two calls have client and sequence {twice[:1]}",
-            hint="Do not reuse the sequence of a refused call. Its last "
-                 "attempt was refused, but an earlier attempt may have been "
-                 "executed.")
+            observed="two calls have the same (client, sequence): "
+                     f"{twice[:1]}",
+            hint="Do not reuse the sequence of a refused call. The call's "
+                 "last attempt was refused, but an earlier attempt may have "
+                 "been executed.")
 
 
 @peer_test("Retries back off exponentially, up to a cap", part="B", points=1,
            ids=[1, 2], peers=[2], clocks={1: 10.0}, rule=RETRIES,
            hint="Pause for a random time between 0 and a bound. Start the "
-                "bound at RETRY_BASE_MS and double it after each attempt, up "
-                "to RETRY_CAP_MS.")
+                "bound at RETRY_BASE_MS and double the bound after each "
+                "attempt, up to RETRY_CAP_MS.")
 async def backoff(c):
     """Node 2 immediately refuses 30 attempts and answers the next. Without
-    pauses this takes no time, and without a cap on the pauses it takes years.
-    Another call is cancelled during a pause. Node 1's clock runs ten times as
-    fast as the test's, to shorten the test."""
+    pauses, these attempts would take no time. Without a cap on the pauses,
+    they would take years. Another call is cancelled during a pause. Node 1's
+    clock runs ten times as fast as the test's clock, to shorten the test."""
     [seat] = await around(c, 1, 2)
     times_us: List[int] = []
 
@@ -271,7 +275,7 @@ async def backoff(c):
                  "RPC_CANCELLED",
                  "outcome of a call that is cancelled during a pause",
                  hint="If the sleep between attempts is interrupted, return "
-                      "its outcome.")
+                      "the outcome of the sleep.")
 
 
 async def measure_pauses(c: Any, seat: Seat, silent: range) -> List[float]:
@@ -318,8 +322,8 @@ def check_pauses(c: Any, pauses_ms: List[float], how: str) -> None:
                 expected=f"pauses {first + 1} to {first + 20} are spread "
                          "between 0 and 500 ms, with a mean of about 250 ms "
                          f"({how})",
-                observed=f"they range from {some[0]:.0f} to {some[-1]:.0f} ms, "
-                         f"and total {sum(some):.0f} ms")
+                observed=f"the pauses range from {some[0]:.0f} to "
+                         f"{some[-1]:.0f} ms, and total {sum(some):.0f} ms")
 
 
 # In the simulated world only: it measures pauses.
@@ -352,9 +356,10 @@ async def pauses_differ(c):
     await c.cmd(1, "INTERCEPT", "client-inner", "OFF")  # it counts from now on
     await c.cmd(1, "RPC.CALL", 3, "echo", "x", "ATTEMPT", 1000)
     seen = await c.cmd(1, "INTERCEPT.SEEN", "client-inner")
-    c.check(seen < 200, observed=f"{seen}", expected="about 90 attempts in 20 "
-                                                     "s to call node 3, which "
-                                                     "is not running")
+    c.check(seen < 200, observed=f"{seen}", expected="node 1 makes about 90 "
+                                                     "attempts in 20 s to "
+                                                     "call node 3, which is "
+                                                     "not running")
 
 
 @peer_test("Retries stop at the overall deadline", part="B", points=2,
@@ -364,9 +369,10 @@ async def pauses_differ(c):
            about="requests_have_a_head")
 async def retry_deadline(c):
     """Node 2 never replies. A call with a timeout of 400 ms makes attempts of
-    120 ms, whose budgets must total at most 400 ms. A call with a timeout of
-    200 ms allows attempts of 5 s. Finally, node 2 refuses 100 calls with a
-    timeout of 3 ms, whose deadlines pass during a pause."""
+    120 ms, whose budgets must total at most 400 ms. A second call has a
+    timeout of 200 ms, but a limit of 5 s per attempt. Finally, node 2 refuses
+    100 calls that each have a timeout of 3 ms, so their deadlines pass during
+    a pause."""
     [seat] = await around(c, 1, 2)
     await timed_out(c, 1, seat, "x", "TIMEOUT", 400, "ATTEMPT", 120)
     budgets = budgets_ms(c)

@@ -106,7 +106,8 @@ async def overload(c):
     await until_served(c, 1, "echo", [4, 0, 0],
                        "the handlers of four requests have started")
     for sequence in range(5):
-        when = f"at the serve_max limit, for sequence {sequence}"
+        when = ("at the serve_max limit, for the request with sequence "
+                f"{sequence}")
         with expecting(f"RPC_REFUSED {when}"):
             reply = await seat.call(Service.ECHO, client=7, sequence=sequence)
         check_refused(c, reply, when)
@@ -155,8 +156,8 @@ async def burst(c: Any, seat: Seat) -> int:
 async def rate(c):
     """A burst of 60 requests from two nodes arrives at a full bucket of 20
     tokens, and a second burst follows half a second later. (Node 1's clock
-    runs ten times as fast as the test's.) Refused requests must not run, the
-    health method must always be served, and the bucket must refill however
+    runs ten times as fast as the test's clock.) Refused requests must not run,
+    the health method must always be served, and the bucket must refill however
     often requests arrive."""
     [seat] = await around(c, 1, 2)
     await c.sleep(150)  # over a second for node 1: the bucket is full
@@ -169,9 +170,9 @@ async def rate(c):
         c.check(least <= more <= most, observed=f"{more} were served",
                 expected=f"{least} to {most} of the {when} burst's 60 "
                          "requests are served",
-                hint="Use one bucket for all callers. It holds at most "
-                     "serve_rate tokens, and half a second refills half of "
-                     "them.")
+                hint="Use one bucket for all callers. The bucket holds at "
+                     "most serve_rate tokens, and gains serve_rate / 2 "
+                     "tokens in half a second.")
         good += more
     check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
                  "number of requests being served after all were answered or "
@@ -189,7 +190,7 @@ async def rate(c):
                                              "requests keep arriving",
             observed=f"{outcomes.count(0)} of {len(outcomes)} were served",
             hint="Keep fractions of a token for the next request. Do not "
-                 "round them down.")
+                 "round the number of tokens down.")
 
 
 @peer_test("A draining node finishes its requests before it exits",
@@ -197,13 +198,14 @@ async def rate(c):
            config={**CALM, "drain_ms": LONG_MS},
            rule=f"{SERVICE}, await_service_drain",
            hint="While draining, refuse new requests, let admitted requests "
-                "finish, and wait until none is being served.")
+                "finish, and wait until no request is being served.")
 async def drain(c):
     """Node 2 receives SIGTERM while two of its handlers are waiting for node
-    3. It must report that it is draining, refuse new requests, answer both
+    3. Node 2 must report that it is draining, refuse new requests, answer both
     requests after node 3 replies, and exit with status 0. The test then
-    restarts node 2 and repeats this with a last request that is cancelled,
-    loses its stream or fails, and with no request."""
+    restarts node 2 and repeats the drain several times. In these rounds, the
+    last request is cancelled, loses its stream or fails. In one round, there
+    is no request."""
     one, three = await around(c, 2, 1, 3)
     await c.cmd(2, "SERVICE.FORWARD", 3)
     calls, asked = [], []
@@ -213,7 +215,8 @@ async def drain(c):
     await begin_drain(c, one)
     for sequence, method in enumerate((Service.ECHO, Service.ADD)):
         reply = await one.call(method, client=7, sequence=sequence)
-        check_refused(c, reply, f"while draining, for sequence {sequence}")
+        check_refused(c, reply, "while draining, for the request with "
+                                f"sequence {sequence}")
     await check_vital(c, one, await ask_vital(one), "while draining")
     c.check(c.alive(2), expected="node 2 keeps running while requests are in "
                                  "progress",
@@ -274,8 +277,8 @@ async def drain_ends(c: Any, one: Seat, three: Seat, how: str) -> None:
               points=1, nodes=2, needs="health",
               config={**CALM, "drain_ms": 300},
               rule=f"{SERVICE}, await_service_drain",
-              hint="drain_ms limits the whole wait. Do not restart it when a "
-                   "request finishes.")
+              hint="drain_ms limits the whole wait. Do not restart that time "
+                   "limit when a request finishes.")
 async def leaves_in_time(c):
     """Node 2 receives SIGTERM while it serves 200 requests that ignore
     cancellation. One of them finishes every 250 ms."""
@@ -308,9 +311,10 @@ async def until_pinged(c: Any, when: str) -> None:
               part="C", points=1, nodes=2,
               needs="health", config={"keepalive_ms": 150},
               rule=f"{SERVICE}, keepalive",
-              hint="Run one coroutine per peer that sleeps, then calls "
-                   "await_rpc_ping if the peer is up. If no PONG arrives, "
-                   "close the stream, which fails its calls and dials again.")
+              hint="Run one coroutine per peer. The coroutine sleeps, and "
+                   "then calls await_rpc_ping if the peer is up. If no PONG "
+                   "arrives, close the stream. Closing must fail the calls "
+                   "on that stream and dial the peer again.")
 async def keepalive(c):
     """Two nodes ping each other. Then nothing that node 2 sends is delivered,
     although its stream stays up. Node 1's call must fail before its deadline.

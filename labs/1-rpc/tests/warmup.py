@@ -37,12 +37,18 @@ def words(numbers: Sequence[int]) -> str:
 @test("await_all starts all jobs at once and waits for all of them",
       part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_all",
       hint="Start each job with co_spawn_under, and count the jobs that are "
-           "still running. If the caller is cancelled, fire the jobs' token "
-           "and still wait until all have finished, because they use your "
-           "stack.")
+           "still running. If the caller is cancelled, fire the jobs' token. "
+           "Even then, wait until all jobs have finished, because they use "
+           "your stack. The actual value shows what await_all returned, then "
+           "the events in order, then the outcomes array. 'start 2', 'end 2' "
+           "and 'cancelled 2' are events of job 2, and 'returned' marks when "
+           "await_all returned. 'outcome 2: BAD_BYTES' means that your code "
+           "never set outcomes[2].")
 async def warmup_all(c):
-    """The jobs can finish only in a different order than they started. Then the
-    caller is cancelled while two jobs are still running."""
+    """The test calls await_all twice. In the first call, no job can finish
+    until all jobs have started, and the jobs finish in a shuffled order. In
+    the second call, the caller is cancelled while two jobs are still
+    running."""
     count = c.rng.randint(4, 7)
     order = mixed(c, count)
     outcomes = [c.rng.choice(sorted(NAMES)) for _ in order]
@@ -54,8 +60,9 @@ async def warmup_all(c):
         and steps[count + 1:] == [
             *(f"end {i}" for i in order), "returned",
             *(f"outcome {i}: {NAMES[one]}" for i, one in enumerate(outcomes))]),
-        f"all {count} jobs start, they finish in the order {words(order)}, and "
-        "outcomes[i] is the outcome of job i")
+        f"await_all returns OK after all {count} jobs have started and have "
+        f"finished in the order {words(order)}; outcomes[i] is the outcome of "
+        "job i")
 
     first, second, *left = mixed(c, 4)
     outcomes = [0] * 4
@@ -78,11 +85,15 @@ async def warmup_all(c):
       part="warmup", points=2,
       nodes=1, rule=f"{WARMUP}, await_race",
       hint="A job that fails does not win. When a job succeeds, cancel the "
-           "others and wait until they have finished.")
+           "other jobs and wait until they have finished. An actual value "
+           "that is a list shows what await_race returned, then the events "
+           "in order. 'start 2', 'end 2' and 'cancelled 2' are events of job "
+           "2, and 'returned' marks when await_race returned.")
 async def warmup_race(c):
-    """Four races. In the first, one job fails, the next succeeds, and two never
-    finish unless cancelled. In the second, several jobs succeed. In the third,
-    job 0 finishes last and wins. In the fourth, all MAX_FAN_OUT jobs fail."""
+    """The test calls await_race four times. In the first race, one job fails,
+    the next succeeds, and two never finish unless cancelled. In the second,
+    several jobs succeed. In the third, job 0 finishes last and wins. In the
+    fourth, all MAX_FAN_OUT jobs fail."""
     loser, winner, *left = mixed(c, 4)
     outcomes = [0] * 4
     outcomes[loser] = some_failure(c)
@@ -101,8 +112,8 @@ async def warmup_race(c):
                         words([loser, winner, high, low]))
     check_steps(c, reply, lambda steps: (
         steps[0] == str(winner) and steps[9] == "returned"),
-        f"jobs {winner}, {high} and {low} all return OK, and job {winner} wins "
-        "because it is the first")
+        f"jobs {winner}, {high} and {low} all return OK, and job {winner} "
+        "wins because it finishes first")
 
     reply = await c.cmd(1, "WARMUP.RACE", words([0, some_failure(c)]), "1,0")
     check_steps(c, reply, lambda steps: steps[0] == "0",
@@ -115,27 +126,32 @@ async def warmup_race(c):
     c.check(steps[0] == "RPC_FAILED" and steps[1 + len(order):]
             == [*(f"end {i}" for i in order), "returned"],
             expected=f"all {len(order)} jobs fail, so await_race returns "
-                     "RPC_FAILED after the last has finished",
-            observed=f"it returned {steps[0]} after {len(steps) - 1} steps; "
-                     f"the last step was '{steps[-1]}'")
+                     "RPC_FAILED after the last job has finished",
+            observed=f"await_race returned {steps[0]}; the test recorded "
+                     f"{len(steps) - 1} events, and the last event was "
+                     f"'{steps[-1]}'")
 
 
 @test("await_ticks stays on schedule after a slow tick", part="warmup",
       points=2, nodes=1, rule=f"{WARMUP}, await_ticks",
-      hint="Tick k is due at start + k * period_ms. Sleep until that time, not "
-           "for one period.")
+      hint="Tick k is due at start + k * period_ms. Sleep until that time, "
+           "not for one period. The actual value shows what await_ticks "
+           "returned, then the events in order. 'tick 2' means that tick 2 "
+           "ran, and 'returned' marks when await_ticks returned. 'too early "
+           "at 2' means that tick 2 ran before it was due, and 'too late "
+           "after 2' means that tick 3 did not start in time.")
 async def warmup_ticks(c):
     """One tick takes two and a half periods. The next two ticks are then
-    overdue and must run immediately, and the third must be on time. Then the
-    caller is cancelled during a tick."""
+    overdue and must run immediately, and the tick after those two must be on
+    time. In a second call, the caller is cancelled during a tick."""
     count = c.rng.randint(5, 9)
     slow = c.rng.randint(2, count - 3)
     reply = await c.cmd(1, "WARMUP.TICKS", 40, count, slow, -1)
     check_steps(c, reply, lambda steps: (
         steps == ["OK", *(f"tick {k}" for k in range(1, count + 1)),
                   "returned"]),
-        f"ticks 1 to {count} run; none is early, and none is delayed more than "
-        f"the slow tick {slow} requires")
+        f"ticks 1 to {count} run; no tick is early, and a tick is late only "
+        f"if it was due while the slow tick {slow} was running")
 
     last = c.rng.randint(2, 5)
     reply = await c.cmd(1, "WARMUP.TICKS", 10, last + 3, -1, last)
@@ -149,11 +165,17 @@ async def warmup_ticks(c):
 @test("await_retry doubles its pause each time, up to the cap",
       part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
       hint="Pause for base_ms, then 2 * base_ms, and so on, but never longer "
-           "than cap_ms. Do not pause after the last attempt.")
+           "than cap_ms. Do not pause after the last attempt. The actual "
+           "value shows what await_retry returned, then the events in order. "
+           "'attempt 2' means that attempt 2 ran, and 'returned' marks when "
+           "await_retry returned. 'too early at 2' means that the pause "
+           "before attempt 2 was too short, and 'too late after 2' means "
+           "that the pause after attempt 2 was too long.")
 async def warmup_retry(c):
-    """Four cases: a job that fails a few times; a job that always fails, with
-    base_ms above cap_ms; a caller that is cancelled; and a job that succeeds on
-    the last of 40 attempts."""
+    """The test calls await_retry four times. In the first call, the job fails
+    a few times and then succeeds. In the second, the job always fails, and
+    base_ms is above cap_ms. In the third, the caller is cancelled. In the
+    fourth, the job succeeds on the last of 40 attempts."""
     fails = c.rng.randint(3, 6)
     outcomes = [some_failure(c) for _ in range(fails)]
     reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1)
@@ -171,8 +193,9 @@ async def warmup_retry(c):
     check_steps(c, reply, lambda steps: (
         steps == [NAMES[outcomes[-1]], *(f"attempt {k}" for k in range(most)),
                   "returned"]),
-        f"exactly {most} attempts, with pauses of 20 ms (base 60, cap 20); the "
-        f"result is the last attempt's outcome, {NAMES[outcomes[-1]]}")
+        f"exactly {most} attempts, with pauses of 20 ms (base_ms is 60, "
+        "cap_ms is 20); the result is the last attempt's outcome, "
+        f"{NAMES[outcomes[-1]]}")
 
     last = c.rng.randint(1, 3)
     outcomes = [some_failure(c) for _ in range(last + 2)]
@@ -197,11 +220,16 @@ async def warmup_retry(c):
 @test("A future runs concurrently with its owner", part="warmup", points=2,
       nodes=1, rule=f"{WARMUP}, struct future",
       hint="future_start spawns the job and returns. When the job finishes, "
-           "set an event that any number of coroutines can wait for.")
+           "set an event that any number of coroutines can wait for. The "
+           "actual value lists the events in order, after an initial 'OK'. "
+           "'work' is the job, 'owner' is the coroutine that called "
+           "future_start, and 'neighbour' is a second coroutine that waits. "
+           "'owner: OK' means that the owner's await_future gave the outcome "
+           "OK.")
 async def warmup_future(c):
-    """The owner continues after starting the future. One of its waits times out
-    while the job keeps running. A second coroutine waits for the same
-    future."""
+    """The owner (the coroutine that calls future_start) must continue without
+    waiting for the job. The owner's first await_future times out, but the job
+    keeps running. A second coroutine waits for the same future."""
     before = ["OK", "owner continues", "work 0 begins",
               "owner with a timeout: RPC_TIMEOUT", "work may end", "work ends"]
     for outcome in some_failure(c), 0:
@@ -209,7 +237,7 @@ async def warmup_future(c):
         steps = steps_of(await c.cmd(1, "WARMUP.FUTURE", outcome))
         c.check(steps[:6] == before and sorted(steps[6:]) == [
             f"neighbour: {name}", f"owner again: {name}", f"owner: {name}"],
-            expected="the owner continues, its first wait times out, the job "
-                     f"finishes once with {name}, and every waiter receives "
-                     "that outcome",
+            expected="future_start returns before the job begins, the first "
+                     "await_future times out, the job finishes once with "
+                     f"{name}, and every waiter receives that outcome",
             observed="; ".join(steps))

@@ -126,9 +126,9 @@ async def linked(c: Any, frm: int, to: int) -> None:
     await c.until(is_up, f"node {frm}'s stream to node {to} is up", limit_s=10,
                   rule="labs/1-rpc/rpc.h, rpc_start",
                   hint="link_start must dial every peer, and rpc_stream_up "
-                       "reports when a stream is up. Dial again when a stream "
-                       "ends, which also happens if the peer has not started "
-                       "yet.")
+                       "reports when a stream is up. Dial again when a "
+                       "stream ends. A stream also ends if the peer has not "
+                       "started yet.")
 
 
 async def calls_again(c: Any, frm: int, to: int) -> None:

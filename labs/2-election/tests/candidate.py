@@ -40,7 +40,7 @@ async def majority_wins(c):
     c.check(term_of(first) in campaigns(c, 1),
             expected="the heartbeats carry a term in which node 1 requested "
                      "votes",
-            observed=f"they carry term {term_of(first)}")
+            observed=f"the heartbeats carry term {term_of(first)}")
     for _ in range(6):
         await two.asked_on.reply(first, term=term_of(first), success=True)
         after = await two.asked()
@@ -63,7 +63,7 @@ async def majority_wins(c):
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=PATIENT,
       needs="stands", rule=SAFETY,
       hint="A majority of 4 is 3. Count your own vote once, and count each "
-           "peer's vote once, however often it replies.",
+           "peer's vote once, however often the peer replies.",
       about="vote-quorum")
 async def half_is_not_enough(c):
     """One of three peers grants its vote, and sends each reply twice. With the
@@ -108,7 +108,7 @@ async def until_above(c: Any, term: int, answering: Any, what: str,
         await c.until(lambda: max(campaigns(c, 1), default=0) > term,
                       f"after node 2 replies to {what} with term {term}, node "
                       "1 adopts that term and later starts an election in a "
-                      "higher one",
+                      "still higher term",
                       ALL, hint, SOON_S)
     finally:
         task.cancel()
@@ -127,8 +127,9 @@ OVERLAP = {"heartbeat_ms": 100, "election_min_ms": 220, "election_max_ms": 280,
            "arrives.",
       about="vote-quorum")
 async def late_vote_not_counted(c):
-    """A voter holds each RequestVote until the next term's request arrives, and
-    only then grants the old one. It never grants a vote in the current term."""
+    """A voter holds each RequestVote until the next term's request arrives,
+    and only then grants the old request. The voter never grants a vote in the
+    current term."""
     two, _ = await sit(c, 2, 3)
     held = await two.asked_for_vote()
     for _ in range(8):
@@ -152,7 +153,7 @@ async def heard_in_its_own_term(c: Any, candidate_of: Seat, leader: Seat
         if answer["success"] and answer["term"] == term_of(request):
             c.note(f"node {leader.id} sends a heartbeat in term "
                    f"{answer['term']}, in which node 1 is a candidate; node 1 "
-                   "accepts it")
+                   "accepts the heartbeat")
             return request
         # A later term's answer: the heartbeat was late, which a busy test is.
         turned_down += answer["term"] <= term_of(request)
@@ -191,7 +192,7 @@ async def yields_to_leader(c):
            "sender when a heartbeat of the current term arrives.")
 async def knows_its_leader(c):
     """Node 2 sends a heartbeat, a new term starts, and another leader sends a
-    heartbeat. After each step the test reads raft.leader, which is where
+    heartbeat. After each step the test reads raft.leader, the node to which
     clients are redirected."""
     two, three = await sit(c, 2, 3)
     for act, term, wanted in ((two.beat, 5, 2), (three.ask_vote, 6, -1),
@@ -199,14 +200,14 @@ async def knows_its_leader(c):
         found = (await act(term))["term"]
         c.check(found == term, rule=ALL,
                 expected=f"node 1 adopts term {term} from the request",
-                observed=f"it replied with term {found}",
+                observed=f"node 1 replied with term {found}",
                 hint="Call election_saw_term with the term of every request, "
                      "before anything else. It must adopt a higher term.")
         named = (await c.status(1))["leader"]
         c.check(named == wanted, expected="node 1's raft.leader is "
                 + (f"node {wanted}" if wanted >= 0 else "NO_NODE (that is, "
                                                         "-1)"),
-                observed=f"it is {named}")
+                observed=f"raft.leader is {named}")
 
 
 # In the simulated world only: it looks at when requests leave.
@@ -248,7 +249,8 @@ async def asked_together(c):
                 expected="after a failed call, node 1 waits at least "
                          f"{c.config['heartbeat_ms']} ms before it asks node "
                          f"{frame.to} again in term {term_of(frame)}",
-                observed=f"it asked again {pause_ms:.0f} ms after the failure",
+                observed=f"node 1 asked again {pause_ms:.0f} ms after the "
+                         "failure",
                 rule="labs/2-election/README.md, The message budget")
         failed_ms[frame.to] = now_ms
         if frame.to < 4:
@@ -259,8 +261,9 @@ async def asked_together(c):
         c.check(len(times) == 4 and times[-1] - times[0] <= 20,
                 expected="nodes 2 to 5 receive their RequestVote at the same "
                          f"time in term {term}",
-                observed=f"{len(times)} of them were asked, and the last was "
-                         f"asked {times[-1] - times[0]:.0f} ms after the first")
+                observed=f"{len(times)} of those nodes were asked, and the "
+                         f"last node was asked {times[-1] - times[0]:.0f} ms "
+                         "after the first")
 
 
 # In the simulated world only: a real node cannot be asked what it waits for.
@@ -282,8 +285,8 @@ async def nothing_left_behind(c):
     late = len(c.waits(1))
     # Older assignments did not state this requirement.
     c.check(late <= early + 20 or not c.kit_at_least("1.3"),
-            expected="about as many coroutines as after 10 elections, when "
-                     f"there were {early}",
+            expected=f"about {early} coroutines, the same number as after 10 "
+                     "elections",
             observed=f"{late} coroutines after 60 elections", node=1)
 
 
@@ -296,10 +299,10 @@ async def nothing_left_behind(c):
       hint="Call await_store_sync before you send the first RequestVote.",
       about="durable")
 async def own_vote_survives_crash(c):
-    """A candidate is killed when its first RequestVote arrives. It has voted
-    for itself, so after the restart it must not vote for another node in that
-    term. At first its disk is so slow that the next timeout expires before the
-    vote is durable."""
+    """A candidate is killed as soon as its first RequestVote reaches a peer.
+    The candidate has voted for itself, so after the restart it must not vote
+    for another node in that term. At first its disk is so slow that the next
+    timeout expires before the vote is durable."""
     async def slow_at_first():
         await c.disk.set(1, sync_us=1_000_000)
         await c.sleep(c.config["election_max_ms"] + c.config["store_sync_ms"])
@@ -334,7 +337,7 @@ async def leader_steps_down(c):
     c.check(len(late) <= 3, expected="node 1 stops sending heartbeats of term "
                                      f"{term} after it has seen term "
                                      f"{term + 5}",
-            observed=f"it sent {len(late)} more heartbeats")
+            observed=f"node 1 sent {len(late)} more heartbeats")
 
     term = term_of(await two.elect(above_term=term + 5))
 

@@ -16,8 +16,8 @@ from .words import (BRISK, DURABLE, FOLLOWERS, SAFETY, SPLIT, TIMING,
               "election_max_ms": 600, "rpc_timeout_ms": 90})
 async def split_votes(c):
     """Five paused nodes resume at the same moment, after their timeouts have
-    expired. Every message takes 20 ms, so they vote for themselves. With random
-    timeouts, one of them soon wins."""
+    expired. Every message takes 20 ms, so each node votes for itself. With
+    random timeouts, one node soon wins."""
     leader, term = await agree(c)
     await c.link("*", "*", delay_ms=20)
     await c.pause(leader)
@@ -102,9 +102,9 @@ async def drifting_clocks(c):
       config=BRISK, needs="first_leader", rule=TIMING,
       hint="Compute deadlines from node_now_us. The wall clock can jump.")
 async def wall_clock_jumps(c):
-    """The wall clocks jump an hour ahead while the leader is healthy, which
-    must not start an election. Then the leader crashes and the clocks jump two
-    hours back, which must not delay the next election."""
+    """While the leader is healthy, the wall clocks jump an hour ahead. That
+    jump must not start an election. Then the leader crashes, and the clocks
+    jump two hours back. That jump must not delay the next election."""
     old, term = await agree(c)
     for node in c.ids:
         await c.jump_wall(node, 3600 * 1000)
@@ -164,8 +164,8 @@ def swarm():
     """Two to five nodes run for six seconds of virtual time. Each seed chooses
     which faults occur and when: loss, delay, reordering, partitions, pauses,
     crashes between a write and its sync, clock drift, and slow or failing
-    disks. After the faults stop, the cluster must elect a leader and keep
-    it."""
+    disks. After the faults stop, the cluster must elect a leader and keep that
+    leader."""
 
 
 @exploration("Five nodes elect one leader under random faults",
@@ -175,16 +175,16 @@ def swarm():
                   "replay command shows every frame and what each coroutine is "
                   "waiting for.")
 def storm():
-    """The same as swarm, but always with five nodes, which allows more split
-    votes and more partitions."""
+    """This test injects the same faults as the swarm test, but always runs
+    five nodes. Five nodes allow more split votes and more partitions."""
 
 
 @exploration("A crash at any write or sync loses no vote", part="C",
              points=1, seeds=9000, plan="election-crashes",
              needs="first_leader", rule=DURABLE,
              hint="The first step names the node that crashes, and the write "
-                  "or sync at which it crashes. Check which term and vote were "
-                  "on its disk at that moment.")
+                  "or sync at which it crashes. Check which term and vote "
+                  "were on that node's disk at that moment.")
 def every_crash():
     """Three nodes change their leader three times. A first run counts every
     write and the start and end of every sync. The test then repeats the run

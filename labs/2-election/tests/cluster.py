@@ -154,7 +154,7 @@ async def leader_cannot_send(c):
     await c.until(lambda: is_silent(c, old, term), rule=ALL,
                   what=f"node {old} stops sending heartbeats of term {term}",
                   hint="The old leader receives messages with a higher term, "
-                       "and must step down when it does.")
+                       "and must step down when such a message arrives.")
     await c.heal()
     await agree(c, above_term=term)
 
@@ -202,8 +202,8 @@ async def flapping_links(c):
       about="silence")
 async def paused_leader(c):
     """Twice, the leader is paused while the others elect a new one, and then
-    resumes. Then each follower is paused. When it resumes, it receives the
-    queued heartbeats immediately."""
+    resumes. Then each follower is paused. When a follower resumes, it receives
+    the queued heartbeats immediately."""
     leader, term = await agree(c)
     for _ in range(2):
         await c.pause(leader)
@@ -223,8 +223,8 @@ async def paused_leader(c):
       points=3, nodes=5, config=BRISK, start=False, needs="first_leader",
       rule=ALL)
 async def return_with_high_term(c):
-    """One node is isolated from the start and loses six elections. It then
-    joins the others with a term that they have not seen."""
+    """One node is isolated from the start and loses six elections. That node
+    then joins the other nodes with a term that they have not seen."""
     lonely = c.rng.choice(c.ids)
     await c.isolate(lonely)
     await c.start()
@@ -243,9 +243,9 @@ async def return_with_high_term(c):
            "have term 2. Compare log lengths only when the last terms are "
            "equal.")
 async def old_log_never_leads(c):
-    """Node 1 lacks an entry that the majority stored. It takes part in four
-    elections in which every running node's vote is needed, and must win
-    none."""
+    """Node 1 lacks an entry that the majority stored. Node 1 takes part in
+    four elections, and must win none of them. In each election, the winner
+    needs the vote of every running node."""
     await c.start(1)
     await c.start(2)
     leader, term = await agree(c, [1, 2])
@@ -275,4 +275,5 @@ def check_none_of(c: Any, node: int) -> None:
     led = [one for one in heartbeats(c, 0) if one.frm == node
            and not was_sent_entries(c, node, before=one.n)]
     c.check(not led, expected=f"node {node} never becomes leader",
-            observed=led and f"it sent AppendEntries in term {term_of(led[0])}")
+            observed=led and "the node sent AppendEntries in term "
+                             f"{term_of(led[0])}")

@@ -109,9 +109,9 @@ class Model:
                               f"heartbeat of term {term}",
                      observed=f"success={answer['success']} with term "
                               f"{answer['term']}",
-                     hint="Every message's term goes through "
-                          "election_saw_term. Only a higher term may change "
-                          "the node's state.")
+                     hint="Call election_saw_term with the term of every "
+                          "message. Only a higher term may change the node's "
+                          "state.")
         if term == self.term:
             self.restart_timer(since_ms,
                                "it received a heartbeat from the leader, node "
@@ -188,12 +188,13 @@ class Model:
                      expected=f"in term {self.term}, node 1's raft.leader is "
                      + (f"node {known}" if known >= 0 else "NO_NODE (that is, "
                                                            "-1)"),
-                     observed=f"its role is {status['role']}, and raft.leader "
-                              f"is {status['leader']}",
+                     observed=f"node 1's role is {status['role']}, and "
+                              f"raft.leader is {status['leader']}",
                      rule=LEADER_OF,
                      hint="Set raft.leader to NO_NODE whenever a new term "
-                          "starts, including by your own election. Set it "
-                          "when the first heartbeat of that term arrives.")
+                          "starts, including when your node starts an "
+                          "election. Set raft.leader to the sender when the "
+                          "first heartbeat of that term arrives.")
 
     def is_cancelled(self, request: Frame) -> bool:
         """Whether node 1 has taken a call back: then it hears no answer."""
@@ -210,12 +211,13 @@ class Model:
                               f"{TIMES['election_min_ms']} to "
                               f"{TIMES['election_max_ms']} ms after "
                               f"{self.why}",
-                     observed="it requested votes after "
+                     observed="node 1 requested votes after "
                               f"{at_ms - self.since_ms:.0f} ms",
                      hint="Restart the timer only when you hear from the "
                           "current leader, grant a vote, or start an "
-                          "election. Do not restart it when you refuse a "
-                          "vote, see a new term, or lose an election.")
+                          "election. Do not restart the timer when you "
+                          "refuse a vote, see a new term, or lose an "
+                          "election.")
         if "lead" in self.why:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]
@@ -241,8 +243,8 @@ class Model:
             self.c.check(late_ms <= SLACK_MS, rule=CANDIDATES + " 3",
                          expected="node 1 stops requesting votes in a term "
                                   "once it has heard from that term's leader",
-                         observed=f"it sent a RequestVote in frame {one.n}, "
-                                  f"{late_ms:.0f} ms later",
+                         observed="node 1 sent a RequestVote in frame "
+                                  f"{one.n}, {late_ms:.0f} ms later",
                          hint="Before you retry a RequestVote, check that the "
                               "node is still a candidate in that term.")
         for one in sent(Method.APPEND_ENTRIES):
@@ -252,8 +254,8 @@ class Model:
                          expected="node 1 acts as leader only after three of "
                                   "five nodes voted for it, and only until it "
                                   "sees a higher term",
-                         observed=f"it sent frame {one.n} as leader of term "
-                                  f"{term_of(one)}",
+                         observed=f"node 1 sent frame {one.n} as leader of "
+                                  f"term {term_of(one)}",
                          hint="Call election_saw_term for late replies too.")
         # Eight of 50 ms that are drawn lie within 5 once in a million times.
         waits_ms = sorted(self.waits_ms)
@@ -262,7 +264,7 @@ class Model:
                                           "chooses a new random timeout of "
                                           f"{TIMES['election_min_ms']} to "
                                           f"{TIMES['election_max_ms']} ms",
-                     observed="its timeouts were "
+                     observed="node 1's timeouts were "
                      + ", ".join(f"{one:.0f}" for one in waits_ms) + " ms")
 
 

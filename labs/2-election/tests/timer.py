@@ -36,7 +36,8 @@ async def campaigns_again(c):
                 expected=f"each timeout is at least {least_ms} ms, so the "
                          f"election of term {term} starts at least "
                          f"{term * least_ms} ms after the node starts",
-                observed=f"it started after {first_ms[term] - began_ms:.0f} ms")
+                observed="the election started after "
+                         f"{first_ms[term] - began_ms:.0f} ms")
     gaps = [first_ms[high] - first_ms[low]
             for low, high in zip(terms, terms[1:]) if high == low + 1]
     # One late moment makes one distance long and the next one short: these two
@@ -76,7 +77,8 @@ async def not_on_the_wall_clock(c):
            "vote. Do not restart it for other requests or for a new term.")
 async def refusals_do_not_quiet(c):
     """A node with an outdated log requests a vote every 20 ms, each time in a
-    higher term. It can never win, so node 1 must start an election."""
+    higher term. That candidate can never win, so node 1 must start an
+    election."""
     two, = await sit(c, 2)
     term = 10
     for _ in range(250):
@@ -90,7 +92,8 @@ async def refusals_do_not_quiet(c):
         await c.sleep(20)
     c.check(False, expected="node 1 starts an election, because its timeout is "
                             f"at most {c.config['election_max_ms']} ms",
-            observed="it started none in 5 s, while it refused 250 requests")
+            observed="node 1 started no election in 5 s; during that time it "
+                     "refused 250 requests")
 
 
 @test("Heartbeats and granted votes restart the election timer",

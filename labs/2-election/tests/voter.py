@@ -30,7 +30,7 @@ async def adopts_term(c):
         found = (await seat.append(term))["term"]
         c.check(found == highest,
                 expected=f"after a heartbeat of term {term}, node 1 is in term "
-                         f"{highest}", observed=f"it is in term {found}",
+                         f"{highest}", observed=f"node 1 is in term {found}",
                 hint="The term was truncated to 32 bits. Use uint64_t for every "
                      "variable and parameter that holds a term."
                 if highest >> 32 else None)
@@ -54,8 +54,8 @@ async def grants_a_vote(c):
       peers=[2, 3], config=CALM, needs="grants_a_vote", rule=VOTE_2,
       about="vote-once")
 async def one_vote_a_term(c):
-    """Two candidates request a vote in the same term. The first asks twice, as
-    it would after a lost reply."""
+    """Two candidates request a vote in the same term. The first candidate asks
+    twice, as it would after a lost reply."""
     two, three = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5), True, 5,
                "node 1 has not voted in this term", VOTE_2)
@@ -109,14 +109,14 @@ async def vote_for_node_zero(c):
       about="old-term")
 async def old_term_refused(c):
     """Requests from terms 5 and 6 arrive after the node has voted in term 7.
-    They must change nothing."""
+    These requests must change nothing."""
     two, three = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(7), True, 7,
                "node 1 has not voted in this term", VOTE_2)
     check_vote(c, await three.ask_vote(6, 9, 6), False, 7,
-               "the request's term is older than node 1's", VOTE_1)
+               "the request's term is older than node 1's term", VOTE_1)
     check_vote(c, await three.ask_vote(5, 9, 5), False, 7,
-               "the request's term is older than node 1's", VOTE_1,
+               "the request's term is older than node 1's term", VOTE_1,
                hint="Never lower the current term, and reply with your own "
                     "term.")
     check_vote(c, await two.ask_vote(7), True, 7,
@@ -157,7 +157,8 @@ async def ask_with_logs(c: Any, cases: Sequence[Tuple[int, int, str]],
         check_vote(c, await two.ask_vote(term, index, last_term), granted,
                    term,
                    "the voter's last entry is index 3, term 2, and the "
-                   f"candidate's is index {index}, term {last_term} ({why})",
+                   f"candidate's last entry is index {index}, term "
+                   f"{last_term} ({why})",
                    LOG_CHECK, hint)
 
 
@@ -165,8 +166,8 @@ async def ask_with_logs(c: Any, cases: Sequence[Tuple[int, int, str]],
       peers=[2, 3], config=CALM, logs={1: LOG}, needs="grants_a_vote",
       rule=LOG_CHECK, about="log-check")
 async def logs_behind_refused(c):
-    """The candidates' logs are shorter than the voter's, or end in an older
-    term."""
+    """The candidates' logs are shorter than the voter's log, or end in an
+    older term."""
     await ask_with_logs(c, [
         (2, 2, "same last term, but shorter"),
         (3, 1, "same length, but an older last term"),
@@ -181,8 +182,8 @@ async def logs_behind_refused(c):
       points=2, peers=[2, 3], config=CALM, logs={1: LOG},
       needs="grants_a_vote", rule=LOG_CHECK, about="equal-logs")
 async def logs_as_good_granted(c):
-    """The candidates' logs are equal to the voter's, are longer, or end in a
-    later term."""
+    """The candidates' logs are equal to the voter's log, are longer, or end in
+    a later term."""
     await ask_with_logs(c, [
         (3, 2, "equal, which is enough"),
         (4, 2, "same last term, and longer"),

@@ -165,8 +165,9 @@ def check_campaigns_justified(c: Any) -> None:
                     expected=f"node {frame.frm} starts an election at least "
                              f"{least_ms} ms after it last received a "
                              "heartbeat or granted a vote",
-                    observed=f"it requested votes in term {term_of(frame)} "
-                             f"after only {silence_ms:.0f} ms",
+                    observed="the node requested votes in term "
+                             f"{term_of(frame)} after only {silence_ms:.0f} "
+                             "ms",
                     rule=FOLLOWERS + " 2",
                     hint="Restart the timer with a full new timeout whenever "
                          "you hear from the current leader or grant a vote.")
@@ -201,9 +202,9 @@ async def agree(c: Any, nodes: Optional[Sequence[int]] = None,
     term, leader = await c.until(
         found, what=f"nodes {sorted(members)} all follow the same leader",
         rule=PROGRESS,
-        hint="Check the terms in the last frames. Find the node that is still "
-             "a candidate or still leads an old term, and the message that "
-             "should have made it a follower.",
+        hint="Check the terms in the last frames. Find the node that is "
+             "still a candidate or still leads an old term. Then find the "
+             "message that should have made that node a follower.",
         limit_s=limit_s)
     c.note(f"node {leader} is the leader of nodes {sorted(members)} in term "
            f"{term}")

@@ -51,14 +51,15 @@ async def refuse(seat: Follower, frame: Frame, index: int) -> None:
 @test("Reordered requests cause few retransmissions", part="B",
       points=1, peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
       rule=BUDGET,
-      hint="Keep nextIndex above matchIndex, and enforce that in one place. "
-           "Ignore a rejection of a request that was sent before nextIndex was "
-           "last moved back.")
+      hint="Keep nextIndex above matchIndex, and enforce that limit in one "
+           "place in your code. Ignore a rejection of a request that was "
+           "sent before nextIndex was last moved back.")
 async def overtaking_requests(c):
-    """Three requests are in flight to a follower (two, if the leader sends no
-    more). The network reorders them, so the follower can store only the first.
-    Its replies arrive first in request order, and in a second round with a
-    rejection first. Later requests are answered in reverse order."""
+    """Three requests are in flight to a follower (or two, if the leader allows
+    only two). The network reorders the requests, so the follower can store
+    only the first request's entry. In the first round, the follower's replies
+    arrive in request order. In the second round, a rejection arrives first.
+    Later requests are answered in reverse order."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for names in ([b"a", b"b", b"c"], [b"d", b"e", b"f"]):
@@ -107,8 +108,8 @@ async def overtaking_requests(c):
 @test("A leader handles a rejection with conflict_index 0", part="B", points=1,
       peers=[2, 3], config=KEEN, logs={1: [1, 1, 2]},
       needs="sends_heartbeats", rule=BACKTRACK,
-      hint="After a rejection, move nextIndex back and retry, but keep it at "
-           "least matchIndex + 1, whatever the reply says.")
+      hint="After a rejection, move nextIndex back and retry, but keep "
+           "nextIndex at least matchIndex + 1, whatever the reply says.")
 async def no_hint(c):
     """A follower with an empty log rejects the first requests and leaves
     conflict_index at 0."""
@@ -141,12 +142,12 @@ async def half_commits_nothing(c):
     await stored(c, two, b"a")
     await next_appends(c, two)
     c.check(not confirmed.done(), rule=READS, observed="CONFIRM returned",
-            expected="CONFIRM keeps waiting, because only two of four nodes "
-                     "acknowledge the leader")
+            expected="CONFIRM (a call to await_leadership) keeps waiting, "
+                     "because only two of four nodes acknowledge the leader")
     c.check(two.told_commit() == 0 and not c.log.applied(1)
             and not asked.done(),
             expected="no entry is committed, because only two of four nodes "
-                     "have stored any",
+                     "have stored any entries",
             observed=f"leader_commit is {two.told_commit()}, and node 1 has "
                      f"applied {len(c.log.applied(1))} entries",
             node=1)
@@ -163,8 +164,9 @@ async def half_commits_nothing(c):
     confirmed = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two)
     c.check(not confirmed.done() or confirmed.result() != "OK", rule=READS,
-            expected="CONFIRM keeps waiting, because only two of four nodes "
-                     "acknowledge the leader", observed="CONFIRM returned OK")
+            expected="CONFIRM (a call to await_leadership) keeps waiting, "
+                     "because only two of four nodes acknowledge the "
+                     "leader", observed="CONFIRM returned OK")
     await three.release()
     await confirmed
 
@@ -173,8 +175,8 @@ async def half_commits_nothing(c):
       points=1, peers=[2, 3], config=SLOW_DISK, needs="pipelines",
       worlds=("sim",),
       rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically",
-      hint="Raise matchIndex to the index that a reply acknowledges, but never "
-           "lower it.")
+      hint="Raise matchIndex to the index that a reply acknowledges, but "
+           "never lower matchIndex.")
 async def answers_overtake(c):
     """Two requests are answered in reverse order before the leader's own sync
     finishes. When the sync finishes, the entries must be committed, although no
@@ -230,7 +232,7 @@ async def silent_peer_budget(c):
     c.check(count <= 3 + 12 + 2, expected="at most 17 AppendEntries: one per "
                                           "command and one per heartbeat "
                                           "interval",
-            observed=f"{count} were sent to node 3")
+            observed=f"{count} AppendEntries were sent to node 3")
     before, began_ms = len(three.appends), c.now_ms()
     while c.now_ms() < began_ms + 4 * c.config["heartbeat_ms"]:
         await c.log.confirm(1)
@@ -242,7 +244,7 @@ async def silent_peer_budget(c):
                                     "one request per heartbeat interval "
                                     "regardless of client activity: at most "
                                     f"{most}",
-            observed=f"{count} AppendEntries were sent to it",
+            observed=f"{count} AppendEntries were sent to node 3",
             hint="Do not send extra requests to a silent peer for a new entry "
                  "or a new confirmation round.")
     places = [index for index, _ in sent_entries(three, start)]
@@ -252,8 +254,8 @@ async def silent_peer_budget(c):
     three.held.clear()
     three.holding = False
     await c.until(lambda: three.log == two.log, rule=LEADERS + " 3",
-                  what="node 3's log catches up with node 2's after node 3 "
-                       "starts replying",
+                  what="node 3's log catches up with node 2's log after node "
+                       "3 starts replying",
                   hint="When a call fails, stop counting it as in flight.")
 
 
@@ -264,7 +266,8 @@ async def silent_peer_budget(c):
       hint="Never lower matchIndex within a term, even when later calls fail.")
 async def confirmed_stays(c):
     """Node 2 acknowledges a command, and then replies with errors or not at
-    all. After that, node 3 stores the command, which makes three of five."""
+    all. After that, node 3 stores the command, so three of five nodes have
+    stored it."""
     two, three, *rest = await follow(c, 2, 3, 4, 5)
     await until_led(c, two, three, *rest)
     for seat in rest:
@@ -306,7 +309,7 @@ async def full_follower_budget(c):
     c.check(count <= 46 or not c.kit_at_least(BUDGETS_SINCE),
             expected="at most 46 AppendEntries (about four per "
                      "heartbeat interval)",
-            observed=f"{count} were sent to node 3")
+            observed=f"{count} AppendEntries were sent to node 3")
     three.most = None
     await c.until(lambda: three.log == two.log, what="node 3 receives 'a'")
 
@@ -330,7 +333,7 @@ async def lost_log_budget(c):
     c.check(count <= 26 or not c.kit_at_least(BUDGETS_SINCE),
             expected="at most 26 AppendEntries (about two per "
                      "heartbeat interval)",
-            observed=f"{count} were sent to node 3")
+            observed=f"{count} AppendEntries were sent to node 3")
     made = await c.log.propose(1, b"b")
     c.check(made.ok, expected="'b' is committed, because node 2 has stored it",
             observed=f"node 1 replied {made.text or made.outcome}")

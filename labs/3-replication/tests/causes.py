@@ -51,8 +51,9 @@ def _missing_no_op(c: Any) -> Optional[str]:
         if _lacks_no_op(c, requests, term):
             return (f"Node {LEADER} became leader in term {term}, but did not "
                     "send a no-op as the first entry of that term. This test "
-                    "depends on it. Append an empty entry in replication_lead "
-                    "(Task 5), and send it like any other entry (Task 6).")
+                    "depends on that no-op. Append an empty entry in "
+                    "replication_lead (Task 5), and send it like any other "
+                    "entry (Task 6).")
     return None
 
 
@@ -69,9 +70,10 @@ def _stopped_heartbeats(c: Any) -> Optional[str]:
         if silence_ms > MISSED_HEARTBEATS * interval_ms:
             return (f"Node {LEADER}, the leader of term {term}, stopped "
                     f"sending heartbeats: node {peer} received no "
-                    f"AppendEntries in the last {silence_ms:.0f} ms. Send one "
-                    f"every heartbeat_ms ({interval_ms} ms), even if there "
-                    "are no new entries or earlier calls failed (Task 5).")
+                    f"AppendEntries in the last {silence_ms:.0f} ms. Send a "
+                    f"heartbeat every heartbeat_ms ({interval_ms} ms), even "
+                    "if there are no new entries or earlier calls failed "
+                    "(Task 5).")
     return None
 
 

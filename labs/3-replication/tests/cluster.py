@@ -49,8 +49,8 @@ async def large_entries(c):
       part="C", points=1, nodes=3, config=BRISK, needs="agreement",
       rule=LEADERS + " 3")
 async def follower_fails(c):
-    """One follower is killed, and then the other. No command may commit while
-    both are down. Then both restart."""
+    """One follower is killed, and then the other. No command may commit as
+    long as both followers are down. Then both restart."""
     made = await c.log.commit(b"first")
     one, other = others(c, made.node)
     await c.kill(one)
@@ -91,8 +91,9 @@ async def leader_fails(c):
       part="C", points=1, nodes=3, config=BRISK,
       needs="agreement", rule=LEADERS + " 3")
 async def reconnection(c):
-    """A follower is isolated and loses elections while the others commit
-    commands. It rejoins with a high term, and all nodes must agree again."""
+    """A follower is isolated and loses elections. Meanwhile, the other nodes
+    commit commands. The follower rejoins with a high term, and all nodes must
+    agree again."""
     made = await c.log.commit(b"first")
     lonely = c.rng.choice(others(c, made.node))
     await c.isolate(lonely)
@@ -156,8 +157,8 @@ async def concurrent(c):
            "await_machine_apply waits.")
 async def slow_machines(c):
     """Applying an entry takes 15 ms. The leader is killed while commands are
-    being applied. After its restart, it applies the log again from the first
-    entry."""
+    being applied. After its restart, that node applies the log again from the
+    first entry."""
     made = await c.log.commit(b"first")
     asked = [asyncio.ensure_future(c.log.propose(made.node,
                                                  b"before %d" % number))
@@ -180,7 +181,7 @@ async def slow_machines(c):
            "sync must still finish. In await_durable, wait under no token "
            "(co_use(NULL)).")
 async def slow_disks(c):
-    """After a leader is elected, a sync takes 90 ms while calls time out after
+    """After a leader is elected, a sync takes 90 ms, but calls time out after
     40 ms. Six commands are proposed concurrently, in three rounds. A round may
     fail completely only if the leader changes."""
     async def set_sync_ms(sync_ms: int) -> None:
@@ -244,7 +245,7 @@ async def cut_off_unconfirmed(c):
         c.check(not one.done() or one.result() != "OK",
                 expected=f"node {made.node} does not confirm its leadership, "
                          f"because node {found.node} has since become leader "
-                         "and committed",
+                         "and committed a command",
                 observed="CONFIRM returned OK")
     await c.heal()
     for one in (asked, late):

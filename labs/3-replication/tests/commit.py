@@ -28,8 +28,8 @@ def check_not_committed(c: Any, seats: Sequence[Follower], index: int,
 
 
 OLD_HINT = ("Count replicas only for entries of the leader's current term. "
-            "Earlier entries are committed indirectly, together with such an "
-            "entry.")
+            "Earlier entries are committed indirectly, when a later entry of "
+            "the current term is committed.")
 
 
 async def led_with_seats(c: Any) -> Tuple[List[Follower], int]:
@@ -88,7 +88,8 @@ async def old_entry_on_three(c: Any
     three.most = 2
     third = await elect_again(c, (two, three, four), second)
     await c.until(lambda: three.index_of(b"x") == 2, rule=LEADERS + " 3",
-                  what="node 3 receives entry 2 (it stores no later entries)")
+                  what="node 3 receives entry 2 (node 3 stores no later "
+                       "entries)")
     return seats, first, second, third
 
 
@@ -98,8 +99,8 @@ async def old_entry_on_three(c: Any
 async def figure_8(c):
     """(a) Node 1 is leader, and entry 2 reaches node 2. (b) Node 5 becomes
     leader. (c) Node 1 becomes leader again. Nodes 2 and 3 store entry 2, so
-    three of five nodes have it, but they do not store the no-op after it. (d)
-    Node 5 becomes leader again and overwrites entry 2."""
+    three of five nodes have it, but nodes 2 and 3 do not store the no-op that
+    follows entry 2. (d) Node 5 becomes leader again and overwrites entry 2."""
     seats, first, second, third = await old_entry_on_three(c)
     two, three, four, five = seats
     await next_appends(c, two)
@@ -122,8 +123,8 @@ async def figure_8(c):
       part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=OLD_TERMS)
 async def old_goes_with_new(c):
-    """Steps (a) to (c) are as in figure_8. Then, in step (e), nodes 2 and 3
-    also store the entry of node 1's current term."""
+    """Steps (a) to (c) are the same as in the figure_8 test. Then, in step
+    (e), nodes 2 and 3 also store the entry of node 1's current term."""
     seats, first, _, third = await old_entry_on_three(c)
     two, three = seats[:2]
     two.most = three.most = None
@@ -149,8 +150,8 @@ async def old_goes_with_new(c):
       about="apply-committed")
 async def match_starts_anew(c):
     """Node 2 acknowledges three entries. Node 5 then becomes leader and
-    replaces the last two on node 1. Node 1 is elected again and appends a
-    different entry 3, while node 2 no longer replies."""
+    replaces the last two of those entries on node 1. Node 1 is elected again
+    and appends a different entry 3. Node 2 no longer replies."""
     seats, first = await led_with_seats(c)
     two, three, four, five = seats
     asked = [asyncio.ensure_future(c.log.propose(1, name))
@@ -191,8 +192,8 @@ SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
 async def own_disk_counts(c):
     """The leader's sync takes 100 ms. Node 2 replies immediately, and node 3
     never replies. The leader is killed as soon as it reports a command as
-    committed. The entry must be on its disk, or only one of three nodes has
-    it."""
+    committed. The entry must be on the leader's disk; otherwise only one of
+    three nodes has the entry."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     await until_led(c, two, three)
@@ -205,13 +206,15 @@ async def own_disk_counts(c):
 @test("A re-elected leader resets its own durable index", part="B", points=1,
       peers=[2, 3], needs="commits", config=SLOW_SYNC, worlds=("sim",),
       rule=COMPLETE,
-      hint="Reset the leader's own durable index after each election. Another "
-           "leader may have replaced the end of the log in between.",
+      hint="After each election, reset the index up to which the leader "
+           "counts its own log as durable. Another leader may have replaced "
+           "the end of the log in between.",
       about="own-disk")
 async def own_disk_counts_again(c):
     """Node 1 syncs five entries that no other node stores. Another leader
-    replaces them with one entry, and node 1 is elected again. Its new entries
-    reuse indexes that were durable before, but are not durable yet."""
+    replaces those entries with one entry, and node 1 is elected again. Node
+    1's new entries are not durable yet, although the old entries at the same
+    indexes were durable."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     term = await until_led(c, two, three)
@@ -246,7 +249,7 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
             expected=f"node 1's log ends at index {made.index} or later, "
                      "because it reported that entry as committed before the "
                      "crash",
-            observed=f"its log ends at index {last}", rule=DURABLE, node=1)
+            observed=f"node 1's log ends at index {last}", rule=DURABLE, node=1)
 
 
 # Leadership, confirmed
@@ -260,9 +263,10 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
       about="confirmed")
 async def confirmed_by_majority(c):
     """One peer is always silent, and one always replies with errors. A client
-    sends CONFIRM while both other peers reply, and again while only one does.
-    The second peer then becomes leader. After node 1 is elected again, replies
-    from its earlier term must not count."""
+    sends CONFIRM, which calls await_leadership, at a time when nodes 2 and 3
+    both reply. The client sends CONFIRM again when only one of them replies.
+    Node 3 then becomes leader. After node 1 is elected again, replies from its
+    earlier term must not count."""
     two, three, four, five = seats = await follow(c, 2, 3, 4, 5)
     await until_led(c, *seats)
     four.holding = five.failing = True
@@ -289,9 +293,9 @@ async def confirmed_by_majority(c):
         seat.holding = True
     asked = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two)
-    c.check(not asked.done(), expected="CONFIRM keeps waiting in the new term, "
-                                       "because no peer has replied since it "
-                                       "was sent",
+    c.check(not asked.done(), expected="CONFIRM keeps waiting in the new "
+                                       "term, because no peer has replied "
+                                       "since the CONFIRM was sent",
             observed="CONFIRM returned")
     for seat in seats:
         await seat.release()
@@ -307,22 +311,22 @@ async def confirmed_alone(c):
     """A cluster of one node commits a command, and then receives CONFIRM."""
     await c.log.commit(b"alone", limit_s=SOON_S)
     reply = await c.log.confirm(1, within_ms=1000)
-    c.check(reply == "OK", expected="CONFIRM returns OK, because node 1 is the "
-                                    "leader and is a majority",
+    c.check(reply == "OK", expected="CONFIRM returns OK, because node 1 is "
+                                    "the leader and alone forms a majority",
             observed=f"CONFIRM returned {reply}")
 
 
 @test("await_leadership does not join a round that was already sent",
       part="B", points=2, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      hint="Replies to requests that were sent before the call prove nothing "
-           "about the time of the call. Make a new caller wait for the next "
-           "round.",
+      hint="Replies to requests that were sent before await_leadership was "
+           "called do not prove that the node was still leader at the time "
+           "of that call. Make a new caller wait for the next round.",
       about="confirmed")
 async def later_asker_waits(c):
-    """A client sends CONFIRM, and both peers hold the resulting requests. A
-    second client sends CONFIRM. The peers then answer only the requests that
-    were sent before the second CONFIRM."""
+    """A client sends CONFIRM, and both peers delay their replies to the
+    resulting requests. A second client sends CONFIRM. The peers then answer
+    only the requests that were sent before the second CONFIRM."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for _ in range(3):
@@ -339,8 +343,9 @@ async def later_asker_waits(c):
                 await seat.answer(frame)
         await c.sleep(20)
         c.check(not later.done(),
-                expected="the second CONFIRM keeps waiting, because the peers "
-                         "answered only requests that were sent before it",
+                expected="the second CONFIRM keeps waiting, because the "
+                         "peers answered only requests that were sent before "
+                         "that CONFIRM",
                 observed="it returned "
                          + (later.result() if later.done() else ""))
         await two.release()
@@ -355,7 +360,8 @@ async def later_asker_waits(c):
       points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
       hint="Count only replies to requests that were sent after "
-           "await_leadership was called. Number the rounds to tell them apart.",
+           "await_leadership was called. Give each round of requests a "
+           "number, so that you know which round a reply belongs to.",
       about="confirmed")
 async def not_by_old_answers(c):
     """Both peers hold unanswered heartbeats when CONFIRM arrives. They answer
@@ -377,7 +383,7 @@ async def not_by_old_answers(c):
         await c.sleep(20)
         c.check(not asked.done(),
                 expected="CONFIRM keeps waiting, because the peers answered "
-                         "only requests that were sent before it",
+                         "only requests that were sent before that CONFIRM",
                 observed="CONFIRM returned "
                          + (asked.result() if asked.done() else ""))
         await two.release()

@@ -13,8 +13,9 @@ from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, KEEN, MATCHING,
 @test("Only the current leader's requests restart the election timer", part="A",
       points=1, peers=[2, 3], config=KEEN, worlds=("sim",),
       rule="Raft paper, Figure 2, Rules for Servers, Followers 2",
-      hint="Call election_heard_leader for every AppendEntries of the current "
-           "term, before you check the log. Do not call it for an older term.",
+      hint="Call election_heard_leader for every AppendEntries of the "
+           "current term, before you check the log. Do not call "
+           "election_heard_leader for a request of an older term.",
       about=("silence", "stands"))
 async def heard_by_its_term(c):
     """For ten election timeouts, node 2's heartbeats do not match node 1's log.
@@ -47,12 +48,12 @@ async def heard_by_its_term(c):
 @test("A heartbeat is rejected if the logs do not match",
       part="A", points=1, peers=[2, 3], config=CALM, logs={1: [1, 1]},
       needs="stores_entries", rule=APPEND_2,
-      hint="Check prev_log_index and prev_log_term for a heartbeat too. It is "
-           "an ordinary AppendEntries without entries.")
+      hint="Check prev_log_index and prev_log_term for a heartbeat too. A "
+           "heartbeat is an ordinary AppendEntries without entries.")
 async def heartbeat_checked(c):
-    """A follower has two entries. The leader's heartbeats assume that it has up
-    to five committed entries, and the leader's entry 2 differs from the
-    follower's."""
+    """A follower has two entries. The leader's heartbeats assume that the
+    follower has up to five committed entries. The leader's entry 2 differs
+    from the follower's entry 2."""
     two, _ = await sit(c, 2, 3)
     for prev, term, why in ((5, 2, "node 1's log ends at index 2"),
                             (2, 2, "node 1's entry 2 has term 1"),
@@ -65,10 +66,11 @@ async def heartbeat_checked(c):
         check_applied_are(c, 1, [], rule=APPEND_2, hint="Do not update "
                                                         "commit_index from a "
                                                         "request that you "
-                                                        "reject. leader_commit "
-                                                        "applies only to a log "
-                                                        "that matches the "
-                                                        "leader's.")
+                                                        "reject. "
+                                                        "leader_commit "
+                                                        "applies only to a "
+                                                        "log that matches "
+                                                        "the leader's log.")
     await two.give(2, 1, 1, entries(2, "b"), commit=2)
     await until_applied(c, 1, 2)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b"), rule=APPEND_2)
@@ -79,8 +81,8 @@ async def heartbeat_checked(c):
       peers=[2, 3], config=CALM, logs={1: [1, 1, 1]}, needs="stores_entries",
       rule=APPEND_2,
       hint="Compare the term of the entry at prev_log_index with "
-           "prev_log_term. Reject the request if they differ or if the entry "
-           "does not exist.")
+           "prev_log_term. Reject the request if the terms differ or if the "
+           "entry does not exist.")
 async def prev_compared(c):
     """Leaders of different terms send entries after an index that is missing or
     has a different term. Matching entries must remain, but the node may remove
@@ -99,7 +101,8 @@ async def prev_compared(c):
                          f"term {msg['term']}")
         c.check(await two.has(now, kept, min(kept, 1)),
                 expected=f"entries up to index {kept} are unchanged",
-                observed="the rejected request changed them", rule=MATCHING)
+                observed="the rejected request changed those "
+                         "entries", rule=MATCHING)
     await two.give(7, 0, 0, entries(7, "z"))
     c.check(await two.has(7, 1, 7) and not await three.has(8, 2, 1),
             expected="the log has only one entry, of term 7, because entries "
@@ -114,7 +117,7 @@ async def prev_compared(c):
            "entry at that index. The same index does not imply the same entry.")
 async def conflict_replaced(c):
     """The follower has four entries of term 1. The leader of term 2 sends two
-    new entries after the first."""
+    new entries that follow entry 1."""
     two, _ = await sit(c, 2, 3)
     await two.give(2, 1, 1, entries(2, "b", "c"))
     for index, term, there in ((2, 2, True), (3, 2, True), (4, 1, False)):
@@ -133,7 +136,8 @@ async def conflict_replaced(c):
       points=2, peers=[2, 3], config=CALM, logs={1: [1]},
       needs="stores_entries", rule=APPEND_3,
       hint="Truncate the log only at an entry that conflicts with the "
-           "leader's, not after the last entry of every request.")
+           "leader's entry at the same index, not after the last entry of "
+           "every request.")
 async def late_requests(c):
     """Five entries are acknowledged. Then earlier requests from the same leader
     arrive again, with fewer entries or none. Finally the leader commits all

@@ -201,9 +201,9 @@ def check_window(c: Any) -> None:
             c.check(len(sent) <= window, rule=BUDGET, node=1,
                     expected=f"at most append_window ({window}) requests are "
                              f"in flight to node {frame.to}",
-                    observed=f"with frame {frame.n} there are {len(sent)}; "
-                             "the oldest unanswered request is frame "
-                             f"{sent[0].n}",
+                    observed=f"after frame {frame.n}, {len(sent)} requests "
+                             "are in flight; the oldest unanswered request "
+                             f"is frame {sent[0].n}",
                     hint="Count a request as in flight until its own call "
                          "returns, whatever happens to the other requests.")
 
@@ -213,8 +213,9 @@ def check_window(c: Any) -> None:
       needs="commits", worlds=("sim",), seeds=4, rule=LEADERS + " 3",
       about=("confirmed", "leader-append-only", "log-matching", "own-disk"),
       behind=("confirmed_by_majority", "leavers", "silent_peer_budget"),
-      hint="Check the cleanup after every failed call and cancelled wait. It "
-           "must no longer count as in flight or remain in a list.")
+      hint="Check the cleanup after every failed call and cancelled wait. A "
+           "failed call must no longer count as in flight, and a cancelled "
+           "waiter must not remain in a list.")
 async def any_answers(c):
     """Peers fail, reply late, store only some entries, and reply in any order.
     Some clients time out. Twice, another node becomes leader for a while. Then

@@ -32,7 +32,8 @@ def swarm():
              part="D", points=1, seeds=250, plan="figure8", needs="agreement",
              rule=OLD_TERMS, hint=HINT)
 def figure8_swarm():
-    """A leader repeatedly receives commands, and then crashes or is isolated
-    after it has replicated them to none, one or a few of its peers, or just as
-    it sends or commits. Former leaders are elected again, with old-term entries
-    in their logs and outdated knowledge of their peers."""
+    """A leader repeatedly receives commands, and then crashes or is isolated.
+    The fault occurs after the commands have reached none, one or a few of the
+    peers, or at the moment when the leader sends or commits. Former leaders
+    are elected again, with old-term entries in their logs and outdated
+    knowledge of their peers."""

@@ -53,7 +53,7 @@ async def applies_committed(c):
       needs="stores_entries", rule=ALL + " 1",
       hint="commit_index can rise while await_machine_apply waits. Apply "
            "entries from one coroutine only. Copy an entry before you wait, "
-           "because the store may move it.",
+           "because the store may move the entry in memory.",
       about="apply-order")
 async def applying_waits(c):
     """Applying an entry takes 40 ms. While the first entry is being applied,
@@ -118,7 +118,7 @@ async def commit_never_falls(c):
       part="A", points=1, peers=[2, 3], config=CALM, needs="stores_entries",
       rule=APPEND_1, about="old-term")
 async def old_leader_refused(c):
-    """Node 2 does not know that node 3 has replaced it as leader. It sends
+    """Node 2 does not know that node 3 has replaced it as leader. Node 2 sends
     entries and claims that they are committed."""
     two, three = await sit(c, 2, 3)
     await three.give(5, entries=entries(5, "new"))
@@ -145,9 +145,10 @@ SLOW_STORE = dict(CALM, store_sync_ms=300)
       hint="After you change the log, sync the store before you reply.",
       about="term-kept")
 async def stored_survives_crash(c):
-    """The follower is killed and restarted as soon as its reply arrives. A sync
-    takes 300 ms. The test first sends new entries, and then a conflicting entry
-    twice. The second copy is already in memory, but may not be on disk."""
+    """The follower is killed and restarted as soon as its reply arrives. A
+    sync takes 300 ms. The test first sends new entries, and then a conflicting
+    entry twice. When the second copy arrives, the entry is already in memory,
+    but may not be on disk."""
     two, three = await sit(c, 2, 3)
     await two.give(2, entries=entries(2, "a", "b", "c"))
     await c.restart(1)
@@ -198,8 +199,8 @@ async def heartbeat_waits_for_disk(c):
            "reply with an error, or retry. It must not continue as if the sync "
            "had succeeded.")
 async def sync_fails(c):
-    """The follower's syncs start to fail. It receives an entry, a heartbeat
-    after that entry, and the entry again."""
+    """The follower's syncs start to fail. The follower receives an entry, a
+    heartbeat after that entry, and the entry again."""
     two, _ = await sit(c, 2, 3)
     await two.give(2, entries=entries(2, "a"))
     await c.disk.set(1, fail=1)
@@ -211,7 +212,8 @@ async def sync_fails(c):
             and one.msg.get("success") and one.msg["match_index"] > 1]
     c.check(not told, expected="entry 2 is not acknowledged, because it was "
                                "never synced",
-            observed=f"node 1 acknowledged it in frame {told and told[0]}",
+            observed="node 1 acknowledged entry 2 in frame "
+                     f"{told and told[0]}",
             node=1)
 
 
@@ -228,8 +230,8 @@ SLOW_TO_HEAR = {"heartbeat_ms": 100, "election_min_ms": 1000,
       hint="Call election_heard_leader before you wait for the store.")
 async def heard_before_disk(c):
     """Three times, the leader is silent for 800 ms, which is less than the
-    election timeout. It then sends an entry, which takes the follower another
-    800 ms to sync, followed by heartbeats."""
+    election timeout. The leader then sends an entry, followed by heartbeats.
+    The follower needs another 800 ms to sync the entry."""
     two, _ = await sit(c, 2, 3)
     await two.append(2)
     await two.append(2)
@@ -264,7 +266,7 @@ async def new_term_while_syncing(c):
     later term and replaces that entry. (A follower that serves requests one at
     a time may still answer node 2 in the old term.) Next, a candidate's term
     starts during a sync, and clients must not be redirected to the old leader.
-    Finally, the power fails right after such a reply."""
+    Finally, the power fails right after a reply that carries a new term."""
     two, three = await sit(c, 2, 3)
     calls = [await two.send_append(2, entries=entries(2, "a")),
              await two.send_append(2, 1, 2)]
@@ -298,7 +300,7 @@ async def new_term_while_syncing(c):
     term = (await two.append(1))["term"]
     c.check(term >= told, expected=f"node 1 remembers term {told}, which it "
                                    "sent in a reply",
-            observed=f"after a power failure it is in term {term}",
+            observed=f"after a power failure, node 1 is in term {term}",
             rule=DURABLE, node=1,
             hint="If the term changed during the sync, sync again before you "
                  "reply with the new term.")
@@ -307,9 +309,10 @@ async def new_term_while_syncing(c):
 def check_adopted(c: Any, found: int, term: int) -> None:
     """Reports a term that was not adopted, which explains a wrong redirect."""
     c.check(found >= term, expected=f"node 1 adopts term {term} from a request",
-            observed=f"it is still in term {found}", rule=ALL + " 2",
-            hint="Call election_saw_term with the term of every request, before "
-                 "anything else. It must adopt a higher term.")
+            observed=f"node 1 is still in term {found}", rule=ALL + " 2",
+            hint="Call election_saw_term with the term of every request, "
+                 "before anything else. election_saw_term must adopt a "
+                 "higher term.")
 
 
 async def check_named(c: Any, term: int, wanted: str, why: str) -> None:
@@ -332,8 +335,8 @@ async def check_named(c: Any, term: int, wanted: str, why: str) -> None:
            "election_heard_leader if the request is from the current term. On "
            "a follower, await_propose returns PROPOSED_NOT_LEADER.")
 async def sends_to_leader(c):
-    """A client proposes while no leader is known, while node 2 is leader, and
-    while node 3 is leader."""
+    """A client proposes a command three times: when no leader is known, when
+    node 2 is leader, and when node 3 is leader."""
     two, three = await sit(c, 2, 3)
     for seat, term in ((None, 1), (two, 2), (three, 3)):
         if seat is not None:

@@ -18,7 +18,8 @@ OLD = [(1, b""), (1, b""), (2, b"")]
 @test("An idle leader keeps sending heartbeats to every peer", part="B",
       points=1, peers=[2, 3], config=KEEN, rule=LEADERS + " 1",
       hint="replication_lead starts one coroutine per peer, which sends an "
-           "AppendEntries whenever heartbeat_ms has passed since the last one.")
+           "AppendEntries whenever heartbeat_ms has passed since the last "
+           "AppendEntries to that peer.")
 async def sends_heartbeats(c):
     """Node 1 is elected, and no client proposes anything. Node 2 replies to
     every request, and node 3 to none. Both must keep receiving heartbeats."""
@@ -83,8 +84,8 @@ async def begins_with_no_op(c):
         c.check(seat.log == OLD + [(term, b""), (later, b"")],
                 expected=f"node {seat.id} receives one more entry: the no-op "
                          f"of term {later}, in which node 1 is leader again",
-                observed=f"its log ends with entry {len(seat.log)} of term "
-                         f"{seat.log[-1][0]}",
+                observed=f"that node's log ends with entry {len(seat.log)} of "
+                         f"term {seat.log[-1][0]}",
                 hint="Append a no-op after every election, even if all earlier "
                      "entries are known to be committed.")
 
@@ -141,7 +142,7 @@ async def minority_commits_nothing(c):
     c.check(two.told_commit() == 0 and not c.log.applied(1)
             and not asked.done(),
             expected="no entry is committed, because only two of five nodes "
-                     "have stored any",
+                     "have stored any entries",
             observed=f"leader_commit is {two.told_commit()}, and node 1 has "
                      f"applied {len(c.log.applied(1))} entries",
             node=1)
@@ -245,18 +246,19 @@ BEHIND = [(1, b"")] * 60
       points=1, peers=[2, 3, 4], ids=[1, 2, 3, 4], config=KEEN,
       logs={1: NODE_LOG}, needs="commits", rule=BACKTRACK,
       hint="After a rejection, set nextIndex after your own last entry of "
-           "conflict_term. If you have no entry of that term, set it to "
-           "conflict_index.")
+           "conflict_term. If you have no entry of that term, set nextIndex "
+           "to conflict_index.")
 async def backtracks_fast(c):
-    """The leader has 53 entries. Its followers have 53, 60 and 2 entries, of
-    which 50, 57 and none conflict with the leader's."""
+    """The leader has 53 entries. One follower has 53 entries, of which 50
+    conflict with the leader's log. Another has 60 entries, of which 57
+    conflict. A third has 2 entries and no conflict."""
     seats = await follow(c, 2, 3, 4, logs={2: DIVERGED, 3: BEHIND, 4: SHORT})
     term = await until_led(c, *seats)
     want = [(one, b"") for one in NODE_LOG + [term]]
     for seat in seats:
         await c.until(lambda: seat.log[:len(want)] == want,
                       what=f"node {seat.id}'s log becomes equal to the "
-                           "leader's")
+                           "leader's log")
         c.check(seat.refused <= 12, expected="about one rejection per "
                                              "conflicting term (at most 12)",
                 observed=f"node {seat.id} rejected {seat.refused} requests "
@@ -267,9 +269,9 @@ async def backtracks_fast(c):
 @test("A leader steps down when a reply carries a higher term",
       part="B", points=2, peers=[2, 3], config=KEEN,
       needs="commits", rule=ALL + " 2",
-      hint="Call election_saw_term with the reply's term first, and then check "
-           "whether the node is still leader. When it steps down, waiting "
-           "proposals return PROPOSED_LOST.",
+      hint="Call election_saw_term with the reply's term first, and then "
+           "check whether the node is still leader. When the node steps "
+           "down, waiting proposals return PROPOSED_LOST.",
       about="steps-down")
 async def deposed_by_answer(c):
     """A follower rejects an AppendEntries with a higher term. The waiting
@@ -325,8 +327,8 @@ async def deposed_by_answer(c):
            "lost, the leader retries AppendEntries RPCs indefinitely.\" "
            "(section 5.3)")
 async def silent_peer(c):
-    """One peer is silent while ten commands are committed with the other. When
-    it replies again, it must receive all ten."""
+    """One peer is silent while ten commands are committed with the other peer.
+    When the silent peer replies again, it must receive all ten commands."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     three.holding = True
@@ -339,7 +341,7 @@ async def silent_peer(c):
     three.held.clear()
     three.holding = False
     await c.until(lambda: three.log == two.log,
-                  what="node 3's log catches up with node 2's")
+                  what="node 3's log catches up with node 2's log")
 
 
 @test("A proposal whose entry is overwritten returns LOST",

@@ -164,14 +164,15 @@ class Leaders:
       part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), seeds=3,
       needs="stores_entries", rule="Raft paper, Figure 2, AppendEntries RPC",
-      hint="Other handlers run while one waits for the store. Check and "
-           "change the log in one step, with no await_ call in between.",
+      hint="Other handlers run while one handler waits for the store. Check "
+           "and change the log in one step, with no await_ call in between.",
       about="durable")
 async def overlapping_requests(c):
     """A leader sends six requests without waiting for replies. In the
-    simulator, the disk then becomes slow, and candidates and leaders of older,
-    current and newer terms send overlapping requests, some of which time out.
-    No reply may show a term or an entry that is not on disk."""
+    simulator, the disk then becomes slow, and candidates and leaders send
+    overlapping requests. These requests have older, current and newer terms,
+    and some time out. No reply may show a term or an entry that is not on
+    disk."""
     two, three = await sit(c, 2, 3)
     log = entries(2, *"abcdef")
     # An RPC layer may serve requests that arrive together in any order. The

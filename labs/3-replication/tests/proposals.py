@@ -88,7 +88,7 @@ async def leavers(c):
     await three.release()
     c.check(reply == "LOST", rule=READS,
             expected="the CONFIRM that timed out returns LOST, because no "
-                     "peer had replied since it was sent",
+                     "peer had replied since that CONFIRM was sent",
             observed=f"CONFIRM returned {reply}")
     for reply in (await asked[0], await asked[2], await c.log.confirm(1)):
         c.check(reply == "OK", rule=READS,

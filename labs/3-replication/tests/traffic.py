@@ -58,8 +58,8 @@ async def pipelines(c):
     c.check([data for _, data in last["entries"]] == [b"b"],
             expected="the request carries only 'b', because 'a' is already in "
                      "flight",
-            observed=f"it carries {len(last['entries'])} entries after index "
-                     f"{last['prev_log_index']}")
+            observed=f"the request carries {len(last['entries'])} entries "
+                     f"after index {last['prev_log_index']}")
     await two.release()
     await three.release()
     made = await first + await second
@@ -75,8 +75,8 @@ async def pipelines(c):
            "peer before you send to another.")
 async def one_is_slow(c):
     """Five commands are proposed one after another while one follower's sync
-    takes 400 ms. Five more are proposed while its messages take 300 ms each
-    way."""
+    takes 400 ms. Five more are proposed while that follower's messages take
+    300 ms each way."""
     lead, _ = await c.wait_for_leader()
     slow = next(node for node in c.ids if node != lead)
     usual_ms = await slowest_of_five(c, lead, "all nodes are fast")
@@ -178,8 +178,8 @@ async def batches(c):
     made = await asked
     c.check(all(one.ok for one in made), expected="all 1200 commands are "
                                                   "committed",
-            observed=f"{sum((not one.ok for one in made))} of them returned an "
-                     "error")
+            observed=f"{sum((not one.ok for one in made))} commands returned "
+                     "an error")
     places = [index for index, _ in sent_entries(two, start)]
     c.check(len(places) == len(set(places)),
             expected="every entry is sent once, because no message was lost",
@@ -216,12 +216,13 @@ async def requests_are_bounded(c):
     busiest = max(two, three, key=lambda seat: len(seat.appends))
     last = busiest.appends[-1].msg
     c.check(asked.done(), expected="all commands are committed",
-            observed=f"they are not committed after {most} requests; the last "
-                     f"request to node {busiest.id} has {len(last['entries'])} "
-                     f"entries after index {last['prev_log_index']}")
+            observed=f"the commands are not committed after {most} requests; "
+                     f"the last request to node {busiest.id} has "
+                     f"{len(last['entries'])} entries after index "
+                     f"{last['prev_log_index']}")
     made = await asked
     c.check(all(one.ok for one in made), expected="all commands are committed",
-            observed=f"{sum((not one.ok for one in made))} of them are not "
+            observed=f"{sum((not one.ok for one in made))} commands are not "
                      "committed")
     for seat in (two, three):
         for msg in seat.sent_since():
@@ -229,7 +230,7 @@ async def requests_are_bounded(c):
             c.check(sum(sizes) <= 4096 or len(sizes) == 1,
                     expected="a request carries at most 4096 bytes of entries, "
                              "or a single entry",
-                    observed=f"it carries {len(sizes)} entries with "
+                    observed=f"the request carries {len(sizes)} entries with "
                              f"{sum(sizes)} bytes in total")
 
 
@@ -255,7 +256,8 @@ async def nothing_sent_twice(c):
         c.check(len(places) == len(set(places)) == len(seat.log),
                 expected=f"{len(seat.log)} entries are sent to node {seat.id}, "
                          "each once",
-                observed=f"{len(places)} were sent, some more than once")
+                observed=f"{len(places)} entries were sent, some more than "
+                         "once")
     idle = len(two.appends) - start
     c.check(9 <= idle <= 12, expected="about ten heartbeats in ten idle "
                                       "heartbeat intervals",
@@ -285,7 +287,7 @@ async def requests_are_counted(c):
     c.check(30 <= count <= 60 + beats + 2,
             expected="one or two AppendEntries per command and peer: 30 to "
                      f"{60 + beats + 2:.0f} in total",
-            observed=f"{count} were sent to node 2")
+            observed=f"{count} AppendEntries were sent to node 2")
 
 
 @test("Concurrent await_leadership calls share a round of requests",
@@ -310,12 +312,12 @@ async def rounds_are_shared(c):
     replies = await asyncio.gather(*asked)
     c.check(all(one == "OK" for one in replies), expected="all 60 CONFIRM "
                                                           "requests return OK",
-            observed=f"{sum((one != 'OK' for one in replies))} did not return "
-                     "OK")
+            observed=f"{sum((one != 'OK' for one in replies))} CONFIRM "
+                     "requests did not return OK")
     count = len(two.appends) - start
     c.check(count <= 10, expected="at most 10 AppendEntries per peer for all "
                                   "60 requests",
-            observed=f"{count} were sent to node 2")
+            observed=f"{count} AppendEntries were sent to node 2")
     before = {seat: len(seat.appends) for seat in (two, three)}
     for _ in range(7):
         await c.sleep(c.config["heartbeat_ms"] / 2)
@@ -325,5 +327,6 @@ async def rounds_are_shared(c):
                 expected=f"node {seat.id} receives at least three "
                          "AppendEntries in three and a half heartbeat "
                          "intervals",
-                observed=f"{len(seat.appends) - start} were sent",
+                observed=f"{len(seat.appends) - start} AppendEntries were "
+                         "sent",
                 hint="Keep a separate heartbeat deadline for each peer.")

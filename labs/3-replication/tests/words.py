@@ -68,8 +68,9 @@ async def until_applied(c: Any, node: int, index: int, hint: str = WAKES
             what=f"node {node} applies entry {index}, which is committed",
             rule=ALL + " 1", limit_s=SOON_S, hint=hint)
     except Failure as failure:
-        failure.observed = (f"it applied {words_of(c.log.applied(node))}, and "
-                            f"nothing more within {SOON_S:g} s")
+        failure.observed = ("the node applied "
+                            f"{words_of(c.log.applied(node))}, and nothing "
+                            f"more within {SOON_S:g} s")
         raise
     return c.log.applied(node)
 
@@ -86,7 +87,7 @@ def check_applied_are(c: Any, node: int, wanted: Sequence[Tuple[int, bytes]],
     c.check(found == list(wanted)
             and indexes == list(range(1, len(wanted) + 1)),
             expected=f"node {node} has applied {right or 'nothing'}",
-            observed=f"it applied {words_of(c.log.applied(node))}",
+            observed=f"the node applied {words_of(c.log.applied(node))}",
             rule=rule, hint=hint, node=node)
 
 
