@@ -11,14 +11,16 @@ from .words import KEPT
              "entry", part="A",
              points=3, seeds=9000, plan="crashes", needs="serves",
              rule=KEPT,
-             hint="The first step shows which node crashed, and at which "
-                  "write or sync. Unsynced data is then lost or partly "
-                  "written. Check how recovery handles both cases.")
+             hint="The first step in this report shows which node crashed, "
+                  "and at which write or sync. Unsynced data is then lost or "
+                  "partly written. Check that recovery handles both lost "
+                  "data and partly written data.")
 def every_crash():
-    """Three nodes commit commands, take snapshots, install one on a lagging
-    follower, and change their leader. A first run without faults counts the
-    writes and the start and end of every sync. The scenario is then repeated
-    with a crash at each of these points, and with each write torn in half. For
-    a crash at the start of a sync, only the process dies: the restarted node
-    reads the unsynced data, and loses power a little later. At the end, every
-    acknowledged command must be present, and new commands must commit."""
+    """Three nodes commit commands, take snapshots, install a snapshot on a
+    lagging follower, and change their leader. A first run without faults
+    counts the crash points: every write, and the start and the end of every
+    sync. The scenario is then repeated with a crash at each of these points.
+    It is also repeated with each write torn in half. For a crash at the start
+    of a sync, only the process dies: the restarted node reads the unsynced
+    data, and loses power a little later. At the end, every acknowledged
+    command must be present, and new commands must commit."""

@@ -20,7 +20,8 @@ from .words import (ALONE, CALM, DAMAGE, DISK, DURABLE, FULL, SOON_S,
 
 TIGHT = {**ALONE, "segment_bytes": 4096}
 SYNCED = ("Data is durable only after await_disk_sync has returned OK. "
-          "await_store_sync must not return before that.")
+          "await_store_sync must not return until await_disk_sync has "
+          "returned OK.")
 
 
 def largest(regions: List[Region]) -> Region:
@@ -55,12 +56,12 @@ def places(c: Any, region: Region, every: int) -> List[int]:
       points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
       needs="serves", about="durable",
       hint="The last record may have any contents, such as an impossible "
-           "length or a wrong checksum. Drop it, and continue the log from "
-           "there.")
+           "length or a wrong checksum. Drop such a record, and continue the "
+           "log after the last complete record.")
 async def torn_writes(c):
     """For every k, the node crashes during a sync that leaves only the first k
-    bytes of the write on disk. It must commit commands before and after each
-    crash."""
+    bytes of the write on disk. The node must commit commands before and after
+    each crash."""
     await leads(c)
     record = await record_of(c, b"measured")
     count = record.end - record.start + 2
@@ -80,14 +81,14 @@ async def torn_writes(c):
 @test("A torn record at the end of the log is dropped, and the log "
       "continues", part="A",
       points=2, nodes=2, peers=[2], config=CALM, rule=TAIL,
-      hint="Clear the bytes after the last complete record. Otherwise a later "
-           "recovery can mistake them for a record once the log has grown "
-           "over them.")
+      hint="Clear the bytes after the last complete record. Otherwise a "
+           "later recovery can read those old bytes as a record, once new "
+           "records have overwritten some of them.")
 async def torn_tail(c):
-    """A follower's last entry is uncommitted, and only its first bytes are on
-    disk. The node restarts, stores another entry in its place, and restarts
-    again. A store that knows that the torn entry was synced may report damage
-    and refuse to start."""
+    """A follower's last entry is uncommitted, and only the first bytes of its
+    record are on disk. The node restarts, stores another entry at the same
+    index, and restarts again. If your store can tell that the torn entry had
+    been synced, the store may report damage and refuse to start."""
     two, before, regions = await with_entries(c, ENTRIES)
     region = regions[-1]
     after = await c.disk.image(1)
@@ -186,17 +187,20 @@ def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
 @test("A flipped bit in the first or a middle record is detected", part="A",
       points=3, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
       rule=DAMAGE, needs="serves",
-      hint="A bad record that is followed by a good one is damage, not a torn "
-           "tail, and the records after it were acknowledged. Refuse to "
-           "start, and report the file and the offset. If the log does not "
-           "start at entry 1 and there is no snapshot, a file is missing.")
+      hint="A bad record that is followed by a good one is damage, not a "
+           "torn tail, and the records after the bad one were acknowledged. "
+           "Refuse to start, and report the file and the offset. If the log "
+           "does not start at entry 1 and there is no snapshot, a file is "
+           "missing.")
 async def flip_in_the_middle(c):
-    """A follower has nine entries, in about two files. A bit flips in the
-    first data that it wrote, or at the start or end of the record for entry 6
-    (which may start a file) or entry 7. Later, a whole file is lost, or two
-    records are damaged. The node must not start without the entries that it
-    acknowledged. Only the last write may be missing, because a store that
-    rewrites everything each time cannot detect that."""
+    """A follower has nine entries, in about two files. The test damages the
+    follower's disk in several ways, one at a time. (1) A bit flips in the
+    first data that the follower wrote. (2) A bit flips at the start or end of
+    the record for entry 6 (which may start a file) or entry 7. (3) A whole
+    file is lost. (4) Two records are damaged. The node must not start without
+    the entries that it acknowledged. Only the last write may be missing,
+    because a store that rewrites everything each time cannot detect the loss
+    of its last write."""
     book = commands("entry", 9, size=700)
     _, _, regions = await with_entries(c, book)
     image = await c.disk.image(1)
@@ -246,12 +250,12 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
 @test("A last record with a flipped bit is never accepted as an "
       "entry", part="A",
       points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE,
-      hint="The checksum must cover every byte of a record, including its "
-           "header.")
+      hint="The checksum must cover every byte of a record, including the "
+           "record's header.")
 async def flip_at_the_end(c):
     """A follower's last entry is stored but uncommitted, and is then damaged.
-    That can look like a torn tail, so the node may drop the entry or refuse to
-    start. It must not accept the damaged entry."""
+    This damage can look like a torn tail, so the node may drop the entry or
+    refuse to start. The node must not accept the damaged entry."""
     _, _, regions = await with_entries(c, ENTRIES)
     region = regions[-1]
     image = await c.disk.image(1)
@@ -274,14 +278,15 @@ async def flip_at_the_end(c):
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
       rule=FULL,
       hint="If await_disk_write returns DISK_FULL, nothing was written. "
-           "Either exit with an error message, or stop acknowledging and "
-           "write the pending records in order when there is free space.")
+           "Either exit with an error message, or stop acknowledging entries "
+           "and write the pending records in order when there is free space.")
 async def full_disk(c):
     """Clients send commands without waiting for replies, and some commands are
-    larger than a log file. The disk has no free space, less than one file's
-    worth, or a little more. This is repeated, but now space is freed while the
-    node waits. After each restart, every acknowledged command must be present.
-    A store that has reserved space may accept more commands."""
+    larger than a log file. The free space on the disk is zero, less than the
+    size of one log file, or a little more. The test then repeats these cases,
+    and frees space while the node is waiting for it. After each restart, every
+    acknowledged command must be present. A store that has reserved space may
+    accept more commands."""
     await leads(c)
     for time, room in enumerate((0, 3000, 6000, 12000) * 2):
         await c.disk.set(1, room=room, sync_us=2000)
@@ -296,7 +301,7 @@ async def full_disk(c):
             c.check(c.last_words(1),
                     expected="a node that exits because its disk is full "
                              "prints an error message",
-                    observed="it exited without an error message")
+                    observed="the node exited without an error message")
         elif time > 3:
             await c.disk.set(1, full=1 << 30)
             await asyncio.gather(*waiting)
@@ -311,8 +316,9 @@ async def full_disk(c):
 @test("A failed sync is never treated as successful",
       part="A", points=2, nodes=1,
       config=TIGHT, worlds=("sim",), rule=DISK, needs="serves",
-      hint="A failed sync loses its data, and the next sync succeeds without "
-           "that data. Either exit, or write the data again.")
+      hint="When a sync fails, the data that it covered is lost. The next "
+           "sync succeeds, but does not bring that data back. Either exit, "
+           "or write the data again.")
 async def failed_sync(c):
     """The n-th sync fails, for n from 1 to 12. After a power failure, every
     command that was acknowledged before or after the failed sync must be
@@ -330,7 +336,7 @@ async def failed_sync(c):
         if not c.alive(1):
             c.check(c.last_words(1), expected="a node that exits prints an "
                     "error message",
-                    observed="it exited without an error message")
+                    observed="the node exited without an error message")
         await c.power_cut(1)
         await c.disk.set(1, fail_at=0)
         await back(c)
@@ -341,11 +347,13 @@ async def failed_sync(c):
       part="A", points=2,
       nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL,
       hint="Every repair must be safe to repeat. Recovery can be interrupted "
-           "at any point, and the next start sees whatever it left on disk.")
+           "at any point, and the next start sees whatever the interrupted "
+           "recovery left on disk.")
 async def crash_in_recovery(c):
-    """The log spans several files and ends in a torn record. The node crashes
-    at the n-th write, start of a sync or end of a sync after it starts, for
-    every n until it becomes the leader."""
+    """The log spans several files and ends in a torn record. A crash point is
+    a write, the start of a sync or the end of a sync. The test crashes the
+    node at each crash point in turn, from the node's start until it becomes
+    the leader."""
     await leads(c)
     await write(c, commands("kept", 40, size=250))
     tried = 0

@@ -8,8 +8,9 @@ from conclave import exploration
 
 from .words import KEPT
 
-HINT = ("The steps are the shortest schedule found that causes the failure, "
-        "followed by the last proposals. `--replay` shows every frame, every "
+HINT = ("The steps in this report show the shortest sequence of events that "
+        "the grader found to cause the failure. The last proposals are "
+        "listed after that sequence. `--replay` shows every frame, every "
         "proposal and its reply, and what each coroutine is waiting for.")
 
 
@@ -17,11 +18,12 @@ HINT = ("The steps are the shortest schedule found that causes the failure, "
              part="B", points=2, seeds=120, plan="disk",
              needs="serves", rule=KEPT, hint=HINT)
 def swarm():
-    """This is lab 3's swarm test with small log files and frequent snapshots,
-    so that most seeds compact logs and install snapshots. Disks are slow, tear
-    writes, fill up or fail a sync; nodes crash during recovery; and all nodes
-    lose power at once. At random moments, copies of the nodes start from only
-    their synced data, and must recover every entry committed so far."""
+    """This is lab 3's randomized fault test (the swarm test), with small log
+    files and frequent snapshots, so that most seeds compact logs and install
+    snapshots. Disks are slow, tear writes, fill up or fail a sync; nodes crash
+    during recovery; and all nodes lose power at once. At random moments, the
+    test starts copies of the nodes that have only the synced data. The copies
+    must recover every entry committed so far."""
 
 
 @exploration("Committed entries survive Figure 8 with crashes and unreliable "
@@ -30,5 +32,6 @@ def swarm():
              seeds=120, plan="figure8-disk", needs="serves",
              rule=KEPT, hint=HINT)
 def figure8_swarm():
-    """Leaders crash just after they have sent new commands to a minority.
-    Frames are lost and duplicated, and crashes leave torn writes."""
+    """Leaders crash just after they have sent new commands to a minority of
+    the nodes. Frames are lost and duplicated, and crashes leave torn
+    writes."""

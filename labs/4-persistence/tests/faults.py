@@ -27,7 +27,8 @@ async def sit_after_fault(c: Any, *seats: int) -> List[Seat]:
     if not c.alive(1):
         c.check(c.last_words(1), expected="a node that exits prints an error "
                                           "message",
-                observed="it exited without an error message", rule=DISK)
+                observed="the node exited without an error "
+                         "message", rule=DISK)
     await c.power_cut(1)
     await c.disk.set(1, fail_at=0, full=ROOM)
     await c.start(1)
@@ -83,15 +84,17 @@ async def die_alone(c: Any, seat: Seat, term: int) -> List[Seat]:
 @test("A vote that could not be made durable is not granted",
       part="A", points=2,
       peers=[2, 3], config=FILES, worlds=("sim",), rule=DISK,
-      hint="A failed sync loses its data, and a write that found the disk "
-           "full still has to be done. A later successful sync makes neither "
-           "durable. Data that you read at startup may not be durable either, "
-           "so sync it before you rely on it.",
+      hint="When a sync fails, the data that it covered is lost. When a "
+           "write finds the disk full, nothing is written. In both cases you "
+           "must write the data again, because a later successful sync does "
+           "not make it durable. Data that you read at startup may not be "
+           "durable either, so sync that data before you rely on it.",
       about="term-kept")
 async def vote_on_bad_disk(c):
-    """A candidate requests a vote while a sync fails, the disk is full, or
-    node 1's process crashes, and then asks again. If it gets the vote, node 1
-    must remember that vote after a restart."""
+    """A candidate requests a vote from node 1 during a fault, and then asks
+    again. The fault is one of these: a sync fails, the disk is full, or node
+    1's process crashes. If the candidate gets the vote, node 1 must remember
+    that vote after a restart."""
     two, three = await sit(c, 2, 3)
     await two.give(1, 0, 0, [(1, b"kept")])  # so that no file can go
     term = 10
@@ -106,7 +109,7 @@ async def vote_on_bad_disk(c):
             await c.disk.set(1, fail_at=1 if fault == "a sync fails" else 2)
         asked = [await grants(c, two, term) for _ in range(3)]
         c.note(f"disk fault ({fault}): node 2 requests a vote for term {term} "
-               f"three times, and it is granted {sum(asked)} times")
+               f"three times, and the vote is granted {sum(asked)} times")
         two, three = await sit_after_fault(c, 2, 3)
         msg = await three.ask_vote(term, 1, 1)
         c.check(not (any(asked) and msg["granted"]),
@@ -120,12 +123,13 @@ async def vote_on_bad_disk(c):
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=DISK,
       needs="serves",
       hint="A new file needs two syncs, one for its contents and one for the "
-           "directory. If either fails, the contents or the name may be lost, "
-           "so create the file again.",
+           "directory. If either sync fails, the contents or the name may be "
+           "lost, so create the file again.",
       about="power-cut")
 async def file_on_bad_disk(c):
-    """The n-th sync fails, for n from 1 to 12, while 1 to 4 commands arrive
-    that each need a new file. Then the power fails."""
+    """Between 1 and 4 commands arrive, and each command needs a new file.
+    Meanwhile, the n-th sync fails (the test tries n from 1 to 12). Then the
+    power fails."""
     await leads(c)
     for n in range(1, 13):
         for count in range(1, 5):
@@ -145,14 +149,14 @@ async def file_on_bad_disk(c):
       part="B", points=1,
       peers=[2, 3], config=FILES, rule=DURABLE,
       needs="serves",
-      hint="A snapshot does not contain the current term or the vote. Write "
-           "them again, with the term of the log's base, before you remove "
-           "the last file that holds them.",
+      hint="A snapshot does not contain the current term or the vote. Before "
+           "you remove the last file that holds the term and the vote, write "
+           "both again, together with the term of the log's base.",
       about="vote-kept")
 async def vote_outlives_its_file(c):
     """The node votes, stores entries in several files, takes a snapshot that
-    covers them, and stores more entries, so that old files are removed. Then
-    it crashes."""
+    covers those entries, and stores more entries, so that old files are
+    removed. Then the node crashes."""
     two, three = await sit(c, 2, 3)
     msg = await two.ask_vote(5)
     c.check(msg["granted"], expected="the vote is granted", observed="refused")
@@ -166,7 +170,8 @@ async def vote_outlives_its_file(c):
         await two.give(5, last, 5, data[last:last + 1], commit=last)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(5, 60, 5)
-    await matches(c, two, 5, 40, 5, True, "it is the snapshot's last entry")
+    await matches(c, two, 5, 40, 5, True, "that entry is the last one in the "
+                                          "snapshot")
     c.check(not msg["granted"] and msg["term"] == 5,
             expected="the vote is refused in term 5, because node 1 voted for "
                      "node 2",
@@ -193,9 +198,10 @@ async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
 async def install_on_bad_disk(c):
     """The n-th sync after the last chunk fails, for n from 1 to 6, and the
     leader sends that chunk three times. If the follower acknowledges the whole
-    snapshot, it must have the snapshot after a crash. Finally, the node
-    crashes with half a snapshot on a disk that keeps all writes, and must
-    remove the partial file."""
+    snapshot, the follower must still have the snapshot after a crash. Finally,
+    the node crashes when it has received half a snapshot. Its disk keeps all
+    writes, even unsynced ones, and the restarted node must remove the partial
+    file."""
     two, = await sit(c, 2)
     for n in range(1, 7):
         last = 10 * n
@@ -238,7 +244,7 @@ async def no_snapshot(c: Any, **fault: int) -> None:
             if size > 0 and name not in before]
     c.check(not c.alive(1) or reply != b"OK" and not left,
             expected="SNAPSHOT returns an error and leaves no new file",
-            observed=f"it returned {reply!r} and left "
+            observed=f"SNAPSHOT returned {reply!r} and left "
                      f"{', '.join(left) or 'no new file'}")
 
 
@@ -253,11 +259,12 @@ SHORT = 10    # commands of which the log is not yet too long, and then is
            "unchanged, remove the partial file, and wait before the next "
            "attempt.")
 async def snapshot_without_room(c):
-    """SNAPSHOT is sent while a sync fails, and again on a full disk. Then the
-    log grows too long, and for a while the disk has space for the log but not
-    for a snapshot. Once space is freed, a snapshot must be taken within
-    seconds. Finally, the snapshot file is deleted, and the node must not start
-    without the entries that it covered."""
+    """The test sends SNAPSHOT twice: the first time a sync fails, and the
+    second time the disk is full. Then the log grows too long, and for a while
+    the disk has space for the log but not for a snapshot. Once space is freed,
+    a snapshot must be taken within seconds. Finally, the snapshot file is
+    deleted, and the node must not start without the entries that the snapshot
+    covered."""
     await leads(c)
     first = commands("first", SHORT, 300)
     await write(c, first)
@@ -285,8 +292,9 @@ async def snapshot_without_room(c):
     await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
                               for act in latest_life(c, 1)),
                   what="a snapshot is taken once the disk has free space",
-                  limit_s=SOON_S / 2 if is_timed else SOON_S, hint="Put an "
-                  "upper limit on the delay between two attempts.")
+                  limit_s=SOON_S / 2 if is_timed else SOON_S,
+                  hint="Put an upper limit on the delay between two attempts "
+                       "to take a snapshot.")
     await take_snapshot(c)
     await write(c, [b"behind it"])
     await c.power_cut(1)
@@ -305,9 +313,10 @@ async def snapshot_without_room(c):
            "one.")
 async def overtaken_pieces(c):
     """The follower receives a snapshot of entries that it has not synced yet,
-    and crashes. It then receives a snapshot of entries that are in its log.
-    Finally it receives one whose last index needs more than 32 bits, with a
-    chunk of an older snapshot between its two chunks."""
+    and crashes. The follower then receives a snapshot of entries that are in
+    its log. Finally, it receives a snapshot whose last index needs more than
+    32 bits. That snapshot has two chunks, and a chunk of an older snapshot
+    arrives between them."""
     two, _ = await sit(c, 2, 3)
     held, far = commands("held", 9), (1 << 32) + 9
     await c.disk.set(1, sync_us=SLOW_US)
@@ -316,8 +325,8 @@ async def overtaken_pieces(c):
     await c.disk.set(1, sync_us=0)
     two, _ = await sit_again(c, 2, 3)
     c.check(msg["next_offset"] != HELD or await two.has(5, 4, 5), rule=DURABLE,
-            expected="the log has entries 1 to 4, because node 1 replied that "
-                     "it needs no snapshot of them",
+            expected="the log has entries 1 to 4, because node 1 replied "
+                     "that it needs no snapshot of those entries",
             observed="some of these entries are "
             "missing")
     await two.give(5, 0, 0, [(5, one) for one in held[:4]])
@@ -330,7 +339,7 @@ async def overtaken_pieces(c):
                 expected=f"next_offset {wanted}", observed=str(msg["next_offset"]))
     for _ in range(2):
         await matches(c, two, 5, far, 5, True,
-                      "it is the snapshot's last entry")
+                      "that entry is the last one in the snapshot")
         two, _ = await sit_again(c, 2, 3)
 
 
@@ -363,8 +372,9 @@ async def crash_among(c: Any, *tasks: Any) -> None:
 async def crash_among_files(c):
     """Commands of about a kilobyte arrive together with SNAPSHOT, so that
     files are created, filled and removed at the same time. The node crashes
-    many times, at a random write, start of a sync or end of a sync, and its
-    disk keeps a random part of the unsynced data."""
+    many times, each time at a random point: a write, the start of a sync or
+    the end of a sync. After each crash, the disk keeps a random part of the
+    unsynced data."""
     await leads(c)
     for number in range(ROUNDS * 7 // 4):
         await c.disk.set(1, torn=1, sync_us=2000)
@@ -397,15 +407,15 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
       part="B", points=1,
       nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
       rule=KEPT, needs="serves",
-      hint="Until the first batch of a file is durable, keep the previous "
-           "file, even if a snapshot covers the whole log, and do not create "
-           "the next file.")
+      hint="Until the first batch in a new log file is durable, keep the "
+           "previous log file, even if a snapshot covers the whole log. Do "
+           "not create another log file during that time either.")
 async def crash_at_the_cut(c):
-    """A snapshot covers the whole log, which spans several files. During its
-    last sync, a command arrives that needs a new file; or, during the sync
-    before that, a command that does not. The node crashes three syncs later,
-    and its disk keeps a random part of the unsynced data. This is repeated
-    many times."""
+    """A snapshot covers the whole log, which spans several files. In some
+    rounds, a command that needs a new file arrives during the last sync of the
+    snapshot. In the other rounds, a command that needs no new file arrives one
+    sync earlier. The node crashes three syncs later, and its disk keeps a
+    random part of the unsynced data. The test runs many rounds."""
     await leads(c)
     await write(c, [b"first"])
     await c.sleep(40)

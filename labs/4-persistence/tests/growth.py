@@ -15,9 +15,9 @@ FILLED = 24000   # bytes of commands in one life: several files
 @test("A larger state is snapshotted less often", part="B", points=1,
       nodes=1, config={**ALONE, "snapshot_log_bytes": 16384}, worlds=("sim",),
       rule=COMPACT, needs="serves",
-      hint="Snapshots of a large state are expensive. Take the next one when "
-           "the log exceeds both snapshot_log_bytes and a quarter of the last "
-           "snapshot's size.")
+      hint="Snapshots of a large state are expensive. Take the next snapshot "
+           "when the log exceeds both snapshot_log_bytes and a quarter of "
+           "the last snapshot's size.")
 async def seldom_if_large(c):
     """The state is at least 256 KB, and another 640 KB are committed. The test
     counts the snapshots taken during that time: there must be at least 3 and
@@ -32,9 +32,9 @@ async def seldom_if_large(c):
     c.check(count <= 20, expected="at most 20 snapshots of 256 KB or more "
             "while 640 KB are committed", observed=f"{count} snapshots")
     c.check(count >= 3, expected="at least 3 snapshots while 640 KB are "
-                                 "committed, because one is due when the log "
-                                 "reaches a quarter of the last snapshot's "
-                                 "size (at most 600 KB)",
+                                 "committed, because a snapshot is due when "
+                                 "the log reaches a quarter of the last "
+                                 "snapshot's size (at most 600 KB)",
             observed=f"{count} snapshots")
     return f"{count} snapshots"
 
@@ -63,8 +63,9 @@ async def one_life(c: Any, number: int) -> int:
       rule="labs/4-persistence/README.md, Task 10: segments that are no "
            "longer needed are removed",
       needs="restart_from_snapshot",
-      hint="Recovery must rebuild the list of log files, and for each file "
-           "the base index at which it becomes unnecessary.")
+      hint="Recovery must rebuild the list of log files. For each file, "
+           "recovery must also find the base index at which that file is no "
+           "longer needed.")
 async def former_files_go(c):
     """Six times, the log is filled, the node is restarted, and the log is
     compacted. Disk usage must not keep growing."""
@@ -73,6 +74,5 @@ async def former_files_go(c):
     c.check(min(sizes[-2:]) <= max(sizes[:2]) + FILLED, node=1,
             expected="a newly compacted log uses about as much disk space "
                      "after six restarts as after two",
-            observed="after each restart, "
-            "its files used "
+            observed="after each restart, the log files used "
             + ", ".join(f"{size >> 10}" for size in sizes) + " KiB")

@@ -41,23 +41,25 @@ def restores(c: Any) -> List[int]:
 
 @test("A snapshot that arrives in chunks replaces the state and the log",
       part="B", points=2, nodes=2, peers=[2], config=CALM, rule=INSTALL,
-      hint="Collect the chunks by offset. After the last one, make the file "
-           "durable, restore the state machine, and then move the log's base.")
+      hint="Collect the chunks by offset. After the last chunk, make the "
+           "file durable, restore the state machine, and then move the log's "
+           "base.")
 async def install_in_chunks(c):
     """An empty follower receives a snapshot of thirty commands in chunks of
-    100 bytes, crashes right after its last reply, and continues from the
-    snapshot. Then its disk is so slow that the leader's next InstallSnapshot
-    times out and is sent again."""
+    100 bytes. The follower crashes right after its last reply, and must
+    continue from the snapshot. Then its disk is so slow that the leader's next
+    InstallSnapshot times out and is sent again."""
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US // 4)
     await two.install_all(3, 30, 2, state_of(book(30)), 100)
     two, = await sit_again(c, 2)
-    await has_book(c, 1, book(30), "the snapshot's commands, after a crash")
+    await has_book(c, 1, book(30), "the commands in the snapshot, after a "
+                                   "crash")
     await matches(c, two, 3, 30, 2, True,
-                  "it is the snapshot's last entry", DURABLE)
+                  "that entry is the last one in the snapshot", DURABLE)
     await two.give(3, 30, 2, [(3, b"more")], commit=31)
     await has_book(c, 1, book(30) + [b"more"],
-                   "the snapshot's commands and one more")
+                   "the snapshot's commands and one more command")
     data = state_of(book(40))
     await two.send(Method.INSTALL_SNAPSHOT, budget_ms=SLOW_US // 10_000,
                    term=3, leader=2, last_included_index=40, offset=0,
@@ -71,12 +73,12 @@ async def install_in_chunks(c):
 @test("Duplicate and out-of-order chunks are handled correctly",
       part="B", points=1,
       nodes=2, peers=[2], config=CALM, rule=INSTALL,
-      hint="Whichever chunk arrives, reply with the number of bytes that you "
-           "have of this snapshot in next_offset.")
+      hint="Whichever chunk arrives, set next_offset in the reply to the "
+           "number of bytes of this snapshot that you have.")
 async def wrong_offsets(c):
-    """The leader's chunks are out of order and duplicated, and the first one
-    is from the middle of the snapshot. The follower must report the offset
-    that it needs."""
+    """The leader's chunks are out of order and duplicated, and the first chunk
+    to arrive is from the middle of the snapshot. The follower must report the
+    offset that it needs."""
     two, = await sit(c, 2)
     data = state_of(book(20))
 
@@ -84,7 +86,8 @@ async def wrong_offsets(c):
                     ) -> None:
         msg = await two.install(1, 20, 1, data[start:end], start, done)
         c.check(msg["next_offset"] == wanted,
-                expected=f"next_offset {wanted} after bytes {start} to {end}",
+                expected=f"next_offset {wanted} in the reply to the chunk "
+                         f"with bytes {start} to {end}",
                 observed=str(msg["next_offset"]))
 
     await piece(100, 200, 0)
@@ -105,13 +108,14 @@ async def wrong_offsets(c):
       points=1, peers=[2, 3], config=CALM, rule=INSTALL,
       hint="A partial transfer belongs to one leader's term and one snapshot "
            "index. A chunk of another snapshot starts a new transfer, unless "
-           "it is a delayed chunk of an older one. A later leader's snapshot "
-           "may end at any entry.")
+           "it is a delayed chunk of an older snapshot. A later leader's "
+           "snapshot may end at any entry.")
 async def newer_in_the_middle(c):
-    """The test sends random chunks at random offsets: from the current
-    transfer, from a newer or older snapshot, and from the next or a previous
-    leader. Entries and restarts occur in between. Every reply must be the one
-    that docs/protocol.md specifies."""
+    """The test sends random chunks at random offsets. A chunk may belong to
+    the current transfer or to a newer or older snapshot, and may come from the
+    next leader or a previous leader. Between chunks, the follower receives
+    entries and is restarted. Every reply must be the one that docs/protocol.md
+    specifies."""
     model = Model(c)
     await model.sit()
     for _ in range(300 if c.proxy.name == "sim" else 100):
@@ -123,14 +127,15 @@ async def newer_in_the_middle(c):
       nodes=2, peers=[2], config=CALM, rule=INSTALL,
       hint="If the state machine has already reached the snapshot's index, "
            "reply and change nothing. If the log has the snapshot's last "
-           "entry, keep the entries after it. Take or install only one "
-           "snapshot at a time, or a local snapshot can finish after a newer "
-           "one was received and replace it.")
+           "entry, keep the entries after that entry. Take or install only "
+           "one snapshot at a time. Otherwise, a snapshot that the node is "
+           "taking can finish late and replace a newer snapshot from the "
+           "leader.")
 async def older_comes_late(c):
     """The follower receives snapshots that are older than its own snapshot,
-    older than its applied entries, and older than its stored entries. Finally
-    it is asked to take a snapshot while it installs a newer one on a slow
-    disk."""
+    older than its applied entries, and older than its stored entries. Finally,
+    the follower is asked to take a snapshot during the installation of a newer
+    snapshot on a slow disk."""
     two, = await sit(c, 2)
     await two.install_all(1, 20, 1, state_of(book(20)), 1000)
     await two.install_all(1, 10, 1, state_of(book(10)), 1000)
@@ -141,13 +146,14 @@ async def older_comes_late(c):
     more = commands("more", 6)
     await two.give(1, 20, 1, [(1, one) for one in more], commit=23)
     await has_book(c, 1, book(20) + more[:3],
-                   "the snapshot's commands and three more")
+                   "the snapshot's commands and three more commands")
     await two.install_all(1, 22, 1, state_of(book(20) + more[:2]), 1000)
     await matches(c, two, 1, 26, 1, True,
-                  "a snapshot up to entry 22 must not remove it")
+                  "a snapshot up to entry 22 must not remove that entry")
     await two.install_all(1, 25, 1, state_of(book(20) + more[:5]), 1000)
     await matches(c, two, 1, 26, 1, True, "it follows the snapshot's last "
-                  "entry, which the log has with the same term")
+                                          "entry, and the log has that last "
+                                          "entry with the same term")
     await two.append(1, 26, 1, commit=26)
     await has_book(c, 1, book(20) + more, "all commands")
     c.check(22 not in restores(c) and 10 not in restores(c),
@@ -174,7 +180,8 @@ async def repeat_first_request(c: Any, two: Seat, last: int) -> None:
     """The request with entries 1 to 5 arrives again after the log has been
     compacted up to `last`. The node may accept or reject it."""
     await two.append(1, 0, 0, [(1, one) for one in book(5)], commit=5)
-    await matches(c, two, 1, last + 1, 1, False, "the leader never sent it",
+    await matches(c, two, 1, last + 1, 1, False, "the leader never sent that "
+                                                 "entry",
                   REPEATED)
     await two.give(1, last, 1, [(1, book(last + 1)[-1])], commit=last + 1)
     await has_book(c, 1, book(last + 1), "each command once")
@@ -214,32 +221,34 @@ async def contradicting_log(c):
     await two.install_all(2, 3, 2, state_of(book(3)), 100)
     await has_book(c, 1, book(3), "the snapshot's commands")
     await matches(c, two, 2, 5, 1, False,
-                  "it followed an entry 3 that conflicts with the snapshot")
-    await matches(c, two, 2, 3, 2, True, "it is the snapshot's last entry")
+                  "that entry came after an entry 3 that conflicts with the "
+                  "snapshot")
+    await matches(c, two, 2, 3, 2, True, "that entry is the last one in the "
+                                         "snapshot")
     two, = await sit_again(c, 2)
-    await matches(c, two, 2, 5, 1, False, "it was discarded", DURABLE)
+    await matches(c, two, 2, 5, 1, False, "that entry was discarded", DURABLE)
     await two.give(2, 3, 2, [(2, b"right")], commit=4)
     await has_book(c, 1, book(3) + [b"right"],
-                   "the snapshot's commands and one more")
+                   "the snapshot's commands and one more command")
 
 
 @test("Installing a snapshot changes neither the current term nor the vote",
       part="B", points=1,
       peers=[2, 3], config=CALM, rule=INSTALL,
-      hint="last_included_term is the term of an entry. Do not confuse it "
-           "with the current term, which never decreases.",
+      hint="last_included_term is the term of an entry. Do not confuse "
+           "last_included_term with the current term, which never decreases.",
       about="term-kept")
 async def term_stays(c):
     """The node votes in term 7 and rejects a snapshot from an older leader. It
-    installs a snapshot whose last entry has term 2, and crashes. Finally it
-    crashes after the first chunk from a leader of term 9."""
+    installs a snapshot whose last entry has term 2, and crashes. Finally, the
+    node crashes after it receives the first chunk from a leader of term 9."""
     two, three = await sit(c, 2, 3)
     msg = await two.ask_vote(7)
     c.check(msg["granted"], expected="the vote is granted", observed="refused")
     msg = await three.install(6, 10, 2, state_of(book(10)))
     c.check(msg["term"] == 7 and not restores(c), rule=INSTALL + ", rule 1",
-            expected="node 1 replies to the leader of term 6 with term 7, and "
-                     "does not install its snapshot",
+            expected="node 1 replies to the leader of term 6 with term 7, "
+                     "and does not install that leader's snapshot",
             observed=f"the reply has term {msg['term']}; installed snapshots: "
                      f"{restores(c)}")
     msg = await two.install(7, 10, 2, state_of(book(10)))
@@ -256,11 +265,12 @@ async def term_stays(c):
     await two.install(9, 20, 2, b"the front", 0, False)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(8, 10, 2)
-    c.check(msg["term"] == 9, expected="term 9, which node 1 sent in its "
-                                       "reply to a snapshot chunk",
+    c.check(msg["term"] == 9, expected="node 1 remembers term 9, which it "
+                                       "sent in its reply to a snapshot "
+                                       "chunk",
             observed=f"term {msg['term']}", rule=DURABLE,
-            hint="Sync a new term before every reply that carries it, not "
-                 "only before the reply to the last chunk.")
+            hint="Sync a new term before every reply that carries that term, "
+                 "not only before the reply to the last chunk.")
 
 
 @test("After compaction, a voter still knows the term of its last entry",
@@ -271,8 +281,9 @@ async def term_stays(c):
            "term, not 0, also after a restart. In lab 2, get the last term "
            "from store_term_at, because store_entry has no entry at the base.")
 async def log_check_after_compaction(c):
-    """The log is empty after its base, entry 10 of term 2. The node must
-    refuse a candidate that has more entries but whose last term is 1."""
+    """The log's base is entry 10 of term 2, and the log has no entries after
+    the base. The node must refuse a candidate that has more entries but whose
+    last term is 1."""
     two, three = await sit(c, 2, 3)
     await two.install(2, 10, 2, state_of(book(10)))
     for term in (10, 20):
@@ -286,7 +297,8 @@ async def log_check_after_compaction(c):
                              "the node's last entry is entry 10 of term 2",
                     observed=f"{'granted' if msg['granted'] else 'refused'}")
         two, three = await sit_again(c, 2, 3)
-    await matches(c, two, 30, 10, 2, True, "it is the snapshot's last entry")
+    await matches(c, two, 30, 10, 2, True, "that entry is the last one in "
+                                           "the snapshot")
 
 
 @test("A snapshot records the term of its last entry", part="B", points=1,
@@ -295,14 +307,15 @@ async def log_check_after_compaction(c):
            "snapshot's last entry. Do not use the node's current term.")
 async def term_of_the_last_entry(c):
     """Three entries of term 2 are applied. The node is in term 7 when it takes
-    a snapshot of them."""
+    a snapshot of those entries."""
     two, three = await sit(c, 2, 3)
     await two.give(2, 0, 0, [(2, one) for one in book(3)], commit=3)
     await three.append(7, 3, 2, commit=3)
     await has_book(c, 1, book(3), "the first three commands")
     await take_snapshot(c)
     two, three = await sit_again(c, 2, 3)
-    await matches(c, three, 7, 3, 2, True, "it is the snapshot's last entry")
+    await matches(c, three, 7, 3, 2, True, "that entry is the last one in "
+                                           "the snapshot")
     msg = await two.ask_vote(8, 3, 2)
     c.check(msg["granted"], observed="refused",
             expected="the vote is granted, because both logs end with entry 3 "
@@ -314,7 +327,7 @@ async def term_of_the_last_entry(c):
       rule="Raft paper, Figure 2, RequestVote RPC, Arguments")
 async def campaign_after_compaction(c):
     """A node installs a snapshot, stops hearing from the leader, and requests
-    votes. It does so again after a crash."""
+    votes. The node requests votes again after a crash."""
     two, _ = await sit(c, 2, 3)
     await two.install(5, 10, 2, state_of(book(10)))
     for _ in range(2):

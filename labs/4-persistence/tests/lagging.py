@@ -113,8 +113,8 @@ class Turn:
             self.has_waited() or not self.is_cut(), node=1,
             expected="node 5's snapshot transfer is not restarted while it is "
                      "making progress",
-            observed=f"{when}, node 1 took a new snapshot and sent that "
-                     "instead")
+            observed=f"{when}, node 1 took a new snapshot and sent the new "
+                     "snapshot instead")
 
     async def check_cut(self) -> None:
         """The log grows to three times its size, and a little more."""
@@ -133,8 +133,9 @@ class Turn:
                      f"{count_taken(self.c) - self.taken} more snapshots",
             rule=TASK + "the log is compacted when it reaches three times its "
                         "normal maximum size",
-            hint="At that size, neither the snapshot nor the compaction waits "
-                 "for a follower. Entries that you kept for a follower count "
+            hint="When the log reaches three times its normal maximum size, "
+                 "take the snapshot and compact the log without waiting for "
+                 "any follower. Entries that you kept for a follower count "
                  "toward the log's size.")
 
 
@@ -153,8 +154,8 @@ async def ends_late(turn: Turn) -> None:
     await turn.one_more()
     turn.c.check(
         not turn.is_cut(), node=1,
-        expected=f"node 5 is sent the entries after {turn.base}, the last "
-                 "entry of its snapshot",
+        expected=f"node 5 is sent the entries after entry {turn.base}, which "
+                 "is the last entry of the snapshot that it received",
         observed="those entries were compacted, and node 5 was sent the next "
                  "snapshot",
         rule=TASK + "keep the log for a follower that was sent the last "
@@ -191,7 +192,8 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
         turn = Turn(c, two, three, five)
         await turn.grow(WORTH + COMMAND)
         if waits and turn.grown == WORTH + COMMAND:
-            turn.check_waits("although it had waited for an earlier transfer")
+            turn.check_waits("although node 1 had postponed a snapshot for "
+                             "an earlier transfer")
         has_waited = turn.has_waited()
         waits = waits or has_waited
         await three.finish()
@@ -212,15 +214,16 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
       config=SEDATE, needs="send_in_chunks",
       rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
            "snapshot while a transfer is making progress",
-      hint="Several followers can receive the snapshot at once, and transfers "
-           "can follow one another. A transfer counts as active as long as "
-           "its follower accepts chunks.")
+      hint="Several followers can receive the snapshot at once, and "
+           "transfers can follow one another. A transfer counts as active as "
+           "long as the receiving follower keeps accepting chunks.")
 async def two_transfers(c: Any) -> None:
     """Two followers are sent a snapshot while the log grows slightly beyond
     snapshot_log_bytes. One transfer finishes. If the leader has postponed its
-    next snapshot so far, it must keep doing so. Then the other transfer
-    continues, finishes or stalls; or the leader is deposed or receives
-    SNAPSHOT. The log grows until it is compacted, and the scenario repeats."""
+    next snapshot so far, the leader must keep postponing that snapshot. Next,
+    one of five things happens: the other transfer continues, finishes or
+    stalls, or the leader is deposed, or the leader receives SNAPSHOT. The log
+    grows until it is compacted, and the scenario repeats."""
     two, three, four, five = await sit(c, 2, 3, 4, 5)
     laggers = Lagger(three), Lagger(five)
     tasks = [asyncio.ensure_future(work) for work in (

@@ -200,9 +200,10 @@ class Leader:
             await self.c.until(
                 lambda: self.look() >= last or not self.c.alive(1),
                 what=f"node 1 stores and applies all entries up to {last}",
-                limit_s=SOON_S, rule=COMPACT, hint="Change the state machine, "
-                "last_applied and the log's base together, with no await_ "
-                "between them.")
+                limit_s=SOON_S, rule=COMPACT,
+                hint="Change the state machine, last_applied and the log's "
+                     "base together, with no await_ between these three "
+                     "changes.")
 
     # What was promised
 
@@ -245,14 +246,15 @@ class Leader:
         words = "" if c.alive(1) else c.last_words(1)
         c.check(c.alive(1) or words, expected="a node that exits prints an "
                 "error message",
-                observed="it exited without an error message", rule=DISK)
+                observed="the node exited without an error "
+                         "message", rule=DISK)
         await c.power_cut(1)
         await c.disk.set(1, sync_us=0, op_us=0)
         seats = await sit_or_refused(c, 2, 3)
         c.check(seats, expected="node 1 starts from a complete snapshot, "
                                 "either the previous one or the new one, and "
                                 "the log after it", node=1,
-                observed=f"it refused to start: '{c.last_words(1)}'",
+                observed=f"node 1 refused to start: '{c.last_words(1)}'",
                 rule=DISK if self.may_end else DURABLE)
         self.two, self.three = seats
         self.may_end = False
@@ -264,7 +266,8 @@ class Leader:
         # Node 3 asks: a seat whose streams stay unused dials later each time.
         msg = await self.three.answer_to(await self.three.send_append(1))
         c.check(msg["term"] >= self.named, rule=DURABLE, node=1,
-                expected=f"term {self.named}, which node 1 sent in a reply",
+                expected=f"node 1 remembers term {self.named}, which it sent "
+                         "in a reply",
                 observed=f"term {msg['term']} after a crash",
                 hint="The term can change during any await_. Make sure that "
                      "the term in a reply is durable before you send the "
@@ -275,5 +278,5 @@ class Leader:
                 expected="node 1 starts from a snapshot of entry "
                          f"{self.taken} or later, because SNAPSHOT returned "
                          "OK",
-                observed="it started from the snapshot of entry "
+                observed="node 1 started from the snapshot of entry "
                          f"{self.began_with}")

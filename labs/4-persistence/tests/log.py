@@ -16,7 +16,7 @@ from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
 @test("A node opens its store, becomes the leader and commits",
       part="A", points=1, nodes=1,
       config=ALONE, rule=GROUP,
-      hint="await_store_open must start a log if there is none, and "
+      hint="await_store_open must start a log if no log exists, and "
            "await_store_sync must return OK once the changes are on disk.")
 async def serves(c):
     """The simplest case: one node and no faults."""
@@ -47,9 +47,10 @@ async def entries_survive(c):
       about=("durable", "vote-kept"))
 async def vote_survives(c):
     """Syncs are slow, and the node crashes as soon as it has granted a vote to
-    node 0, which is a valid ID. It must remember the vote. The second time, it
-    is already in the candidate's term, because it refused a candidate with a
-    shorter log."""
+    node 0, which is a valid ID. The node must remember the vote. The test does
+    this twice. The second time, the node is already in node 0's term when node
+    0 asks, because it has just refused another candidate with a shorter
+    log."""
     zero, two = await sit(c, 0, 2)
     await two.give(1, 0, 0, [(1, b"kept")])
     zero, two = await sit_again(c, 0, 2)
@@ -72,7 +73,7 @@ async def vote_survives(c):
 
 @test("A term survives a crash", part="A", points=2, nodes=2, peers=[2],
       config=CALM, rule=DURABLE,
-      hint="A new term must be durable before any reply carries it.")
+      hint="A new term must be durable before any reply carries that term.")
 async def term_survives(c):
     """The node learns a new term from a heartbeat, replies, and crashes."""
     two, = await sit(c, 2)
@@ -107,10 +108,10 @@ async def append_survives(c):
         msg = await two.append(term, last, last_term)
         c.check(msg["success"], expected=f"the log has entry {last} after the "
                                          "restart, because the node "
-                                         "acknowledged it",
-                observed="its log does not match "
-                "at that index; it replied with conflict_index "
-                f"{msg['conflict_index']}")
+                                         "acknowledged that entry",
+                observed="the node's log does not match at that index; the "
+                         "node replied with conflict_index "
+                         f"{msg['conflict_index']}")
 
 
 @test("Truncated entries do not come back after a crash",
@@ -155,13 +156,15 @@ async def own_vote_survives(c):
 
 @test("A leader counts itself only after its entry is durable", part="A",
       points=2, peers=[2, 3], config=PATIENT, rule=DURABLE,
-      hint="The leader's own match index is the last entry that "
-           "await_store_sync has covered, not the end of its log.",
+      hint="For the leader itself, the match index is the last entry that "
+           "await_store_sync has made durable, not the last entry in the "
+           "log.",
       about="own-disk")
 async def leader_counts_itself(c):
-    """One follower acknowledges at once, the leader's disk is slow, and the
-    leader crashes as soon as it reports the command as committed. Two of the
-    three nodes must have had the entry, so the leader must have it on disk."""
+    """One follower acknowledges an entry at once, but the leader's disk is
+    slow. The leader crashes as soon as it reports the command as committed.
+    Two of the three nodes must have had the entry, so the leader must have the
+    entry on disk."""
     two, _ = await sit(c, 2, 3)
     await two.accept(await two.elect())
     await c.disk.set(1, sync_us=SLOW_US)
@@ -171,7 +174,7 @@ async def leader_counts_itself(c):
     finally:
         following.cancel()
     c.check(made.ok, expected="the command commits, because node 2 and the "
-                              "leader have it",
+                              "leader have stored it",
             observed=made.text or made.outcome)
     await c.power_cut(1)
     await c.disk.set(1, sync_us=0)  # it is the entry that we ask for, not haste
@@ -179,8 +182,8 @@ async def leader_counts_itself(c):
     two, _ = await sit(c, 2, 3)
     msg = await two.append(made.term + 100, made.index, made.term)
     c.check(msg["success"], expected=f"entry {made.index} is on node 1's "
-                                     "disk; otherwise only node 2 had it when "
-                                     "it was committed",
+                                     "disk; otherwise only node 2 had the "
+                                     "entry at the time of the commit",
             observed="the entry is "
             "missing",
             rule=KEPT)
@@ -190,12 +193,12 @@ async def leader_counts_itself(c):
 @test("Concurrent changes share one sync",
       part="A", points=2, nodes=3, config=BRISK,
       worlds=("sim",), rule=GROUP, needs="serves",
-      hint="While a sync is in progress, collect new changes. When it "
-           "completes, write them all as one batch and sync once.")
+      hint="While a sync is in progress, collect new changes. When the sync "
+           "completes, write all those changes as one batch and sync once.")
 async def group_sync(c):
     """A sync takes 5 ms. A hundred commands arrive at once, and then the
-    cluster is idle. Finally one command arrives, followed by heartbeats while
-    a follower's slow disk syncs it."""
+    cluster is idle. Finally, one more command arrives. A follower's disk is
+    slow to sync that command, and heartbeats arrive during the sync."""
     leader, _ = await c.wait_for_leader(limit_s=SOON_S)
     await c.log.commit(b"first", limit_s=SOON_S)
     for node in c.ids:
@@ -208,7 +211,8 @@ async def group_sync(c):
     await has_all(c, c.ids)
     # Followers get the commands as lab 3 sends them, which may be one by one.
     syncs = (await c.disk.counts(leader)).syncs - before[leader].syncs
-    c.check(syncs <= 25, observed=f"{syncs} on node {leader}", node=leader,
+    c.check(syncs <= 25, observed=f"{syncs} syncs on node {leader}",
+            node=leader,
             expected="at most 25 syncs for 100 commands that arrived together")
     await c.sleep(2000)     # a store may do what is not urgent a little later
     before = {node: await c.disk.counts(node) for node in c.ids}
@@ -217,7 +221,7 @@ async def group_sync(c):
         syncs = (await c.disk.counts(node)).syncs - before[node].syncs
         c.check(syncs == 0, expected="no sync while nothing changes, because "
                                      "heartbeats add nothing to the store",
-                observed=f"{syncs} in 2 s on node {node}", node=node)
+                observed=f"{syncs} syncs in 2 s on node {node}", node=node)
     node = next(one for one in c.ids if one != leader)
     await c.disk.set(node, sync_us=SLOW_US * 10)
     await c.log.commit(b"last")
@@ -226,7 +230,9 @@ async def group_sync(c):
     await c.sleep(3000)
     syncs = (await c.disk.counts(node)).syncs - before[node].syncs
     c.check(syncs <= 12, expected="only a few syncs for one command, however "
-                                  "many callers wait for it",
-            observed=f"{syncs} on node {node}", node=node,
+                                  "many callers wait for that command to "
+                                  "become durable",
+            observed=f"{syncs} syncs on node {node}", node=node,
             hint="Before a waiting caller writes a batch, check whether "
-                 "another caller's sync has already covered its changes.")
+                 "another caller's sync has already covered the changes of "
+                 "the waiting caller.")

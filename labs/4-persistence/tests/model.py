@@ -25,12 +25,12 @@ class Model(Leader):
         why."""
         former = self.under_way
         if it.last <= self.stored:
-            return len(it.state), 3, ("node 1 already has every entry that it "
-                                      "covers")
+            return len(it.state), 3, ("node 1 already has every entry that "
+                                      "the snapshot covers")
         if former and former.term == it.term and former.last > it.last:
-            return 0, 4, ("its leader has since started sending a snapshot up "
-                          f"to entry {former.last}")
-        why = f"node 1 had {self.has_bytes} bytes of it"
+            return 0, 4, ("the leader that sent this chunk has since started "
+                          f"sending a snapshot up to entry {former.last}")
+        why = f"node 1 had {self.has_bytes} bytes of that snapshot"
         if it is not former:
             self.under_way, self.has_bytes = it, 0
             why = "the chunk starts a new transfer" + (

@@ -98,14 +98,15 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
       worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks",
       hint="The term, the log and the state machine can change during any "
-           "await_. Repeat your checks after each one, and make sure that "
+           "await_. Repeat your checks after each await_, and make sure that "
            "everything a reply reports is durable.")
 async def any_step_overlaps(c: Any) -> str:
-    """During each disk operation of an installation in turn, something else
-    arrives: RequestVote, entries that end before or after the snapshot, a
-    higher commit index, a duplicate chunk, the next leader's snapshot, or
-    SNAPSHOT. The node then continues, or loses power right after its reply to
-    the last chunk."""
+    """The follower installs a snapshot many times. Each time, another request
+    arrives during a different disk operation of the installation. That request
+    is one of these: RequestVote, entries that end before or after the
+    snapshot, a higher commit index, a duplicate chunk, the next leader's
+    snapshot, or SNAPSHOT. The follower then either keeps running, or loses
+    power right after its reply to the last chunk."""
     lead = await begin(c)
     tried = 0
     for event, crashes, stride in (
@@ -145,7 +146,7 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
                 if frame.frm == 1 and "term" in (frame.msg or {})), default=0)
     c.check(term <= it.term, node=1, expected="node 1 treats chunks as "
             f"messages from the leader while {why}",
-            observed=f"it started an election for term {term}")
+            observed=f"node 1 started an election for term {term}")
 
 
 # In the simulated world only: it needs a slow disk, and a punctual sender.
@@ -158,11 +159,11 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
       hint="Call election_heard_leader as soon as a chunk arrives, before any "
            "await_.")
 async def heard_while_busy(c: Any) -> None:
-    """The follower receives only chunks, while its disk takes longer than an
-    election timeout to sync a new term, take a snapshot, write a chunk or
-    install the snapshot. It also receives chunks that it does not need.
-    Finally, chunks from a deposed leader arrive, which must not reset the
-    timer."""
+    """The follower receives only snapshot chunks. Meanwhile, its disk takes
+    longer than an election timeout to sync a new term, take a snapshot, write
+    a chunk or install the snapshot. The follower also receives chunks that it
+    does not need. Finally, chunks from a deposed leader arrive. Those chunks
+    must not reset the election timer."""
     lead = Leader(c)
     lead.term = 50      # node 1 may have campaigned
     await lead.sit()
@@ -192,6 +193,7 @@ async def heard_while_busy(c: Any) -> None:
         if any(one.method == Method.REQUEST_VOTE for one in c.frames[seen:]):
             return
     c.check(False, node=1, expected="node 1 starts an election",
-            observed="it started none within five election timeouts",
+            observed="node 1 started no election within five election "
+                     "timeouts",
             rule="labs/2-election/election.h, election_heard_leader",
             hint="A chunk with an old term must not reset the election timer.")

@@ -62,9 +62,10 @@ async def rolling_restarts(c):
       part="A", points=1, nodes=5,
       config=BRISK, rule=KEPT, needs="serves")
 async def partition_and_crash(c):
-    """The leader and one follower are partitioned with a command that cannot
-    commit. The other nodes commit more commands and lose power. Then the two
-    partitioned nodes lose power, and the partition heals."""
+    """The leader and one follower are partitioned from the other nodes, and
+    hold a command that cannot commit. The other nodes commit more commands and
+    lose power. Then the two partitioned nodes lose power, and the partition
+    heals."""
     old = (await c.log.commit(b"shared")).node
     side = [old, others(c, old)[0]]
     rest = others(c, *side)
@@ -103,8 +104,8 @@ async def majority_power(c):
       part="A", points=3, nodes=3, config=BRISK, rule=KEPT, seeds=6,
       needs="serves",
       hint="A sync that was already in progress when a change was made does "
-           "not cover that change. await_store_sync must wait for a sync that "
-           "starts later.",
+           "not cover that change. await_store_sync must wait for a sync "
+           "that starts after the change.",
       about="durable")
 async def power_cuts(c):
     """Clients propose commands continuously. At three random moments, all
@@ -136,9 +137,9 @@ async def power_cuts(c):
       config=BRISK, rule=KEPT, seeds=4, needs="serves")
 async def crashing_leaders(c):
     """Leaders accept a command and are killed before or after they replicate
-    it. Nodes restart when too few are running. Messages are lost, delayed and
-    reordered. At the end, all nodes must agree, and no committed entry may be
-    missing."""
+    that command. Nodes restart when too few are running. Messages are lost,
+    delayed and reordered. At the end, all nodes must agree, and no committed
+    entry may be missing."""
     await c.link("*", "*", loss=0.1, jitter_ms=5, reorder=(0.2, 30))
     tasks = []
     for number in range(16 if c.proxy.name == "sim" else 4):
@@ -158,5 +159,6 @@ async def crashing_leaders(c):
     await everyone_back(c, "in the end")
     for made in await asyncio.gather(*tasks):
         c.check(made.outcome, expected=f"a reply to {made.shown} that reports "
-                                       "it as committed, lost or rejected",
+                                       "the command as committed, lost or "
+                                       "rejected",
                 observed=made.text)

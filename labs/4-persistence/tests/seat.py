@@ -37,8 +37,8 @@ class Seat(conclave.Seat):
         self.c.note(f"node {self.id}, the leader of term {term}, sends bytes "
                     f"{offset} to {offset + len(data)} of a snapshot up to "
                     f"entry {last}{' (the last chunk)' if done else ''}: "
-                    + ("node 1 does not need "
-                       "it" if msg["next_offset"] == HELD else
+                    + ("node 1 does not need this snapshot"
+                       if msg["next_offset"] == HELD else
                        f"next_offset {msg['next_offset']}")
                     + f", term {msg['term']}")
         return msg
@@ -136,6 +136,6 @@ async def sit_or_refused(c: Any, *seats: int) -> List[Seat]:
             raise
     c.check(c.last_words(1), expected="a node that refuses to start prints an "
                                       "error message",
-            observed="it exited without an error message", rule=DAMAGE)
+            observed="the node exited without an error message", rule=DAMAGE)
     c.note(f"node 1 refuses to start: {c.last_words(1)}")
     return []

@@ -53,7 +53,8 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
             await seat.reply(frame, success=False, conflict_index=1)
     c.check(False, expected=f"InstallSnapshot from byte {wanted}, because the "
                             "follower's next entry has been compacted",
-            observed="200 other requests were sent", rule=COMPACT, hint=hint)
+            observed="node 1 sent 200 other requests instead",
+            rule=COMPACT, hint=hint)
 
 
 def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
@@ -68,9 +69,9 @@ def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
             expected=f"bytes {start} to {end} of the state after entry {last}",
             observed="the chunk has different "
             "contents",
-            hint="A chunk must come from the snapshot that it names. Do not "
-                 "send the file's header, or bytes from a newer snapshot that "
-                 "replaced the file.")
+            hint="A chunk must come from the snapshot that the request "
+                 "names. Do not send the file's header, or bytes from a "
+                 "newer snapshot that replaced the file.")
     c.check(msg["done"] == (end == len(state)),
             expected="done is set in the last chunk, and in no other",
             observed=f"done is {msg['done']} at byte {end}")
@@ -81,19 +82,19 @@ def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
       part="B", points=2, peers=[2, 3], config=CHUNKS, rule=INSTALL,
       hint="The reply's next_offset determines where the next chunk starts.")
 async def send_in_chunks(c):
-    """An empty follower accepts chunks one by one, then discards them and asks
-    for the start again. It does so again after the leader has taken a newer
-    snapshot. The leader takes yet another snapshot before the reply to the
-    last chunk. It must then continue with the entries after the snapshot that
-    the follower has."""
+    """An empty follower accepts chunks one by one. It then discards the chunks
+    and asks for offset 0. The follower does the same again after the leader
+    has taken a newer snapshot. The leader takes yet another snapshot before
+    the reply to the last chunk. The leader must then continue with the entries
+    after the snapshot that the follower has."""
     three, led, following = await lead_with_snapshot(c)
     have, forgot, last = b"", 0, 0
     try:
         for _ in range(100):
             frame = await next_chunk(
                 c, three, len(have),
-                "Send the chunk at node 3's next_offset, even if that is "
-                "lower than before." if forgot else NOT_SENT)
+                "Send the chunk at node 3's next_offset, even if that offset "
+                "is lower than before." if forgot else NOT_SENT)
             end = check_piece(c, frame.msg, led)
             if frame.msg["last_included_index"] != last:
                 have, last = b"", frame.msg["last_included_index"]
@@ -115,8 +116,8 @@ async def send_in_chunks(c):
                 break
         c.check(forgot == 2 and done, expected="the leader restarts the "
                 "transfer and sends the whole snapshot",
-                observed=f"node 3 received {len(have)} bytes, and then chunks "
-                         "that it had not asked for")
+                observed=f"node 3 received {len(have)} bytes, and after that "
+                         "it received chunks that it had not asked for")
         made = asyncio.ensure_future(c.log.propose(1, b"one more", SOON_S))
         for _ in range(LATE):
             frame = await three.asked()
@@ -130,9 +131,9 @@ async def send_in_chunks(c):
                 last = max(last, await three.accept(frame))
         else:
             c.check(False, expected="AppendEntries with the entries after "
-                                    f"{last}, node 3's last entry",
-                    observed=f"{LATE} other requests were "
-                    "sent",
+                                    f"entry {last}, which is node 3's last "
+                                    "entry",
+                    observed=f"node 1 sent {LATE} other requests instead",
                     hint="Set *match_index to the last entry of the snapshot "
                          "that you sent. The current snapshot may be newer by "
                          "now.")
@@ -163,8 +164,9 @@ async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
             rule="labs/4-persistence/README.md, Task 14: stop when you are no "
                  "longer the leader",
             hint="The term can change while you read the chunk from disk. "
-                 "Send it with the term in which the transfer started, and "
-                 "only if you are still the leader in that term.")
+                 "Send the chunk with the term in which the transfer "
+                 "started, and only if you are still the leader in that "
+                 "term.")
 
 
 async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
@@ -181,11 +183,11 @@ async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
         c.check(frame.method != Method.INSTALL_SNAPSHOT,
                 expected="the leader stops sending chunks after it learns of "
                          f"term {later}",
-                observed="it sent another chunk, with term "
+                observed="the leader sent another chunk, with term "
                          f"{frame.msg['term']}")
     c.check(False, expected="node 1 starts an election for a term above "
                             f"{later}",
-            observed=f"it sent {LATE} requests with earlier terms")
+            observed=f"node 1 sent {LATE} requests with earlier terms")
 
 
 @test("A higher term in a reply to InstallSnapshot deposes the "
@@ -196,10 +198,10 @@ async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
            "call.",
       about="steps-down")
 async def deposed_by_chunk(c):
-    """A follower replies to a chunk with a higher term and various offsets.
-    Node 1 must step down, and later start an election above that term.
-    Finally, another leader's heartbeat arrives while node 1 reads a chunk from
-    disk."""
+    """A follower replies to a chunk with a higher term. The test tries several
+    values of next_offset in that reply. Node 1 must step down, and later start
+    an election for a term above the one in the reply. Finally, another
+    leader's heartbeat arrives while node 1 reads a chunk from disk."""
     two, three = await sit(c, 2, 3)
     _, _, following = await lead_with_snapshot(c, (two, three))
     try:
@@ -213,11 +215,11 @@ async def deposed_by_chunk(c):
 @test("An interrupted transfer is restarted", part="B", points=1,
       peers=[2, 3], config=CHUNKS, rule=INSTALL,
       hint="After a failed call, continue from the offset that the follower "
-           "asks for. If you do not know it, start at offset 0.")
+           "asks for. If you do not know that offset, start at offset 0.")
 async def transfer_broken_off(c):
     """The stream to the follower breaks in the middle of a transfer, and the
-    follower loses the chunks that it had. It must receive the whole snapshot
-    from the start."""
+    follower loses the chunks that it had. The follower must receive the whole
+    snapshot from the start."""
     three, _, following = await lead_with_snapshot(c)
     try:
         for _ in range(2):
@@ -238,8 +240,9 @@ async def transfer_broken_off(c):
             await three.reply(frame, next_offset=len(have))
         c.check(frame.msg["done"] and have, expected="node 3 receives the "
                 "whole snapshot",
-                observed=f"it received {len(have)} bytes but no final chunk; "
-                         f"the last request had offset {frame.msg['offset']}")
+                observed=f"node 3 received {len(have)} bytes but no final "
+                         "chunk; the last request had offset "
+                         f"{frame.msg['offset']}")
     finally:
         following.cancel()
 
@@ -263,7 +266,8 @@ async def check_pause(c: Any, three: Seat, answer: str) -> None:
     c.check(count <= most, expected=f"at most {most} chunks in 0.5 s, with a "
                                     "heartbeat interval of "
                                     f"{CHUNKS['heartbeat_ms']} ms",
-            observed=f"more chunks were sent when each reply had {answer}")
+            observed="node 1 sent more chunks than that when node 3 replied "
+                     f"to each chunk with {answer}")
 
 
 @test("A leader slows down when a follower accepts no chunks",
@@ -274,7 +278,8 @@ async def check_pause(c: Any, three: Seat, answer: str) -> None:
            "InstallSnapshot).")
 async def patient_sender(c):
     """A follower keeps asking for the same chunk, asks for earlier bytes, or
-    replies with errors. It does so at the first chunk and at the last."""
+    replies with errors. The test tries such replies at the first chunk of the
+    snapshot and at the last chunk."""
     three, led, following = await lead_with_snapshot(c)
     try:
         await check_pause(c, three, "the chunk's own offset")
@@ -338,14 +343,15 @@ async def send_after_fault(c: Any, n: int, led: List[Any]) -> bool:
 @test("A chunk matches the snapshot that it names, even if the file changes",
       part="B", points=1, peers=[2, 3], config=CHUNKS, worlds=("sim",),
       rule=INSTALL, needs="send_in_chunks",
-      hint="Keep track of which snapshot the file holds after the rename, and "
-           "after each step that can fail. If the node cannot determine that, "
-           "it must exit with an error message.")
+      hint="Keep track of which snapshot the file holds after the rename, "
+           "and after each step that can fail. If the node cannot tell which "
+           "snapshot the file holds, the node must exit with an error "
+           "message.")
 async def sends_what_it_names(c):
     """A follower accepts one byte of each chunk while the leader takes the
-    next snapshot on a slow disk. Then the n-th operation of the leader's disk
-    fails, for every operation of a snapshot and of the first chunks after
-    it."""
+    next snapshot on a slow disk. In the second part of the test, one operation
+    on the leader's disk fails in each round. The test tries every operation
+    that is needed to take a snapshot and to send its first chunks."""
     three, led, following = await lead_with_snapshot(c)
     try:
         led.append(await c.log.propose(1, b"one more", SOON_S))

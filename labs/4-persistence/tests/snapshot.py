@@ -31,12 +31,13 @@ def check_restored(c: Any, node: int) -> None:
     first = next(iter(latest_life(c, node)), None)
     c.check(first is not None and first.kind == RESTORE,
             expected=f"node {node} starts from its snapshot, because the "
-                     "entries that it covers have been compacted",
-            observed="it started by applying "
+                     "entries that the snapshot covers have been compacted",
+            observed="the node started by applying "
             + (f"entry {first.index}" if first else "nothing"), rule=COMPACT,
             node=node, hint="await_snapshot_open must restore the state "
-                            "machine from the snapshot, because store_compact "
-                            "has dropped the entries that it covers.")
+                            "machine from the snapshot, because "
+                            "store_compact has dropped the entries that the "
+                            "snapshot covers.")
 
 
 @test("A node restarts from its snapshot and the entries after it", part="B",
@@ -47,8 +48,8 @@ def check_restored(c: Any, node: int) -> None:
       about="durable")
 async def restart_from_snapshot(c):
     """The node commits twenty commands, takes a snapshot, commits five more,
-    and loses power. It then restarts again with no entries after the
-    snapshot."""
+    and loses power. Later, the node restarts a second time, now with no
+    entries after its snapshot."""
     await leads(c)
     await write(c, commands("before", 20))
     await take_snapshot(c)
@@ -65,9 +66,9 @@ async def restart_from_snapshot(c):
       part="B", points=1, nodes=1,
       config=ALONE, rule=COMPACT, needs="serves")
 async def twice_in_a_row(c):
-    """Two snapshots are requested at once, and a third after another command.
-    A fourth is requested when nothing has changed. The node restarts after
-    each round. Files must not accumulate."""
+    """Two snapshots are requested at once, and a third is requested after
+    another command. A fourth is requested when nothing has changed. The node
+    restarts after each round. Files must not accumulate."""
     await leads(c)
     await c.disk.set(1, sync_us=SLOW_US // 10)
     sizes = []
@@ -89,7 +90,7 @@ async def twice_in_a_row(c):
         await has_promised(c, 1)
     c.check(sizes[-1] <= sizes[1] + 2, expected="old snapshots are removed",
             observed=f"{sizes[-1]} files after six rounds, and {sizes[1]} "
-                     "after two")
+                     "files after two rounds")
 
 
 async def snapshot_taken(c: Any) -> bool:
@@ -104,13 +105,13 @@ async def snapshot_taken(c: Any) -> bool:
 @test("A node does not assume that the snapshot it finds at startup is "
       "durable", part="B",
       points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves",
-      hint="The previous process may have crashed before it synced the "
-           "snapshot's name. Sync the directory before you compact the log "
-           "for that snapshot.")
+      hint="The previous process may have crashed before it made the name of "
+           "the snapshot file durable. Sync the directory before you compact "
+           "the log for that snapshot.")
 async def die_twice(c):
     """The process crashes at the n-th sync of a snapshot, for every n, and its
     unsynced writes stay in the cache. Then the power fails at the end of one
-    of the restarted node's first syncs."""
+    of the restarted node's first few syncs."""
     await leads(c)
     for count in range(5, 300):
         await write(c, [b"alone %d" % count])
@@ -131,14 +132,16 @@ async def die_twice(c):
 @test("A crash at any point of a snapshot loses nothing", part="B", points=2,
       nodes=1, config=ALONE, worlds=("sim",), rule=KEPT,
       needs="serves",
-      hint="Make the new file durable, then its name, and then compact the "
-           "log. After a crash at any point, either the old or the new "
-           "snapshot must be complete, and entries that it covers must not be "
-           "applied again.")
+      hint="First make the contents of the new file durable, then make its "
+           "name durable, and then compact the log. After a crash at any "
+           "point, either the old or the new snapshot must be complete, and "
+           "entries that this snapshot covers must not be applied again.")
 async def crash_in_snapshot(c):
-    """The node crashes at the n-th write, start of a sync or end of a sync
-    after SNAPSHOT, for every n until the snapshot is complete. Finally its
-    disk keeps all writes, and the node must remove a partial snapshot."""
+    """A crash point is a write, the start of a sync or the end of a sync. The
+    test crashes the node at each crash point in turn, from the SNAPSHOT
+    command until the snapshot is complete. Finally, the disk keeps all writes
+    in a crash, even unsynced ones, and the node must remove the partial
+    snapshot."""
     await leads(c)
     mark = beginning(commands("write 1.", 2))
     died = 0
@@ -174,7 +177,7 @@ async def crash_in_snapshot(c):
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
       hint="A checksum must cover the whole file. The entries that the "
            "snapshot covers are no longer in the log, so the node cannot "
-           "start without it.",
+           "start without the snapshot.",
       about="snapshot-equal")
 async def damaged_snapshot(c):
     """A bit flips in the snapshot file. The node must refuse to start, or
@@ -211,12 +214,12 @@ async def damaged_snapshot(c):
 @test("Disk usage stays bounded", part="B", points=1, nodes=3, config=TIGHT,
       rule=COMPACT, needs="serves",
       hint="Watch store_log_bytes. After a snapshot, remove the log files "
-           "that it covers, and older snapshots.",
+           "that the snapshot covers, and remove older snapshots.",
       about="leader-append-only")
 async def logs_stay_bounded(c):
-    """More than thirty times snapshot_log_bytes is committed. Apart from the
-    space that it reserved at the start, each node's disk must hold only a few
-    snapshots and a short log."""
+    """The cluster commits commands whose total size is more than thirty times
+    snapshot_log_bytes. Each node's disk must hold only a few snapshots and a
+    short log, in addition to any space that the node reserved at the start."""
     leader = (await c.log.commit(b"first")).node
     await has_all(c, c.ids)
     await c.sleep(100)
@@ -238,7 +241,7 @@ async def logs_stay_bounded(c):
                                           for act in c.log.acts(node))]
     c.check(have == list(c.ids), expected="every node takes or receives a "
                                           "snapshot",
-            observed=f"only nodes {have} did")
+            observed=f"only nodes {have} took or received a snapshot")
     await c.power_cut()
     await everyone_back(c, "again")
     for node in c.ids:
@@ -293,7 +296,7 @@ async def caught_up(c: Any, node: int, name: str) -> None:
     c.check(any(act.kind == RESTORE for act in c.log.acts(node)),
             expected=f"node {node} receives a snapshot, because the entries "
                      "that it needs were compacted",
-            observed="it never restored a snapshot",
+            observed="the node never restored a snapshot",
             rule=COMPACT)
     for one in c.ids:
         await has_promised(c, one)
@@ -303,8 +306,9 @@ async def caught_up(c: Any, node: int, name: str) -> None:
       points=2, nodes=3, config=SMALL, rule=COMPACT,
       needs="serves")
 async def lagging_follower(c):
-    """A follower misses commands that the other nodes then compact. It
-    receives the snapshot in chunks, and loses power soon afterward."""
+    """A follower misses commands that the other nodes then compact. The
+    follower receives the snapshot in chunks, and loses power soon
+    afterward."""
     lagging = await leave_behind(c)
     await c.heal()
     await caught_up(c, lagging, "healed")
@@ -359,13 +363,13 @@ async def death_in_transfer(c):
 @test("Commands and snapshots continue during a transfer", part="B", points=1,
       nodes=3, config=DELAYED, rule=COMPACT,
       needs="serves",
-      hint="A transfer belongs to one snapshot. If you take a newer one, "
-           "either finish with the old snapshot's bytes or restart the "
-           "transfer.")
+      hint="A transfer belongs to one snapshot. If you take a newer "
+           "snapshot, either finish the transfer with the old snapshot's "
+           "bytes or restart the transfer.")
 async def snapshot_in_transfer(c):
     """While a follower receives a snapshot in chunks, the leader commits
-    commands and takes more snapshots. The follower is also asked to take
-    one."""
+    commands and takes more snapshots. The follower is also asked to take a
+    snapshot."""
     lagging = await leave_behind(c)
     await c.partition(list(c.ids))
     await c.link("*", "*", delay_ms=4)
@@ -395,7 +399,7 @@ async def snapshot_in_transfer(c):
            "snapshot that you sent.")
 async def catches_up_under_load(c):
     """A follower has missed 60 KB of commands. During the transfer, the log
-    grows by more than snapshot_log_bytes, and it keeps growing until the
+    grows by more than snapshot_log_bytes, and the log keeps growing until the
     follower has caught up. Each command is as large as one of the leader's
     chunks."""
     lagging = await leave_behind(c)
@@ -414,6 +418,7 @@ async def catches_up_under_load(c):
         if any(act.index >= done.index - 5 for act in c.log.acts(lagging)):
             return f"caught up after {turn} commands"
     c.check(False, expected=f"node {lagging} receives a snapshot and then the "
-                            "entries after it, while commands keep committing",
-            observed="it had not caught up after 1000 commands; "
+                            "entries after the snapshot, even though new "
+                            "commands keep committing",
+            observed="the node had not caught up after 1000 commands; "
                      f"{len(was_sent(c, lagging))} snapshot chunks were sent")

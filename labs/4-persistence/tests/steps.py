@@ -90,7 +90,8 @@ async def restart_at_once(lead: Leader, is_taken: bool) -> None:
     await lead.restart()
     c.check(not left or lead.began_with >= last, rule=ANY_STEP, node=1,
             expected="a failed snapshot leaves no file",
-            observed=f"{', '.join(left)} still holds its state")
+            observed=f"{', '.join(left)} still holds the state from the "
+                     "failed snapshot")
 
 
 async def failed_take(lead: Leader, fault: Fault, then: str) -> None:
@@ -206,11 +207,13 @@ async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
            "names that other coroutines created.")
 async def any_step_fails(c):
     """A follower takes or receives a snapshot, and the n-th disk operation
-    fails, for every n; or two fail in a row, or the disk is full. Then the
-    node is restarted or asked again, or the transfer continues. The node may
-    reply with errors or exit, but its replies must be true and it must be able
-    to restart. The same applies to the operations at startup, and to a sync of
-    the directory that the log and a snapshot share."""
+    fails, for every n. In other rounds, two operations fail in a row, or the
+    disk is full. After the fault, the node is restarted, or it is asked for a
+    snapshot again, or the transfer continues. The node may reply with errors
+    or exit, but its replies must be true and it must be able to restart. The
+    same requirements apply when a disk operation fails at startup. They also
+    apply when one sync of the directory covers both a log file and a snapshot
+    file, and that sync fails."""
     lead = await begin(c)
     await lead.go_on()
     takes = await count_of(lead, "operations", lead.snapshot())
@@ -248,14 +251,15 @@ async def any_step_fails(c):
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), rule=DISK, needs="install_in_chunks",
       hint="A successful last sync of a file does not make up for an earlier "
-           "one that failed. Likewise, your sync of the directory does not "
-           "make up for a failed one that the log started.")
+           "sync that failed. Likewise, your sync of the directory does not "
+           "make up for a failed directory sync that the log code started.")
 async def large_on_bad_disk(c):
-    """A snapshot of more than a megabyte is taken, and then installed. The
-    n-th sync fails, for every n except the last two, which small snapshots
-    also have. The transfer continues, and then the power fails. Before that, a
-    sync of the directory that the log and a snapshot share fails, at a time
-    when the log has no old files to reuse."""
+    """First, one sync of the directory covers both a log file and a snapshot
+    file, and that sync fails. At that time, the log has no old files to reuse.
+    Next, the node takes a snapshot of more than a megabyte, and later installs
+    one. In each round, a different sync fails. The test skips the last two
+    syncs, because small snapshots have those too. After the failed sync, any
+    transfer continues, and then the power fails."""
     lead = await begin(c)
     for after_ms in BESIDE_MS:
         await beside_the_log(lead, after_ms, 1000 * STEP_MS,

@@ -206,10 +206,10 @@ async def _has(c: Any, node: int, wanted: Callable[[], Sequence[bytes]],
                       limit_s=SOON_S)
     except Failure as failure:
         count = len(wanted())
-        failure.observed = (f"its ledger holds {seen[0][0]} commands, not "
-                            f"{count}" if seen[0][0] != count else
-                            "its ledger holds the right number of commands, "
-                            "but their contents or order differ")
+        failure.observed = (f"the state machine holds {seen[0][0]} commands, "
+                            f"not {count}" if seen[0][0] != count else
+                            "the state machine holds the right number of "
+                            "commands, but their contents or order differ")
         raise
 
 
@@ -227,7 +227,7 @@ async def take_snapshot(c: Any, node: int = 1) -> None:
     held = c.log.reached(node)
     reply = await c.cmd(node, "SNAPSHOT", timeout_s=SOON_S)
     c.check(reply == b"OK", expected=f"node {node} takes a snapshot",
-            observed=f"it returned {reply!r}", rule=COMPACT, node=node)
+            observed=f"SNAPSHOT returned {reply!r}", rule=COMPACT, node=node)
     last = max((act.index for act in latest_life(c, node)
                 if act.kind in (SNAPSHOT, RESTORE)), default=0)
     c.check(last >= held, expected="SNAPSHOT returns OK only when a snapshot "
@@ -237,8 +237,8 @@ async def take_snapshot(c: Any, node: int = 1) -> None:
                      f"{last}",
             rule=TAKEN, node=node, hint="If a snapshot is already being "
                                         "taken, wait for it, and then take "
-                                        "another if more entries have been "
-                                        "applied.")
+                                        "another snapshot if more entries "
+                                        "have been applied.")
 
 
 # Clusters

@@ -20,9 +20,10 @@ TRIPLED = {**BRISK, **{name: 3 * BRISK[name] for name in (
            "The state's time is the timestamp of the latest entry.")
 async def never_comes_back(c):
     """Node 1 becomes the leader because its clock runs three times as fast as
-    the others, and a key expires early. Then another node becomes the leader,
-    by whose clock the key would still exist. Later, node 1 is down for 20 s,
-    receives a snapshot, and immediately becomes the leader."""
+    the other clocks, and a key expires early. Then another node becomes the
+    leader. By the new leader's clock, the key would not have expired yet.
+    Later, node 1 is down for 20 s, receives a snapshot, and immediately
+    becomes the leader."""
     first = await leader(c)
     await says(c, first, b"OK", "SET", "mortal", "x", "PX", 5400)
     await c.sleep(2100)
@@ -79,9 +80,10 @@ async def lock_holds(c):
            "entry.",
       about="snapshot-equal")
 async def clocks_differ(c):
-    """One node's clock is an hour fast, and another's is an hour slow. Keys
-    with an expiry are written while the leader changes. Then all nodes take a
-    snapshot at the same entry, and the snapshots must be identical."""
+    """One node's clock is an hour fast, and another node's clock is an hour
+    slow. Keys with an expiry are written while the leader changes. Then all
+    nodes take a snapshot at the same entry, and the snapshots must be
+    identical."""
     for node, offset in zip(c.ids, (0, HOUR_MS, -HOUR_MS)):
         await c.start(node, wall_offset_ms=offset)
     led = set()

@@ -103,9 +103,9 @@ class Drawn:
         error = str(reply) if isinstance(reply, RespError) else ""
         rule, hint = self.why(words, wanted, reply) if is_new else (
             ONCE,
-            "For each session, remember the last request executed and only "
-            "its own reply, not the replies to other commands in the same "
-            "entry.")
+            "For each session, remember the last request executed and the "
+            "reply to that request only. Do not remember the replies to "
+            "other commands in the same entry.")
         if (wanted == "NOSESSION") != error.startswith("NOSESSION"):
             rule, hint = BOUND, (
                 "Evict the session whose last write is the oldest. A request "
@@ -118,23 +118,26 @@ class Drawn:
     def why(self, words: Words, wanted: Any, reply: Any) -> Why:
         """Whose rule a wrong answer breaks."""
         if words[0] == "SESSION":
-            return VERSIONS, "A new session's number is the next version."
+            return VERSIONS, ("The number of a new session is the next "
+                              "unused version number.")
         if self.was_left_out:
             return COMMANDS, ("EXEC was refused, so all commands that depend "
-                              "on its KV_CHECK must be skipped, including any "
-                              "other KV_CHECK among them.")
+                              "on the KV_CHECK of that transaction must be "
+                              "skipped. If one of those commands is another "
+                              "KV_CHECK, skip it too.")
         if self.is_restored:
             return STATE, ("The node has restarted since the last check. Look "
                            "for state that your snapshot omits, or a counter "
                            "that restarts from zero.")
         if self.model.gone and words[0] in READS:
             return EXPIRY, (f"{' and '.join(self.model.gone)} had expired. "
-                            "Every kind of read must put the time into the "
-                            "log when it finds that an expiry has passed.")
+                            "Every kind of read must put the current time "
+                            "into the log (with a KV_TICK) when it finds "
+                            "that a key's expiry has passed.")
         if words[0] == "GETM" and wanted and isinstance(reply, list) and \
                 reply[0] == wanted[0]:
             return VERSIONS, ("Every write takes the next version, and reads "
-                              "take none.")
+                              "take no version.")
         return COMMANDS, None
 
     async def look(self, first: int) -> None:
@@ -213,10 +216,11 @@ async def drawn(c: Any) -> Drawn:
       points=3, nodes=1, config=ALONE, worlds=("sim",), seeds=4,
       needs="sets_and_gets", rule=COMMANDS)
 async def any_commands(c):
-    """The client sends batches of up to six random commands on three keys,
-    with 64-bit numbers and expiries, and transactions of which some are
-    refused. Between batches, the node restarts or time passes. Every reply is
-    compared with a model."""
+    """The client sends batches of up to six random commands on three keys. The
+    commands use 64-bit numbers and expiries. The client also sends
+    transactions, and some transactions are refused. Between batches, the node
+    restarts or time passes. Every reply is compared with the reply from the
+    grader's model of the store."""
     one = await drawn(c)
     for turn in range(10):
         for _ in range(c.rng.randint(1, 4)):

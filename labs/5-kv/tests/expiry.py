@@ -17,8 +17,8 @@ async def read_when_gone(c: Any, node: int, key: str, wait_ms: int) -> None:
     reply = await c.cmd(node, "GET", key)
     c.check(reply is None, expected=f"GET {key} returns nil, because the key "
                                     "has expired",
-            observed=f"{reply!r}, while other clients were also "
-                     "reading", node=node,
+            observed=f"GET returned {reply!r}; other clients were reading at "
+                     "the same time", node=node,
             hint="Each read must wait until the state's time has reached the "
                  "expiry, no matter which read proposes the KV_TICK. An entry "
                  "that is already in flight may have an earlier timestamp.")
@@ -38,10 +38,12 @@ async def readers_at_once(c: Any, node: int) -> None:
 @test("A key disappears when it expires", part="A", points=3,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=EXPIRY,
       hint="If a key has expired by the node's clock but not yet by the "
-           "state's time, a read must first put the time into the log.")
+           "state's time, a read must first put the current time into the "
+           "log (with a KV_TICK).")
 async def expires(c):
-    """The client uses SET with EX and PX, and TTL, and writes nothing while
-    time passes. Finally, in the simulator only, many clients read at once."""
+    """The client uses SET with EX and PX, and TTL, and then lets time pass
+    without writing anything. Finally, in the simulator only, many clients read
+    at once."""
     one = await leader(c)
     await says(c, one, b"OK", "SET", "long", "1", "EX", 1000)
     await c.sleep(200)
@@ -75,12 +77,14 @@ async def expires(c):
       # An election must fit into a timeout, even with several slow syncs.
       config=dict(ALONE, election_min_ms=300, election_max_ms=400),
       needs="sets_and_gets", rule=EXPIRY,
-      hint="The time is part of the state, so include it in the snapshot.")
+      hint="The time is part of the state, so include the time in the "
+           "snapshot.")
 async def time_kept(c):
     """The node's clock is an hour fast, and so are the timestamps in its log.
-    It restarts with a correct clock, and grants a lock before it has applied
-    its log. Then it restarts from a snapshot. A key with 200 ms left must
-    expire on time, although by the node's clock it has an hour left."""
+    The node restarts with a correct clock. Before the node has applied its
+    log, a client sets a key with an expiry (a lock). Then the node restarts
+    from a snapshot. A key with 200 ms left must expire on time, although by
+    the node's clock the key has an hour left."""
     await c.start(1, wall_offset_ms=HOUR_MS)
     one = await leader(c)
     await c.disk.set(one, sync_us=25_000)

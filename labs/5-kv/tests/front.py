@@ -18,7 +18,8 @@ from .words import (BRISK, COMMANDS, FRONT, SLOW, WRITES, check_answer,
       rule=WRITES)
 async def pipelined(c):
     """One connection sends 500 commands at once: counters, writes, refused
-    commands with others that depend on them, and reads in between."""
+    commands, and commands that depend on the refused ones. Reads are mixed in
+    between these commands."""
     async def at_once(one, turn):
         client = await c.client(one)
         batch = []
@@ -51,9 +52,10 @@ async def pipelined(c):
       hint="A connection's next command starts when await_kv returns. Check "
            "that await_kv does not return before the write has been applied.")
 async def in_turn(c):
-    """A client sends SET, and then GET in a separate packet, while no follower
-    has stored the SET. Then the followers store it. This test runs only in the
-    simulator, where followers can stay silent without timing out."""
+    """A client sends SET. Before any follower has stored the SET, the client
+    sends GET in a separate packet. Then the followers store the SET. This test
+    runs only in the simulator, where followers can stay silent without timing
+    out."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -69,14 +71,15 @@ async def in_turn(c):
     for words in (("SET", "k", "new"), ("GET", "k"), ("DEL", "k")):
         await client.send(encode_command(*words))
         await c.sleep(50)
-    c.check(not replies, expected="no reply while no follower has stored the "
+    c.check(not replies, expected="no reply until a follower has stored the "
                                   "SET",
             observed=f"{replies!r}", node=1)
     await two.release()
     await three.release()
     await task
-    c.check(replies == [b"OK", b"new", 1], expected="OK, then the value that "
-            "was set, then 1", observed=f"{replies!r}", node=1)
+    c.check(replies == [b"OK", b"new", 1],
+            expected="three replies in this order: OK, the value 'new', and "
+                     "the number 1", observed=f"{replies!r}", node=1)
 
 
 @test("Concurrent connections each get correct replies", part="B",
@@ -115,8 +118,9 @@ async def connections(c):
       "nothing", part="B",
       points=2, nodes=1, config=dict(BRISK), needs="sets_and_gets", rule=FRONT)
 async def pieces(c):
-    """The client sends a command one byte at a time; commands with too many,
-    too few or overlong arguments; and bytes that are not a command."""
+    """The client sends a command one byte at a time. It also sends commands
+    with too many, too few or overlong arguments, and bytes that are not a
+    command."""
     one = await leader(c)
     client = await c.client(one)
     for byte in encode_command("SET", "slow", b"a\r\n\0b"):

@@ -29,9 +29,9 @@ async def finish(c: Any, clients: Clients, least: int) -> None:
       part="C", points=2, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=READS)
 async def many_clients(c):
-    """There are no faults. One client writes, and others immediately read from
-    different nodes. Then five clients read, write, append and compare-and-set
-    concurrently."""
+    """There are no faults. One client writes, and other clients immediately
+    read from different nodes. Then five clients read, write, append and
+    compare-and-set concurrently."""
     kv, readers = c.kv.client(), {node: c.kv.client() for node in c.ids}
     for number in range(10):
         await kv.set("x", f"mark {number}")
@@ -72,7 +72,8 @@ async def partitions(c):
       needs="sets_and_gets", rule=READS)
 async def crashes(c):
     """The leader is killed and restarted four times, and clocks jump. One
-    client watches keys expire."""
+    client sets keys with an expiry, and checks that an expired key never comes
+    back."""
     clients = Clients(c, 4)
     mortal = asyncio.ensure_future(_mortal(c, clients))
     kv = c.kv.client()
@@ -103,7 +104,8 @@ async def _mortal(c: Any, others_too: Clients) -> None:
             value = await kv.run("GET", key)
             c.check(value in ((None,) if is_gone else (None, b"x")),
                     expected=f"'{key}', which no client sets again, is "
-                    + ("still expired" if is_gone else "either x or expired"),
+                    + ("still expired" if is_gone else "either expired or "
+                                                       "still set to 'x'"),
                     observed=repr(value), rule=EXPIRY)
             is_gone = value is None
             await c.sleep(c.rng.randint(10, 150))

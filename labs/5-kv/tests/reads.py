@@ -23,9 +23,9 @@ from .words import (BRISK, READS, REFUSALS, SLOW, applied, lead_of,
       needs="sets_and_gets", rule=READS,
       hint="A read must call await_leadership, not await_propose.")
 async def no_entries(c):
-    """The client sends a hundred reads and no writes, for keys without an
-    expiry and one key with an hour to live. No node may apply an entry for
-    them. (The leader may add its no-op, or a timestamp.)"""
+    """The client sends a hundred reads and no writes. It reads keys without an
+    expiry, and one key with an hour to live. No node may apply an entry for
+    these reads. (The leader may add its no-op, or a timestamp.)"""
     kv = c.kv.client()
     kv.answer_s = COMMAND_LIMIT_S   # no late copy of the SET
     await kv.set("x", "1")
@@ -66,9 +66,10 @@ async def are_equal(c, reader):
            "await_ between two reads lets a write come between them.")
 async def one_moment(c):
     """A client reads x and y in one packet. While the node confirms its
-    leadership, another client writes both keys in one packet. They continue
-    while a key expires every few milliseconds. Finally both clients read and
-    increment a counter, each in one packet."""
+    leadership, another client writes both keys in one packet. Next, the two
+    clients keep reading and writing, and meanwhile a key expires every few
+    milliseconds. Finally both clients read and increment a counter, each in
+    one packet."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -132,10 +133,10 @@ async def one_moment(c):
            "since the read arrived.",
       about="confirmed")
 async def stale_leader(c):
-    """The leader is partitioned and receives a read at once, and another after
-    the other nodes have written. While it is alone it must return no value,
-    not even the correct one. After the partition heals, it must not return the
-    old value."""
+    """The leader is partitioned and receives a read at once. It receives a
+    second read after the other nodes have written a new value. During the
+    partition, the old leader must return no value, not even the correct one.
+    After the partition heals, the old leader must not return the old value."""
     lead = await lead_of(c)
     await says(c, lead, b"OK", "SET", "x", "old")
     await says(c, lead, b"old", "GET", "x")
@@ -153,7 +154,7 @@ async def stale_leader(c):
     c.check(all(word_of(one) in REFUSALS for one in early),
             expected=f"node {old}, which is partitioned, gives no reply to "
                      "the read, or returns MOVED or CLUSTERDOWN",
-            observed=f"it returned {early!r}",
+            observed=f"the node returned {early!r}",
             node=old)
     await c.heal()
     for reply in await asyncio.gather(*asked):
@@ -169,9 +170,9 @@ async def stale_leader(c):
       hint="A reply to a request that was sent before the read arrived does "
            "not prove that you are still the leader.")
 async def majority_confirms(c):
-    """The test scripts the followers. While both are silent, the read must
-    wait. Then one of them replies to a request sent after the read arrived.
-    This test runs only in the simulator."""
+    """The test scripts the followers. As long as both followers are silent,
+    the read must wait. Then one follower replies to a request sent after the
+    read arrived. This test runs only in the simulator."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -182,16 +183,16 @@ async def majority_confirms(c):
     asked = [asyncio.ensure_future(c.cmd(1, "GET", "x")) for _ in range(60)]
     await c.sleep(300)
     c.check(not any(task.done() for task in asked),
-            expected="no read is answered while no follower replies",
+            expected="no read is answered as long as no follower replies",
             observed="node 1 answered the read", node=1)
     await two.release()
     for reply in await asyncio.gather(*asked):
         c.check(reply == b"1", expected="x is '1'", observed=f"{reply!r}")
     sent = len(two.appends) - start
     c.check(sent <= 10, expected="sixty waiting reads share one or two "
-                                 "rounds, so at most 10 AppendEntries are "
-                                 "sent",
-            observed=f"{sent} were sent to node 2")
+                                 "rounds of messages, so at most 10 "
+                                 "AppendEntries are sent",
+            observed=f"{sent} AppendEntries were sent to node 2")
     grown = sum(len(data) > 0 for _, data in two.log[count:])
     c.check(grown <= 3, expected="sixty reads add no log entries",
             observed=f"{grown} entries")
@@ -216,11 +217,11 @@ async def any_reads(c: Any, turn: int) -> List[Ask]:
       part="C", points=3, peers=[2, 3], config=STALLED,
       needs="majority_confirms", worlds=("sim",), rule=READS)
 async def idle_reads(c):
-    """The followers confirm the leader but do not store its no-op, so it
-    cannot know which entries are committed. Then they store it. This is done
-    in the node's first term, after other leaders, and after restarts. Applying
-    the log takes a while, and in one round a write commits during that
-    time."""
+    """The followers confirm the leader but do not store its no-op, so the
+    leader cannot know which entries are committed. Then the followers store
+    the no-op. The test does this in the node's first term as leader, after
+    other nodes have been the leader, and after restarts. Applying the log
+    takes some time, and in one round a write commits during that time."""
     stalls = await stalled(c, any_reads, [Ask([("GET", "x")], None)])
     await stalls.run(AGAIN)
     await stalls.begin(RESTARTED)
@@ -237,10 +238,10 @@ async def idle_reads(c):
            "the same term. If the KV_TICK could not be committed, do not "
            "answer the read either.")
 async def deposed(c):
-    """Reads wait for a majority, for a timestamp to commit, or for the no-op.
-    The followers then reply with a higher term. When the node is the leader
-    again, the reads are repeated. Finally it is deposed while it applies its
-    log."""
+    """Reads are waiting for one of three things: replies from a majority, the
+    commit of a timestamp, or the commit of the leader's no-op. The followers
+    then reply with a higher term. When the node is the leader again, the reads
+    are repeated. Finally, the node is deposed while it is applying its log."""
     stalls = await stalled(c, any_reads)
     for stall in (SILENT, EXPIRED, RESTARTED):
         await stalls.run(stall, is_deposed=True)
@@ -268,12 +269,14 @@ async def idle_cluster(c):
       part="C", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=READS,
       hint="A confirmation from before a pause says nothing about the time "
-           "after it. Confirm your leadership again for each new read.",
+           "after the pause. Confirm your leadership again for each new "
+           "read.",
       about="confirmed")
 async def paused_leader(c):
     """The leader serves reads and is paused (SIGSTOP) while the other nodes
-    write. It resumes with reads already queued, before it hears from any other
-    node. Its wall clock has jumped back, as if no time had passed."""
+    write. The leader resumes with reads already queued, before it hears from
+    any other node. Its wall clock has jumped back, as if no time had
+    passed."""
     lead = await lead_of(c)
     await says(c, lead, b"OK", "SET", "x", "old")
     for _ in range(5):

@@ -91,8 +91,8 @@ async def any_requests(c):
       hint="The session table is part of the replicated state, so every node "
            "must update it when it applies an entry.")
 async def failover(c):
-    """A request gets its reply, the leader crashes, and the client repeats the
-    request to the next leader. This happens twice."""
+    """A client gets the reply to a request. Then the leader crashes, and the
+    client repeats the request to the next leader. This happens twice."""
     lead = await lead_of(c)
     session = await number(c, lead, "SESSION", rule=ONCE)
     await says(c, lead, b"OK", "SET", "n", 0)
@@ -110,12 +110,12 @@ async def failover(c):
       part="D", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=ONCE,
       hint="A repeated request becomes a second entry. Check for a duplicate "
-           "when you apply the entry, not only when you propose it.")
+           "when you apply the entry, not only when you propose the entry.")
 async def answer_lost(c):
-    """The followers' replies are dropped, so they store a request that the
-    leader cannot commit. The leader crashes, and the next leader commits the
-    request. The client then sends the request again, to every node that might
-    accept it."""
+    """The followers' replies are dropped, so the followers store a request
+    that the leader cannot commit. The leader crashes, and the next leader
+    commits the request. The client then sends the request again, to every node
+    that might accept it."""
     for turn in range(3):
         lead = await lead_of(c)
         session = await number(c, lead, "SESSION", rule=ONCE)
@@ -137,8 +137,8 @@ async def answer_lost(c):
         value = await c.kv.client().get(f"n {turn}")
         c.check(answer == 1 and value == b"1",
                 expected="the request returns 1, and the counter is 1",
-                observed=f"it returned {answer!r}, and the counter is "
-                         f"{value!r}; the old leader returned {again!r}")
+                observed=f"the request returned {answer!r}, and the counter "
+                         f"is {value!r}; the old leader returned {again!r}")
 
 
 async def next_requests(c: Any, turn: int) -> List[Ask]:
@@ -157,11 +157,12 @@ async def next_requests(c: Any, turn: int) -> List[Ask]:
       points=1, peers=[2, 3], config=STALLED, needs="sets_and_gets",
       worlds=("sim",), rule=ONCE)
 async def asked_twice(c):
-    """A client sends a request on two connections while the followers store
-    nothing, so both copies wait. Then both commit; or the leader is deposed
-    and the copies are sent again. After a restart, they arrive before the
-    session table has been rebuilt. This test runs only in the simulator, where
-    followers can stay silent without timing out."""
+    """A client sends a request on two connections at a time when the followers
+    store nothing, so both copies wait. In the first round, both copies then
+    commit. In the second round, the leader is deposed and the copies are sent
+    again. In the third round, the node restarts, and the copies arrive before
+    the session table has been rebuilt. This test runs only in the simulator,
+    where followers can stay silent without timing out."""
     stalls = await stalled(c, next_requests)
     await stalls.run(SILENT)
     await stalls.run(SILENT, is_deposed=True)
@@ -202,10 +203,10 @@ async def kept(c):
       hint="Evict the session whose last write is the oldest in log order. "
            "Include that order in the snapshot.")
 async def bounded(c):
-    """The table holds four sessions. The oldest writes again, and all nodes
-    take a snapshot and lose power. When a fifth session opens, every node must
-    evict the second. Two more sessions open, and the first of them must still
-    work. Then a hundred more open."""
+    """The table holds four sessions. The oldest session writes again, and all
+    nodes take a snapshot and lose power. When a fifth session opens, every
+    node must evict the second-oldest session. Two more sessions open, and the
+    first of these two must still work. Then a hundred more sessions open."""
     held, fifth = await five_sessions(c)
     lead = await lead_of(c)
     await c.kill(lead.node)
@@ -231,10 +232,10 @@ async def bounded(c):
     for _ in range(100):
         await number(c, lead, "SESSION", rule=BOUND)
     after = await state_bytes(c)
-    c.check(after <= before + 100, expected="the snapshot still holds two "
-                                            "keys and four sessions after a "
-                                            "hundred more were opened: "
-                                            f"{before} bytes",
+    c.check(after <= before + 100,
+            expected=f"the snapshot is still about {before} bytes long, "
+                     "because it holds only two keys and four sessions even "
+                     "after a hundred more sessions were opened",
             observed=f"{after} bytes", rule=BOUND)
 
 
@@ -303,10 +304,11 @@ async def churn(c):
     value = await kv.get("n")
     wrong = [one for one in answers if not isinstance(one, int)]
     c.check(not wrong, expected="every INCR returns a number",
-            observed=f"{len(wrong)} returned something else, such as "
+            observed=f"{len(wrong)} INCRs returned something else, such as "
                      f"{wrong[:1]!r}")
     c.check(sorted(answers) == list(range(1, 49)) and value == b"48",
-            expected="48 requests return the numbers 1 to 48, and n is 48",
-            observed=f"{len(set(answers))} different replies, and n is "
-                     f"{value!r}")
+            expected="48 requests return the numbers 1 to 48, and the "
+                     "counter 'n' is 48",
+            observed=f"{len(set(answers))} different replies, and the counter "
+                     f"'n' is {value!r}")
     await equal_states(c)

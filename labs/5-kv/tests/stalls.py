@@ -28,21 +28,22 @@ SILENT = "no follower replies"
 EXPIRED = "a key has expired and no follower stores the new timestamp"
 NEW = ("node 1 is the leader for the first time and no follower stores its "
        "no-op")
-AGAIN = ("node 1 is the leader again after other leaders and no follower "
-         "stores its no-op")
+AGAIN = ("node 1 is the leader again (after other nodes have been the "
+         "leader) and no follower stores its no-op")
 RESTARTED = ("node 1 is the leader after a restart and no follower stores its "
              "no-op")
 RESTORED = ("node 1 is the leader after restarting from a snapshot and no "
             "follower stores its no-op")
 
 _LIMIT_S = 10
-_READ_HINT = ("Every read must wait until an entry of the current term is "
-              "committed, a majority has replied, the read index is applied, "
-              "and any passed expiry is in the log. Do not reuse any of these "
-              "results from an earlier term.")
+_READ_HINT = ("Every read must wait for four conditions: an entry of the "
+              "current term is committed, a majority has replied, the read "
+              "index is applied, and the log has a timestamp for any expiry "
+              "that has passed. Check these conditions again in each new "
+              "term; do not reuse a result from an earlier term.")
 _WRITE_HINT = ("The leader's state may be stale. Decide the reply to a write "
-               "only when its entry is applied. That includes refusals, "
-               "unknown sessions and repeated requests.")
+               "only when the write's entry is applied. This also applies to "
+               "refusals, unknown sessions and repeated requests.")
 
 
 class Ask(NamedTuple):
@@ -155,7 +156,8 @@ class Stalls:
         for one, task in zip(self.asks, self.tasks):
             if task.done():
                 self.c.check(
-                    False, expected=f"{one.text()} waits while {stall}",
+                    False, expected=f"{one.text()} gets no reply as long as "
+                                    f"{stall}",
                     observed="node 1 returned "
                     + describe_reply(task.result()), node=1, hint=one.hint())
 
@@ -174,7 +176,8 @@ class Stalls:
         for one, task in zip(self.asks, self.tasks):
             self.c.check(
                 task.done(), expected=f"{one.text()} gets a reply {when}",
-                observed=f"it was still waiting after {_LIMIT_S} s", node=1,
+                observed=f"the client was still waiting after {_LIMIT_S} "
+                         "s", node=1,
                 hint=hint)
         return [task.result() for task in self.tasks]
 
@@ -183,8 +186,8 @@ class Stalls:
         replies = await self._replies(
             "once the followers store their entries",
             "A read needs only the leader's no-op to commit, not a client's "
-            "entry. Also check that it is not waiting for something left over "
-            "from an earlier term.")
+            "entry. Also check that the read is not waiting for something "
+            "left over from an earlier term.")
         for one, reply in zip(self.asks, replies):
             self._check_answer(one, reply)
 

@@ -150,17 +150,18 @@ async def versions(c):
 
 @test("CAS compares versions, not values", part="A", points=3, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=VERSIONS,
-      hint="A value that was changed and then changed back has a new version.")
+      hint="If a key's value is changed and then changed back, the key still "
+           "gets a new version.")
 async def compare_and_set(c):
     """A value changes from A to B and back to A. A CAS with the version of the
     first A must fail. Version 0 means that the key does not exist. MSETNX must
-    set all of its keys or none, however many there are. A conditional SET with
-    an expiry in the past removes the key if its condition holds."""
+    set all of its keys or none, however many keys it has. A conditional SET
+    with an expiry in the past removes the key if its condition holds."""
     one = await leader(c)
     fresh = await number(c, one, "CAS", "k", 0, "A", rule=VERSIONS)
     c.check(await version_of(c, one, "k", b"A") == fresh,
             expected="CAS returns the new version",
-            observed=f"it returned {fresh}, but GETM reports a different "
+            observed=f"CAS returned {fresh}, but GETM reports a different "
                      "version")
     await says(c, one, "-VERSION", "CAS", "k", 0, "B")
     await says(c, one, b"OK", "SET", "k", "B")
@@ -195,13 +196,13 @@ async def compare_and_set(c):
 
 @test("A snapshot contains the whole state", part="A", points=2, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=STATE,
-      hint="Check that the snapshot includes each key's value, version and "
-           "expiry, and last_version.")
+      hint="Check that the snapshot includes last_version, and the value, "
+           "version and expiry of each key.")
 async def snapshot(c):
-    """Keys are written, the first with a 70 kB value, and some are deleted,
-    ending with the newest. The node takes a snapshot, executes a few more
-    writes, and loses power. It must recover everything, including versions and
-    expiries."""
+    """The client writes several keys; the first key has a 70 kB value. The
+    client then deletes some keys, and deletes the newest key last. The node
+    takes a snapshot, executes a few more writes, and loses power. The node
+    must recover everything, including versions and expiries."""
     one = await leader(c)
     await says(c, one, b"OK", "MSET", "large", bytes(70_000), "", "x",
                b"\0", "x")
@@ -221,7 +222,7 @@ async def snapshot(c):
         await leader(c)
         c.check(any(act.kind == RESTORE for act in c.log.acts(one)),
                 expected="the node starts from its snapshot",
-                observed="it restored no snapshot")
+                observed="the node restored no snapshot")
         after = [await c.cmd(one, "GETM", f"key {step}") for step in range(40)]
         wrong = [step for step in range(40) if before[step] != after[step]]
         c.check(not wrong, expected="every key has the same value and version "
@@ -272,11 +273,12 @@ async def _persist(c, node):
            "everything that pairs_freeze does not preserve into the first "
            "chunk, and call pair_change before you modify a pair.")
 async def snapshot_of_one_moment(c):
-    """While a 4 MB snapshot is taken, a session increments a counter, a
-    transaction watches keys that change after it, and a key that is about to
-    expire is made persistent. Then the power fails. The entries after the
-    snapshot are applied again, so the result is wrong if the snapshot already
-    includes any of them."""
+    """Three things happen while the node is taking a 4 MB snapshot. A session
+    increments a counter. A transaction watches keys, and those keys change
+    after the transaction. A key that is about to expire is made persistent.
+    Then the power fails. The entries after the snapshot are applied again, so
+    the result is wrong if the snapshot already includes any of those
+    entries."""
     one = await leader(c)
     await c.disk.set(one, sync_us=0)    # entries commit while a piece is written
     for step in range(64):
@@ -324,10 +326,11 @@ async def snapshot_of_one_moment(c):
       points=1, nodes=1, config=ALONE, needs="sets_and_gets", worlds=("sim",),
       rule=PIECES,
       hint="The first chunk must start a new snapshot, and discard any state "
-           "left by the previous one.")
+           "left by the previous snapshot.")
 async def snapshot_given_up(c):
     """The disk has no space for a whole snapshot. After space is freed, keys
-    are deleted, another snapshot is taken, and the node restarts from it."""
+    are deleted, another snapshot is taken, and the node restarts from that
+    snapshot."""
     one = await leader(c)
     keys_ = [f"large {step}" for step in range(16)]
     for key in keys_:

@@ -83,7 +83,8 @@ async def _expiry(c, text):
     await version(c, text, "set mortal 1 1", b"x")
     await version(c, text, "set long 1000 1", b"x")
     said = (await holds(c, text, "getm long", b"x")).split()
-    c.check(900 < int(said[2]) <= 1000, expected="up to 1000 s are left",
+    c.check(900 < int(said[2]) <= 1000,
+            expected="the key has at most 1000 s left to live",
             observed=repr(said))
     kept = await version(c, text, "set kept 1000 1", b"x")
     await version(c, text, f"cas kept 0 {kept} 1", b"y")
@@ -138,8 +139,8 @@ async def text_bytes(c):
     c.check(said == b"ERR_CMD_ERR", expected="ERR_CMD_ERR for a line that ends "
             "without CR", observed=repr(said))
     c.check(await text.line() == b"VALUE 1" and await text.value(1) == b"1",
-            expected="the next line gets its reply", observed="it did not "
-            "get the expected reply")
+            expected="the next line gets its reply",
+            observed="the next line did not get the expected reply")
     await holds(c, text, "get k", b"v" * (512 << 10))
     await _lost_count(c, one)
 
@@ -160,9 +161,9 @@ async def _lost_count(c, one):
 @test("Followers also redirect clients on the text port", part="B", points=1,
       nodes=3, config=BRISK, needs="sets_and_gets", rule=TEXT)
 async def text_redirect(c):
-    """The client asks the followers, and then pipelines a hundred requests to
-    the leader. The leader is partitioned and asked again, and the other nodes
-    must redirect to the new leader."""
+    """The client sends requests to the followers, and then pipelines a hundred
+    requests to the leader. Next, the leader is partitioned and receives
+    another request. The other nodes must redirect to the new leader."""
     await all_name_it(c)
 
     async def at_once(one, turn):
@@ -173,8 +174,8 @@ async def text_redirect(c):
             said = await text.line()
             found = await text.value(2) if said == b"VALUE 2" else None
             check_steady(c, found == b"%02d" % step, f"{said!r}, {found!r}",
-                         "each get returns the value of the set before it: "
-                         f"{step:02d}")
+                         "each get returns the value from the set just "
+                         f"before it, here '{step:02d}'")
         return one, text
 
     old, text = await in_one_reign(c, at_once)
@@ -193,7 +194,8 @@ async def text_redirect(c):
     async def reads(one, turn):
         said, found = await (await c.text(one)).get("get k")
         check_steady(c, found == b"49", f"{said!r}, {found!r}",
-                     "'get k' returns VALUE 2 and 49")
+                     "'get k' returns the line 'VALUE 2', followed by the "
+                     "value '49'")
 
     await in_one_reign(c, reads)
 

@@ -103,8 +103,8 @@ class Lead:
             await self.was_deposed(Failure(
                 f"node {self.node}, the leader, executes "
                 f"{' '.join((str(one)[:40] for one in words))}",
-                f"it returned {reply!r}, and no other leader has been elected "
-                "since",
+                f"the node returned {reply!r}, and no other leader has been "
+                "elected since",
                 rule=ANSWERS, node=self.node))
 
     async def was_deposed(self, otherwise: Failure) -> None:

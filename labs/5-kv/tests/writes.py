@@ -32,22 +32,22 @@ async def store_agrees(c):
         for step in range(7, 12):
             value = await kv.get(f"key {step % 5}")
             c.check(value == f"value {step}".encode(),
-                    expected=f"key {step % 5} holds value {step}, the last "
-                             "value written to it",
+                    expected=f"the key 'key {step % 5}' holds 'value {step}', "
+                             "the last value written to it",
                     observed=repr(value))
         await c.start(one)
     await restart_all(c)
     value = await kv.get("lives")
-    c.check(value == b"1", expected="the key 'lives' holds 1, the last value "
-                                    "written to it",
+    c.check(value == b"1", expected="the key 'lives' holds the value '1', "
+                                    "the last value written to it",
             observed=repr(value))
     await equal_states(c)
 
 
 @test("Followers redirect clients to the current leader", part="B", points=2,
       nodes=3, config=BRISK, needs="sets_and_gets", rule=ANSWERS,
-      hint="A node that is not the leader must redirect to the current value "
-           "of raft.leader.")
+      hint="A node that is not the leader must redirect the client to the "
+           "node that raft.leader currently names.")
 async def redirects(c):
     """The client sends reads and writes to followers. Then the leader is
     partitioned and rejoins. At the end, every node must redirect to the new
@@ -113,11 +113,12 @@ async def minority(c):
     early = [task.result() for task in stuck if task.done()]
     c.check(all(word_of(one) in REFUSALS for one in early),
             expected="the side with two of five nodes executes no write",
-            observed=f"it returned {early!r}")
+            observed=f"the nodes on that side returned {early!r}")
     await c.heal()
     for node, reply in zip(near, await asyncio.gather(*stuck)):
         c.check(word_of(reply) in REFUSALS,
-                expected="it eventually returns MOVED, CLUSTERDOWN or LOST",
+                expected="a node that was on the minority side eventually "
+                         "returns MOVED, CLUSTERDOWN or LOST",
                 observed=f"node {node} returned {reply!r}", node=node)
     value = await kv.get("x")
     c.check(value == b"far 9", expected="x is 'far 9'", observed=repr(value))
@@ -127,12 +128,12 @@ async def minority(c):
 @test("A write whose leader is deposed gets an error reply",
       part="B", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=ANSWERS,
-      hint="If await_propose returns PROPOSED_LOST, return that to your "
-           "caller.")
+      hint="If await_propose returns PROPOSED_LOST, return that result to "
+           "your caller.")
 async def lost_answered(c):
-    """A partitioned leader receives twenty writes at once. When it rejoins, a
-    new leader has overwritten their entries, so each write must return
-    LOST."""
+    """A partitioned leader receives twenty writes at once. When the old leader
+    rejoins, a new leader overwrites the entries of those writes, so each write
+    must return LOST."""
     kv = c.kv.client()
     old = await leader(c)
     await c.isolate(old)
@@ -143,14 +144,15 @@ async def lost_answered(c):
     new = await leader(c, among=others(c, old))
     await c.heal()
     for reply in await asyncio.gather(*asked):
-        c.check(word_of(reply) in REFUSALS, expected="LOST, or MOVED",
+        c.check(word_of(reply) in REFUSALS,
+                expected="the write returns LOST or MOVED",
                 observed=f"node {old} returned {reply!r}", node=old)
     c.note(f"node {new} is now the leader")
     for step in range(20):
         value = await kv.get(f"lost {step}")
         c.check(value is None, expected="a write that the old leader never "
                                         "replicated has no effect",
-                observed=f"'lost {step}' is {value!r}")
+                observed=f"the key 'lost {step}' has the value {value!r}")
 
 
 async def any_writes(c: Any, turn: int) -> List[Ask]:
@@ -177,15 +179,16 @@ async def any_writes(c: Any, turn: int) -> List[Ask]:
       nodes=5, peers=[2, 3, 4, 5], config=STALLED, needs="sets_and_gets",
       worlds=("sim",), rule=WRITES,
       hint="MOVED means that the write was not executed. A client that "
-           "receives it retries at another node, and the write is then "
-           "executed twice.")
+           "receives MOVED retries at another node. If the first attempt "
+           "also takes effect, the write is executed twice.")
 async def lost_is_open(c):
     """The followers receive writes, and the leader is deposed before it learns
-    that they are stored. The second time, the entries are also replaced in its
-    log. When it is the leader again, the writes are repeated. Other writes
-    arrive before it has applied its log, and others one at a time. This test
-    runs only in the simulator, where followers can stay silent without timing
-    out."""
+    that the followers have stored those writes. This happens twice. The second
+    time, the entries are also replaced in the deposed leader's log. When that
+    node is the leader again, the writes are repeated. After a restart, more
+    writes arrive before the node has applied its log. Finally, writes arrive
+    one at a time. This test runs only in the simulator, where followers can
+    stay silent without timing out."""
     stalls = await stalled(c, any_writes)
     for _ in range(2):
         await stalls.run(SILENT, is_deposed=True)
@@ -197,9 +200,9 @@ async def lost_is_open(c):
       part="B", points=2, nodes=3,
       config=BRISK, needs="sets_and_gets", rule=ANSWERS)
 async def cluster_down(c):
-    """The leader and one follower of three nodes are killed. The remaining
-    node must eventually return CLUSTERDOWN for both reads and writes. Then one
-    node restarts, and the store must work again."""
+    """In a cluster of three nodes, the leader and one follower are killed. The
+    remaining node must eventually return CLUSTERDOWN for both reads and
+    writes. Then one node restarts, and the store must work again."""
     kv = c.kv.client()
     await kv.set("x", "1")
     one, other = others(c, kv.found)
@@ -220,8 +223,9 @@ async def cluster_down(c):
                              "CLUSTERDOWN",
                   rule=ANSWERS)
     await c.start(rest[0])
-    c.check(await kv.get("x") == b"1", expected="x is unchanged",
-            observed="it did not get the expected reply")
+    c.check(await kv.get("x") == b"1",
+            expected="the key 'x' still has the value '1'",
+            observed="GET x did not return '1'")
 
 
 @test("The proposal queue is bounded, and refused writes are not "
@@ -229,11 +233,11 @@ async def cluster_down(c):
       points=2, peers=[2, 3], config=dict(SLOW, proposals_max=8),
       needs="sets_and_gets", worlds=("sim",), rule=ANSWERS)
 async def busy(c):
-    """Thirty writes arrive while the followers store nothing. At most eight
-    entries may wait, and writes that do not fit must be refused. A key expires
-    during this time and must not be returned, even though there is no space
-    for a KV_TICK either. This test runs only in the simulator, where followers
-    can stall without timing out."""
+    """Thirty writes arrive at a time when the followers store nothing. At most
+    eight entries may wait, and writes that do not fit must be refused. A key
+    expires during this time and must not be returned, even though there is no
+    space in the queue for a KV_TICK either. This test runs only in the
+    simulator, where followers can stall without timing out."""
     two, three = await follow(c, 2, 3)
     await leads(c, two, three, limit_s=10)
     await leader(c)
@@ -254,8 +258,7 @@ async def busy(c):
     two.most = three.most = None
     c.check(await read != b"x", expected="'GET mortal' returns BUSY or nil, "
                                          "because the key has expired",
-            observed="it returned the key's "
-            "value", node=1,
+            observed="GET returned the key's value", node=1,
             rule=EXPIRY)
     replies = await asyncio.gather(*asked)
     done = sum(one == b"OK" for one in replies)
@@ -276,10 +279,10 @@ async def busy(c):
       about="snapshot-equal")
 async def replicas_equal(c):
     """A follower is partitioned while keys are written, changed and deleted,
-    and every session that it knows is evicted. The log is compacted, so the
-    follower receives a snapshot. Then all nodes take a snapshot at the same
-    entry, and the snapshots must be identical. Finally the follower misses the
-    deletion of all keys."""
+    and every session that the follower knows is evicted. The log is compacted,
+    so the follower receives a snapshot. Then all nodes take a snapshot at the
+    same entry, and the snapshots must be identical. Finally the follower
+    misses the deletion of all keys."""
     kv = c.kv.client()
     late = others(c, await leader(c))[0]
     for _ in range(2):      # the first of them will be forgotten
@@ -304,7 +307,7 @@ async def replicas_equal(c):
     c.check(any(act.kind == RESTORE for act in c.log.acts(late)),
             expected=f"node {late} receives a snapshot, because the entries "
                      "that it needs were compacted",
-            observed="it received only entries",
+            observed="the node received only entries, and no snapshot",
             rule=COMPACT)
     await equal_states(c)
     await c.isolate(late)

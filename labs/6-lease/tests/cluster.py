@@ -43,7 +43,8 @@ async def no_messages(c):
             c.check(len(sent) <= beats, node=one,
                     expected="a hundred reads cause no AppendEntries other "
                              f"than at most {beats:.0f} heartbeats",
-                    observed=f"{len(sent)} were sent to node {node}")
+                    observed=f"{len(sent)} AppendEntries were sent to node "
+                             f"{node}")
 
 
 @test("A partitioned leader returns no stale value", part="C", points=2,
@@ -52,7 +53,7 @@ async def no_messages(c):
            "another leader.")
 async def cut_off(c):
     """The leader is partitioned three times, together with clients that keep
-    reading. The other nodes write as soon as they can."""
+    reading. The other nodes write as soon as they have a new leader."""
     kv = c.kv.client()
     for turn in range(3):
         await kv.set("x", f"before {turn}")
@@ -65,8 +66,8 @@ async def cut_off(c):
            "the wall clock.")
 async def stopped(c):
     """The leader serves reads under its lease, and is paused (SIGSTOP) while
-    the other nodes write. It resumes with reads already queued, before it
-    hears from any other node. Its wall clock has jumped back, as if no time
+    the other nodes write. The leader resumes with reads already queued, before
+    it hears from any other node. Its wall clock has jumped back, as if no time
     had passed."""
     kv = c.kv.client()
     await kv.set("x", "old")
@@ -86,10 +87,11 @@ async def stopped(c):
       part="C", points=2, nodes=3,
       config=BRISK, worlds=("sim",), needs="no_messages", rule=PROMISE)
 async def deaf(c):
-    """A follower receives no messages and starts elections for five seconds,
-    while the other nodes can hear it. They must keep their leader and their
-    term. After the link is repaired, the follower rejoins. This test runs only
-    in the simulator, where heartbeats are punctual."""
+    """For five seconds, a follower receives no messages, so it keeps starting
+    elections. The other nodes still receive the follower's messages. Those
+    nodes must keep their leader and their term. After the link is repaired,
+    the follower rejoins. This test runs only in the simulator, where
+    heartbeats are punctual."""
     one = await leader(c)
     two = others(c, one)[0]
     led, term = await c.wait_for_leader()
@@ -104,7 +106,8 @@ async def deaf(c):
              and frame.method == Method.REQUEST_VOTE}
     c.check(len(calls) > 5, expected=f"node {two}, which receives no "
                                      "messages, keeps starting elections",
-            observed=f"it started elections only in terms {sorted(calls)}")
+            observed="the node started elections only in terms "
+                     f"{sorted(calls)}")
     last = max(frame.msg["term"] for frame in appends(c))
     c.check(last == term, expected=f"node {led} remains the leader in term "
                                    f"{term}",
@@ -115,7 +118,8 @@ async def deaf(c):
 
 @test("A crashed leader is replaced", part="C", points=3, nodes=3,
       config=BRISK, needs="no_messages", rule=PROGRESS,
-      hint="Check that voters stop refusing after election_min_ms.")
+      hint="Check that voters stop refusing candidates when the leader has "
+           "been silent for election_min_ms.")
 async def replaced(c):
     """The leader is killed twice. Then all followers are killed, and the
     leader receives a read. Finally the leader is killed too, and all nodes
@@ -136,10 +140,10 @@ async def replaced(c):
     c.check(not read.done() or isinstance(read.result(), RespError),
             expected=f"node {one} answers no read, because its peers crashed "
                      "a second ago and their promises have expired",
-            observed="it answered the read from its state",
+            observed="the node answered the read from its own state",
             node=one, rule=LEASE,
             hint="A majority is counted among all nodes, not among the "
-                 "reachable ones.")
+                 "reachable nodes only.")
     await c.kill(one)
     await read
     await c.start()
@@ -150,5 +154,5 @@ async def replaced(c):
              part="C", points=3,
              seeds=80, plan="store", needs="no_messages", rule=LEASE)
 def swarm():
-    """This is lab 5's swarm test with leases. Clocks drift by as much as the
-    configuration allows."""
+    """This is lab 5's randomized fault test (the swarm test), with leases
+    turned on. Clocks drift by as much as the configuration allows."""

@@ -58,9 +58,9 @@ async def answers_in_vain(c: Any, two: Follower, three: Follower) -> Any:
       config=LED, worlds=("sim",), needs="no_round", rule=LEASE)
 async def lease_ends(c):
     """The voters stop replying. The lease may last at most 1636 ms from the
-    sending of the last AppendEntries that got a reply. It must last for most
-    of that time, even though later calls fail. Meanwhile, the wall clock jumps
-    forward and backward."""
+    moment when the leader sent the last AppendEntries that got a reply. The
+    lease must last for most of that time, even though later calls fail.
+    Meanwhile, the wall clock jumps forward and backward."""
     two, three = await led(c, 2, 3)
     began_ms = silence(c, two, three)
     await c.jump_wall(1, HOUR_MS)
@@ -71,19 +71,19 @@ async def lease_ends(c):
     await until_ms(c, began_ms + LEAST_MS)
     await check_held(c,
                      f"a voter replied to a request sent {LEAST_MS:.0f} ms "
-                     "ago, and later failures do not change that")
+                     "ago, and later failures do not shorten the lease")
     await c.jump_wall(1, -3 * HOUR_MS)
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
     first = await check_over(
         c,
         f"no request sent in the last {LEASE_MS} ms got a reply, and a "
-        f"voter's promise of {PROMISE_MS} ms may have expired if its clock is "
-        "fast and the leader's is slow",
+        f"voter's promise of {PROMISE_MS} ms may have expired if the voter's "
+        "clock is fast and the leader's clock is slow",
         hint="The lease is election_min_ms, shortened to allow for a slow "
              "leader clock and a fast voter clock (clock_drift_percent in "
              "config.h). If lease_us is correct, check that you read the "
              "clock inside lease_holds.")
-    second = await check_over(c, "a waiting read does not renew it")
+    second = await check_over(c, "a waiting read does not renew the lease")
     await c.sleep(LONG_MS)
     third = await answers_in_vain(c, two, three)
     await two.release()
@@ -91,8 +91,8 @@ async def lease_ends(c):
         reply = await one.reply()
         # A leader may step down when no majority replies (thesis, 6.2).
         c.check(reply == b"1" or word_of(reply) in ("MOVED", "CLUSTERDOWN"),
-                expected="x is '1' after a majority has confirmed the leader, "
-                         "or the read is refused",
+                expected="the read returns '1' after a majority has "
+                         "confirmed the leader, or the read is refused",
                 observed=repr(reply), rule=READS)
     three.holding = False
     await check_no_round(c, (two, three), "the voters are replying again")
@@ -113,15 +113,17 @@ async def ends_after(c: Any, seat: Follower, sent_ms: float) -> Any:
 @test("A lease is measured from the time its request was sent", part="B",
       points=3, peers=[2, 3], config=LED, worlds=("sim",), needs="no_round",
       rule=LEASE,
-      hint="The voter's promise starts when the request arrives, which can be "
-           "just after you sent it, so read the clock before the call. "
-           "Several requests to one peer can be in flight; credit each reply "
-           "to its own request.")
+      hint="The voter's promise starts when the request arrives, which can "
+           "be just after you sent the request. So read the clock before the "
+           "call. Several requests to one peer can be in flight; for each "
+           "reply, use the send time of the request that it answers.")
 async def from_sending(c):
-    """The voter replies late to the first request of the term. Then there are
-    two writes, 600 ms apart. The voter replies to the first while the second
-    is in flight, and never to the second. Next it replies to the second before
-    the first. Finally it misses the first, and rejects the second late."""
+    """The voter replies late to the first request of the term. Three rounds
+    follow, each with two writes that are sent 600 ms apart. In round 1, the
+    voter replies to the first write while the second write is in flight, and
+    never replies to the second write. In round 2, the voter replies to the
+    second write before the first write. In round 3, the voter misses the first
+    write, and rejects the second write after a delay."""
     two, three = await follow(c, 2, 3)
     two.holding = three.holding = True
     await leads(c, two, three, limit_s=20)
@@ -157,7 +159,7 @@ async def from_sending(c):
             await check_held(c,
                              f"a request sent {LEAST_MS:.0f} ms ago got a "
                              "reply, and later replies to older requests do "
-                             "not change that")
+                             "not shorten the lease")
         tasks.append(await ends_after(c, two, latest_ms))
     for one in tasks:
         one.cancel()
@@ -189,8 +191,8 @@ async def of_two(c):
     await until_ms(c, began_ms + lease_ms(c) + NEAR_MS)
     waiting = await check_over(
         c,
-        "one clock may run at half speed and the other at one and a half "
-        f"times, so only {lease_ms(c):.0f} ms are safe",
+        "one clock may run at half speed and the other at 1.5 times normal "
+        f"speed, so the lease may last only {lease_ms(c):.0f} ms",
         hint="Take the drift from clock_drift_percent in the configuration. "
              "Do not end the lease with a timer, which can fire late; read "
              "the clock inside lease_holds.")
@@ -203,15 +205,15 @@ async def with_and_without(c, *voters: int) -> None:
     size, needed = len(voters) + 1, (len(voters) + 1) // 2
     seats = await led(c, *voters, silent=size - 1 - needed)
     await check_no_round(c, seats,
-                         f"voters {voters[:needed]} reply, and with the "
-                         f"leader they are a majority of {size} nodes")
+                         f"voters {voters[:needed]} reply, and together with "
+                         f"the leader they are a majority of {size} nodes")
     for seat in seats[:needed]:
         seat.holding = True
         await c.sleep(LONG_MS)
         waiting = await check_over(
             c,
-            f"{needed - 1} voters reply, and with the leader they are only "
-            f"{needed} of {size} nodes",
+            f"{needed - 1} voters reply, and together with the leader they "
+            f"are only {needed} of {size} nodes",
             hint=MAJORITY)
         await seat.release()
         await waiting.reply()
@@ -222,8 +224,8 @@ async def with_and_without(c, *voters: int) -> None:
       peers=[0, 7, 15], config=LED, worlds=("sim",), needs="no_round",
       rule=LEASE)
 async def of_four(c):
-    """Two voters reply, and then only one. Their IDs are the lowest and the
-    highest allowed."""
+    """At first two voters reply, and later only one voter replies. The IDs of
+    these voters are the lowest and the highest allowed."""
     await with_and_without(c, 0, 15, 7)
 
 
@@ -232,7 +234,7 @@ async def of_four(c):
       nodes=5, peers=[2, 3, 4, 5], config=LED, worlds=("sim",),
       needs="no_round", rule=LEASE)
 async def of_five(c):
-    """Two voters reply, and then only one."""
+    """At first two voters reply, and later only one voter replies."""
     await with_and_without(c, 2, 3, 4, 5)
 
 
@@ -240,12 +242,13 @@ async def of_five(c):
       "ended", part="B",
       points=1, nodes=5, peers=[2, 3, 4, 5], config=LED, worlds=("sim",),
       needs="no_round", rule=PROMISE,
-      hint="A leader never hears from a leader, so use its lease as its "
-           "promise.")
+      hint="A leader receives no requests from another leader, so it has no "
+           "promise like a voter's. Make the leader refuse candidates as "
+           "long as its lease holds.")
 async def gives_way(c):
-    """A candidate with a higher term asks the leader for its vote, first while
-    the lease holds, and then after all voters but one have been silent for a
-    long time."""
+    """A candidate with a higher term asks the leader for its vote twice. The
+    first time, the lease holds. The second time, all voters but one have been
+    silent for a long time."""
     two, three, *more = await led(c, 2, 3, 4, 5)
     term = max(one.msg["term"] for one in two.appends)
     end = len(three.log)
@@ -253,9 +256,9 @@ async def gives_way(c):
             (2, 0, 0):
         msg = await three.ask_vote(term + above, *log)
         c.check(not msg["granted"] and msg["term"] == term, node=1,
-                expected=f"the leader of term {term} refuses and keeps its "
-                         "term, whatever the candidate's log, because it "
-                         "holds a lease",
+                expected=f"the leader of term {term} holds a lease, so it "
+                         "refuses the vote and keeps its term, however up to "
+                         "date the candidate's log is",
                 observed="the reply "
                          f"({'granted' if msg['granted'] else 'refused'}) has "
                          f"term {msg['term']}")
@@ -264,8 +267,8 @@ async def gives_way(c):
     await until_ms(c, began_ms + PROMISE_MS + NEAR_MS)
     msg = await three.ask_vote(term + 6, len(three.log) + 9, term)
     c.check(msg["granted"] and msg["term"] == term + 6,
-            expected="the vote is granted, because only one of four voters "
-                     "has replied for longer than a promise lasts",
+            expected="the vote is granted, because three of the four voters "
+                     "have been silent for longer than a promise lasts",
             observed="the reply "
                      f"({'granted' if msg['granted'] else 'refused'}) has term "
                      f"{msg['term']}", node=1)
@@ -281,9 +284,9 @@ async def gives_way(c):
       peers=[2, 3], config=LED, worlds=("sim",), needs="no_round", rule=LEASE)
 async def new_lease(c):
     """The leader is deposed by a reply with a higher term, votes for another
-    node, and is later elected again. Its voters grant their votes and store
-    its entry, and then stop replying. Its lease must end as if it had never
-    been the leader before."""
+    node, and is later elected again. The voters grant their votes and store
+    the leader's entry, and then stop replying. The new lease must end as if
+    the node had never been the leader before."""
     two, three = await led(c, 2, 3)
     term = max(one.msg["term"] for one in two.appends)
     two.term = three.term = term + 3
@@ -297,7 +300,7 @@ async def new_lease(c):
     is_stated = c.kit_at_least("1.2")
     c.check(msg["granted"] or not is_stated, expected="the vote is granted, "
             "because a deposed leader has no lease",
-            observed=f"it refused, in term {msg['term']}",
+            observed=f"node 1 refused the vote, in term {msg['term']}",
             node=1, rule=PROMISE)
     await c.until(lambda: any(one.msg["term"] > term + 3
                               for one in two.appends), limit_s=60,
@@ -308,7 +311,8 @@ async def new_lease(c):
     await check_held(c, "both voters have just stored a write", b"2")
     c.node(1).late_alarms(15_000)   # and no later: the round below may need that timer
     await until_ms(c, began_ms + LEASE_MS + NEAR_MS)
-    waiting = await check_over(c, "no voter has replied since then")
+    waiting = await check_over(c, "no voter has replied since the voters "
+                                  "stored the write")
     c.node(1).late_alarms(0)
     await two.release()
     reply = await waiting.reply()

@@ -46,21 +46,21 @@ async def stays_in_its_term(c):
         c.check(msg["success"] and msg["term"] == 3,
                 expected="node 1 stays in term 3 and accepts that term's "
                          "leader",
-                observed=f"after refusing a candidate of term {term}, it "
+                observed=f"after refusing a candidate of term {term}, node 1 "
                          "replied to its leader with term "
                          f"{msg['term']}", node=1,
                 hint="Do not adopt a candidate's term while the promise "
-                     "lasts, because that deposes the leader.")
+                     "lasts, because adopting the term deposes the leader.")
         c.check(told == 3, expected="node 1's refusal carries its own term, 3",
-                observed=f"its refusal carries term {told}", node=1)
+                observed=f"node 1's refusal carries term {told}", node=1)
     msg = await three.outcome_of(await three.send_append(1001, 1, 3))
-    c.check(msg["outcome"] == 0 and msg["success"], node=1, observed="it "
-            "rejected the heartbeat",
+    c.check(msg["outcome"] == 0 and msg["success"], node=1,
+            observed="node 1 rejected the heartbeat",
             expected="node 1 accepts a heartbeat from node 3, which other "
                      "nodes elected in term 1001",
             rule="Raft paper, Figure 2, AppendEntries",
             hint="The promise is only about voting. A node must still follow "
-                 "a leader that was elected without its vote.")
+                 "a leader that was elected without this node's vote.")
 
 
 # The rest is about when promises begin and end: in the simulated world, where
@@ -70,9 +70,10 @@ async def stays_in_its_term(c):
       part="A", points=2, peers=[2, 3], config=WATCH, worlds=("sim",),
       needs="refuses", rule=ENDS)
 async def ends(c):
-    """The leader sends two heartbeats and then stops. The promise counts from
-    the second, whatever happens to a request with the wrong sender that
-    arrives with it."""
+    """The leader sends two heartbeats and then stops. The promise is measured
+    from the second heartbeat. Right after that heartbeat, the leader sends a
+    request that names a different node as the leader. However the voter
+    handles that request, the promise must still hold."""
     two, three = await sit(c, 2, 3)
     await two.append(3)
     await c.sleep(1500)
@@ -89,13 +90,14 @@ async def ends(c):
     await until_ms(c, heard_ms + PROMISE_MS + NEAR_MS)
     await granted(c, three, 9, "the leader has been silent for longer than "
                                "election_min_ms",
-                  hint="No leader can be elected while voters refuse, so the "
-                       "promise must expire after the leader crashes.")
+                  hint="No leader can be elected as long as voters refuse "
+                       "candidates, so the promise must expire after the "
+                       "leader crashes.")
     await granted(c, two, 10, "granting a vote does not start a promise")
     await three.append(10)
     await refused(c, two, 11,
-                  "node 3 has become the leader of the term in which node 1 "
-                  "voted for node 2")
+                  "node 3 has become the leader of the term, although node 1 "
+                  "voted for node 2 in that term")
 
 
 @test("A restarted node keeps any promise that it may have made", part="A",
@@ -106,8 +108,9 @@ async def ends(c):
            "last.")
 async def starts_promised(c):
     """The voter is killed just after it hears from the leader, and restarted.
-    This is repeated with a leader that it voted for, and once more with no
-    requests for a long time after the restart."""
+    The test does this three times. The second time, the voter has voted for
+    that leader. The third time, no request arrives for a long time after the
+    restart."""
     two, three = await sit(c, 2, 3)
     for term in (3, 4, 5):
         await (two if term == 3 else three).append(term)
@@ -172,10 +175,10 @@ async def hears(c, two, three, what, term, ahead=0):
             c, three, term + 8,
             f"{what} has arrived, even if node 1 has not replied yet",
             hint="Start the promise as soon as the leader's request arrives, "
-                 "whatever it contains, and before its handler waits for the "
-                 "disk."
+                 "whatever the request contains, and before the handler "
+                 "waits for the disk."
             + " A request with a higher term comes from that term's leader, "
-              "so it counts too." * ahead)
+              "so that request also starts a promise." * ahead)
         await two.outcome_of(call)
         answered_ms = c.now_ms()
         for above, after_ms in (0, 0), (1, 0), (5, PROMISE_MS - NEAR_MS):
@@ -208,7 +211,7 @@ async def one_of_two_fails(c, two, three, term):
         await until_ms(c, sent_ms + PROMISE_MS - NEAR_MS)
         await refused(c, three, term + 8,
                       "node 1 replied to the leader's latest request, even "
-                      "though the previous one was cancelled")
+                      "though the previous request was cancelled")
 
 
 @test("Every AppendEntries from a current or new leader starts a promise",
@@ -216,7 +219,7 @@ async def one_of_two_fails(c, two, three, term):
       config=WATCH, worlds=("sim",), needs="refuses", rule=PROMISE)
 async def first_words(c):
     """The leader sends each kind of AppendEntries, in the voter's term and in
-    a higher term. Each must start a promise."""
+    a higher term. Each request must start a promise."""
     seats = await sit(c, 2, 3)
     for number, what in enumerate(2 * APPENDS, 1):
         await hears(c, *seats, what, 20 * number, ahead=number % 2)
@@ -228,7 +231,7 @@ async def first_words(c):
       rule=PROMISE)
 async def snapshot_counts(c):
     """The leader sends the first chunk of a snapshot and stops. A new leader
-    sends another chunk, and then the last one. Finally the voter receives a
+    sends another chunk, and then the last chunk. Finally the voter receives a
     chunk of a snapshot that it does not need."""
     seats = await sit(c, 2, 3)
     for ahead in (0, 1):
@@ -241,13 +244,15 @@ async def snapshot_counts(c):
 @test("Candidates and leaders also make a promise to a new leader",
       part="A", points=3,
       peers=[2, 3], config=LED, worlds=("sim",), needs="refuses", rule=PROMISE,
-      hint="Hearing from a leader starts a promise whatever this node's role "
-           "was, and the promise lasts even if the node's term changes.")
+      hint="Hearing from a leader starts a promise whether this node was a "
+           "follower, a candidate or a leader. The promise lasts even if the "
+           "node's term changes.")
 async def in_any_role(c):
-    """Another node wins the term in which node 1 is a candidate. Later node 1
-    wins a term, and another node wins the next. Each time, node 3 replies late
-    to node 1's RequestVote with a higher term, and then requests a vote. Both
-    cases are repeated with a restart of node 1."""
+    """In the first case, node 1 is a candidate, and another node wins that
+    term. In the second case, node 1 wins a term, and another node wins the
+    next term. In each case, node 3 replies late to node 1's RequestVote with a
+    higher term, and then requests a vote. Both cases are repeated with a
+    restart of node 1."""
     two, three = await sit(c, 2, 3)
     term = 0
     for restarts, wins in itertools.product((False, True), repeat=2):
@@ -286,8 +291,9 @@ async def _stands(seat, above):
            "no replies can keep sending forever, and would then block every "
            "election.")
 async def old_leader(c):
-    """The leader of an old term, which does not know the new term, sends each
-    kind of request. These must not start, extend or shorten a promise."""
+    """The leader of an old term does not know about the new term, and sends
+    each kind of request. These requests must not start, extend or shorten a
+    promise."""
     two, three = await sit(c, 2, 3)
     cases = itertools.product((*APPENDS, SNAPSHOT), GAPS_MS)
     for term, (what, gap_ms) in zip(itertools.count(20, 20), cases):
@@ -301,7 +307,7 @@ async def old_leader(c):
             await refused(c, three, term + 9,
                           "node 1 recently heard from the leader of term "
                           f"{term}, and a later request from an old leader "
-                          "does not change that")
+                          "does not shorten the promise")
         await until_ms(c, heard_ms + PROMISE_MS + NEAR_MS)
         await granted(c, three, term + 9,
                       "for longer than election_min_ms, node 1 has received "
@@ -319,11 +325,11 @@ async def _later_terms(c, seat):
       peers=[2, 3], config={**WATCH, "segment_bytes": 4096, "min_room_mb": 1},
       worlds=("sim",), needs="refuses", rule=TOLD, about="term-kept")
 async def durable_term(c):
-    """A leader brings a new term, which takes 300 ms to sync, and two
-    candidates are refused during that time. Three times, a higher term arrives
-    while the previous one is being synced. The power fails as soon as the
-    second candidate has its reply. Finally a new term arrives with an entry
-    that does not fit on the disk."""
+    """A leader sends a request with a new term. The voter needs 300 ms to sync
+    that term, and refuses two candidates during that time. Three times, a
+    higher term arrives while the previous term is being synced. The power
+    fails as soon as the second candidate has its reply. Finally a new term
+    arrives with an entry that does not fit on the disk."""
     two, three = await sit(c, 2, 3)
     await c.sleep(LONG_MS)
     await c.disk.set(1, sync_us=300_000)
@@ -338,7 +344,7 @@ async def durable_term(c):
     c.check(not told["granted"], expected="the vote is refused, because node "
                                           "1 has just heard from the leader "
                                           "of term 9",
-            observed="it was granted", node=1,
+            observed="the vote was granted", node=1,
             rule=PROMISE)
     await c.power_cut(1)
     await c.disk.set(1, sync_us=0)
@@ -348,7 +354,7 @@ async def durable_term(c):
     c.check(msg["term"] >= told["term"] >= 9,
             expected=f"node 1 remembers term {told['term']}, which it sent in "
                      "a refusal",
-            observed="after a power failure, it is in term "
+            observed="after a power failure, node 1 is in term "
                      f"{msg['term']}", node=1,
             hint="Call await_store_sync before a reply carries a term. If the "
                  "term changes during the sync, sync again.")
@@ -370,8 +376,8 @@ async def durable_term(c):
       hint="Use node_now_us, which never jumps. The wall clock can jump "
            "forward and backward.")
 async def own_clock(c):
-    """The voter's clock is 10% slow, so its 2000 ms take 2222 ms. Its wall
-    clock jumps forward and backward by hours."""
+    """The voter's clock is 10% slow, so 2000 ms on that clock take 2222 ms of
+    real time. The voter's wall clock jumps forward and backward by hours."""
     two, three = await sit(c, 2, 3)
     await c.sleep(LONG_MS)
     heard_ms = c.now_ms()

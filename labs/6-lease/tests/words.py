@@ -57,7 +57,8 @@ async def refused(c: Any, seat: Any, term: int, why: str, rule: str = PROMISE,
     """The node does not vote: the term that it says it is in."""
     msg = await seat.ask_vote(term, 99, term - 1)
     c.check(not msg["granted"], expected="the vote is refused: " + why,
-            observed=f"node {seat.node} granted it, in term {msg['term']}",
+            observed=f"node {seat.node} granted the vote, in term "
+                     f"{msg['term']}",
             rule=rule, node=seat.node, hint=hint)
     return int(msg["term"])
 
@@ -159,7 +160,8 @@ async def check_held(c: Any, why: str, value: bytes = b"1") -> None:
             observed="a read waited for a round of messages",
             rule=NO_ROUND, node=1,
             hint="lease_holds must count this node, and each peer that "
-                 "replied to a recently sent AppendEntries of this term.")
+                 "replied to an AppendEntries that was sent recently and in "
+                 "the current term.")
     reply = await one.reply()
     c.check(reply == value, expected=f"x is {value!r}", observed=repr(reply),
             rule=READS, node=1)
@@ -189,13 +191,15 @@ async def check_no_round(c: Any, seats: Sequence[Follower], why: str) -> None:
         c.check(len(sent) <= beats,
                 expected="twenty reads cause no AppendEntries other than at "
                          f"most {beats:.0f} heartbeats: {why}",
-                observed=f"{len(sent)} were sent to node {seat.id}",
+                observed=f"{len(sent)} AppendEntries were sent to node "
+                         f"{seat.id}",
                 rule=NO_ROUND, node=1,
-                hint="Check that lease_holds counts this node and every peer, "
-                     "whatever its ID. If there is never a lease, check task "
-                     "1: await_kv must call lease_holds before "
-                     "await_leadership, and lab 3 must use await_call so that "
-                     "interceptors see its requests.")
+                hint="Check that lease_holds counts this node and every "
+                     "peer, whatever their IDs are. If there is never a "
+                     "lease, check task 1: await_kv must call lease_holds "
+                     "before await_leadership, and your lab 3 code must send "
+                     "its requests with await_call, so that interceptors see "
+                     "them.")
 
 
 # ---- Clusters --------------------------------------------------------------
@@ -247,4 +251,4 @@ async def overtaken(c: Any, old: int, mark: str, *beside: int) -> None:
     c.check(isinstance(reply, RespError) or reply == mark.encode(),
             expected=f"after '{mark}' was written, node {old} returns MOVED, "
                      f"CLUSTERDOWN or '{mark}'",
-            observed=f"it returned {reply!r}", node=old, rule=LEASE)
+            observed=f"the node returned {reply!r}", node=old, rule=LEASE)
