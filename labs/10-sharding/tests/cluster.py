@@ -52,7 +52,7 @@ def drawn(c: Any) -> List[int]:
             *c.rng.sample((0, 5, 10, 15), c.rng.randint(1, 3))]
 
 
-@test("Shards move while their clients read and write", part="D", points=3,
+@test("Shards move while clients read and write their keys", part="D", points=3,
       groups=THREE, config=CALM, rule=MOVES, about="snapshot-equal")
 async def many_clients(c):
     """Five clients run during eight moves, on links with delays. One key in each
@@ -126,7 +126,7 @@ async def libraries(c):
 
     await c.until(learn, what="CLUSTER SLOTS lists groups 1 and 2", rule=SERVED)
     c.check(len(found) == 16384, expected="all 16384 slots have an owner",
-            observed=f"{len(found)} slots have one", rule=SERVED)
+            observed=f"{len(found)} slots have an owner", rule=SERVED)
     moved = 0
     for turn in range(2):
         for shard in range(SHARDS):
@@ -145,4 +145,4 @@ async def libraries(c):
         await move(c, 2, 3, 4, 5, 6)
     c.check(moved >= 3,
             expected="the client gets MOVED for each of the three shards that moved",
-            observed=f"it got MOVED {moved} times", rule=SERVED)
+            observed=f"the client got MOVED {moved} times", rule=SERVED)

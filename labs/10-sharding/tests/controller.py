@@ -54,18 +54,20 @@ async def all_is_done(c: Any) -> None:
     groups = dict(enumerate(told[2::2]))
     for shard in never_came(c, groups, told[0]):
         c.check(False, rule=MOVES,
-                expected=f"shard {shard} is installed in group {groups[shard]}, "
-                f"because map {told[0]} lists it there and is marked as finished",
+                expected=f"shard {shard} is installed in group "
+                         f"{groups[shard]}, because map {told[0]} lists the "
+                         "shard there and is marked as finished",
                 observed="no Install put the shard in that group",
-                hint="Set `from` equal to `to` only after you have carried out every "
-                "move in the map, even if another controller wrote it.")
+                hint="Set `from` equal to `to` only after you have carried "
+                     "out every move in the map, even if another controller "
+                     "wrote the map.")
 
 
 @test("A controller on any node moves shards to a group", part="C", points=2,
       groups=FIVE, config=ALONE, rule=MOVES)
 async def one_controller(c):
-    """There are no faults. Shards move to two groups, including the first and the
-    last shard, and one shard moves back."""
+    """There are no faults. Several shards, including the first and the last,
+    move to two groups. One shard moves back."""
     keys = {shard: key_in(shard) for shard in (0, 4, 15)}
     for key in keys.values():
         await says(c, 1, b"OK", "SET", key, key)
@@ -82,12 +84,13 @@ async def one_controller(c):
 @test("Another controller finishes a move after a crash at any step",
       part="C", points=3, groups=FIVE, config=ALONE, worlds=("sim",),
       needs="one_controller", rule=MOVES,
-      hint="For each line of your controller, check what the next controller finds if "
-      "this one dies there. See the table in Task 9.")
+      hint="For each line of your controller, check what the next controller "
+           "finds if the current controller dies at that line. See the table "
+           "in Task 9.")
 async def dies_anywhere(c):
-    """A controller is killed at its first message, then at its second, and so on
-    until it completes. Each time, another controller finishes the move or requests
-    the same one, while clients read and write."""
+    """A controller is killed at its first message, then at its second, and so
+    on until it completes. Each time, another controller finishes the move or
+    requests the same move. Clients read and write throughout."""
     shards = (3, 4, 9)
     clients = Clients(c, 3, keys=[key_in(one) for one in shards], does=_DOES,
                       among=[1, 2, 3], pace_ms=5)
@@ -120,14 +123,14 @@ async def dies_anywhere(c):
 @test("Concurrent controllers with different moves all succeed", part="C", points=3,
       groups=FIVE, config=ALONE, worlds=("sim",), seeds=17, needs="one_controller",
       rule=MOVES, about="one_plan",
-      hint="Read the map again after every compare-and-set, because even one that "
-      "reports failure may have succeeded. Also check that two controllers on one node "
-      "share no variables.")
+      hint="Read the map again after every compare-and-set, because even a "
+           "compare-and-set that reports failure may have succeeded. Also "
+           "check that two controllers on one node share no variables.")
 async def two_plans(c):
-    """Five controllers on two nodes each move shard 9 and one other shard, three
-    times in a row, while links reorder messages. Then one controller writes its map
-    and gets the reply late. By that time, another controller has finished the move
-    and moved the shard back."""
+    """Five controllers on two nodes each move shard 9 and one other shard,
+    three times in a row. Meanwhile, links reorder messages. Then one
+    controller writes its map and gets the reply late. By that time, another
+    controller has finished the move and moved the shard back."""
     async def wants(own: int) -> int:
         await c.sleep(c.rng.randint(0, 400))
         node = c.rng.choice((4, 4, 5))
@@ -155,8 +158,9 @@ async def two_plans(c):
     await is_on_its_way(c, 10)
     await move(c, 5, 1, 10)
     c.check((1, 2, 10) in {(group, *step[:2]) for group, _, step in steps(c)},
-            expected="shard 10 is reinstalled in group 1 before SHARD MOVE 1 10 "
-            "returns, because the map was moving it to group 2", rule=MOVES,
+            expected="shard 10 is reinstalled in group 1 before SHARD MOVE 1 "
+                     "10 returns, because the map was moving the shard to "
+                     "group 2", rule=MOVES,
             observed="the shard was not reinstalled",
             hint="Finish an unfinished map first. Until then, `from` names the "
             "previous owner, which is about to lose the shard.")
@@ -171,10 +175,11 @@ async def two_plans(c):
       hint="In the next map, `from` must name the shard's owner. Check that this group "
       "has actually received the shard.")
 async def last_before_next(c):
-    """A controller moves shard 3 to group 2, which is down. It is killed while it
-    waits, before or after the Freeze. Group 2 restarts, and another controller
-    moves the shard to group 3, which must happen by way of group 2. Finally, group
-    1 gives away all shards and gets one back."""
+    """A controller moves shard 3 to group 2, which is down. The controller is
+    killed during its wait for group 2, before or after the Freeze. Group 2
+    restarts, and another controller moves the shard to group 3. The shard must
+    pass through group 2 first. Finally, group 1 gives away all shards and gets
+    one back."""
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "value")
     await c.kill(2)
@@ -193,8 +198,8 @@ async def last_before_next(c):
     await says(c, 3, b"value", "GET", key, rule=MOVES)
     asked = await leads_nowhere(c, 5, 2, *range(SHARDS))
     await c.until(asked.done, what="all shards move to group 2", rule=MOVES,
-                  hint="Group 1 keeps the map even if it has no shards, because the "
-                  "map's key belongs to no shard.")
+                  hint="Group 1 keeps the map even if the group has no "
+                       "shards, because the map's key belongs to no shard.")
     await move(c, 5, 1, 3)
     await says(c, 1, b"value", "GET", key, rule=MOVES)
     await all_is_done(c)
@@ -202,12 +207,13 @@ async def last_before_next(c):
 
 @test("A controller with a stale map reads it again", part="C", points=1, groups=FIVE,
       config=ALONE, worlds=("sim",), needs="one_controller", rule=MOVES,
-      hint="SHARD_OLD means that there is a later map. Read it, and check whether your "
-      "move still has to be done.")
+      hint="SHARD_OLD means that there is a later map. Read that map, and "
+           "check whether your move still has to be done.")
 async def old_map(c):
-    """A controller finds shard 3 moving from group 3 to group 2. Its Freeze takes
-    half a second, during which another controller finishes the move and moves the
-    shard back. Then twelve controllers read the same map at once."""
+    """A controller finds shard 3 moving from group 3 to group 2. The
+    controller's Freeze takes half a second. During that time, another
+    controller finishes the move and moves the shard back. Then twelve
+    controllers read the same map at once."""
     key = key_in(4)
     await says(c, 1, b"OK", "SET", key, "value")
     await move(c, 5, 3, 3)
@@ -230,8 +236,8 @@ async def old_map(c):
       rule=MOVES)
 async def others_served(c):
     """Group 2 is down while a shard is moving to it, and clients use all other
-    shards. Then group 2 restarts and receives the shard while the old owner is
-    down. Finally, the old owner restarts too."""
+    shards. Then group 2 restarts and receives the shard, although the shard's
+    old owner is now down. Finally, the old owner restarts too."""
     keys = [key_in(shard) for shard in range(SHARDS)]
     await move(c, 4, 3, 5, 6)
     for shard, key in enumerate(keys):

@@ -26,8 +26,8 @@ async def did_nothing(c, shard):
     told, sessions = {}, [await ask(c, 1, "SESSION", key_in(shard)) for _ in cases]
     c.check(len(set(sessions)) == len(cases), node=1, observed=str(sessions),
             expected="each session of a shard has a different number",
-            hint="Use a new version as the session's number, so that it is never "
-            "reused.")
+            hint="Use a new version as the session's number, so that the "
+                 "number is never reused.")
     for session, (before, word, *rest) in zip(sessions, cases):
         key = key_in(shard, f"{session}-")
         if before:
@@ -48,13 +48,14 @@ async def did_nothing(c, shard):
 @test("Values, versions and sessions move with their shard", part="B", points=3,
       groups=ONES, config=ALONE, rule=CONTENTS)
 async def moves(c):
-    """Shard 0 moves through all groups and then on to group 2 again. Its client
-    retries its last INCRBY at every group, and so does a client of shard 4, whose
-    session may have the same number. Shard 0 also has a long key with a long value,
-    and an empty key. Finally, writes that changed nothing are retried when they
-    would change something."""
-    once = ("Sessions in different groups can have the same number. Keep them per "
-            "shard, and include them in the shard's contents.")
+    """Shard 0 moves through all groups and then on to group 2 again. A client
+    of shard 0 retries its last INCRBY at every group. A client of shard 4 does
+    the same, and its session may have the same number. Shard 0 also has a long
+    key with a long value, and an empty key. Finally, writes that changed
+    nothing are retried at a time when executing them again would change
+    something."""
+    once = ("Sessions in different groups can have the same number. Keep "
+            "sessions per shard, and include them in the shard's contents.")
     key, other, long = key_in(0), key_in(4), key_in(0, "long" * 64)
     await says(c, 1, b"OK", "SET", other, "0")
     await carry(c, 4, 1, 2, 2)
@@ -104,9 +105,11 @@ async def side_by_side(c, shards):
         step = steps[shard].pop(0)
         if step is freeze:
             contents[shard] = await freeze(c, 1, shard, 2,
-                                           hint="A step affects only its own shard, "
-                                           "even if other shards have the same map "
-                                           "number.")
+                                           hint="A step (Freeze, Install or "
+                                                "Delete) affects only its "
+                                                "own shard, even if other "
+                                                "shards have the same map "
+                                                "number.")
         else:
             await (install(c, 2, shard, 2, contents[shard]) if step is install
                    else delete(c, 1, shard, 2))
@@ -116,8 +119,8 @@ async def side_by_side(c, shards):
         for (word, key), before, now in zip(reads[shard], had[shard], has):
             is_near = word == "PTTL" and before > 0 and abs(now - before) < HOUR_MS / 2
             c.check(now == before or is_near, node=2, rule=CONTENTS, observed=repr(now),
-                    expected=f"{word} {key} returns the same as it did in group 1: "
-                    f"{before!r}",
+                    expected=f"{word} {key} returns the same reply as it did "
+                             f"in group 1: {before!r}",
                     hint="Encode the value, version and TTL of each key separately.")
 
 
@@ -125,10 +128,10 @@ async def side_by_side(c, shards):
       part="B", points=3,
       groups=ONES, config=ALONE, rule=STEPS)
 async def not_frozen_not_deleted(c):
-    """One map moves five shards, whose steps are interleaved. Then a Delete arrives
-    without a Freeze, and another has a different number than the Freeze. Before the
-    matching Delete arrives, the shard moves back, without a key that was deleted in
-    the other group."""
+    """One map moves five shards, whose steps are interleaved. Then a Delete
+    arrives without a Freeze, and another Delete has a different number than
+    the Freeze. Before the matching Delete arrives, the shard moves back,
+    without a key that was deleted in the other group."""
     await side_by_side(c, (7, 8, 9, 10, 11))
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "value")
@@ -150,10 +153,10 @@ async def not_frozen_not_deleted(c):
 @test("Versions keep increasing after a shard moves", part="B", points=3,
       groups=ONES, config=ALONE, rule=CONTENTS)
 async def versions_rise(c):
-    """A shard with a session but no keys moves to group 2, which has never written.
-    A key that was deleted earlier is created again there, and a CAS with its old
-    version must fail. Versions must also not decrease when a shard arrives from a
-    group that has written less."""
+    """A shard with a session but no keys moves to group 2, which has never
+    written. A key that was deleted earlier is created again in group 2, and a
+    CAS with the key's old version must fail. Versions must also not decrease
+    when a shard arrives from a group that has written less."""
     key = key_in(3)
     session = await ask(c, 1, "SESSION", key)
     await says(c, 1, b"OK", "SET", key, "first")
@@ -168,15 +171,18 @@ async def versions_rise(c):
         c.check(word_of(reply) == "VERSION", node=2,
                 expected=f"the key never has version {version} again",
                 observed=f"CAS with that version returned {reply!r}",
-                hint="Include last_version in the contents. The key with the highest "
-                "version may have been deleted.")
+                hint="Include last_version in the shard's contents. The key "
+                     "with the highest version may have been deleted.")
     version = (await ask(c, 2, "GETM", key))[1]
     await carry(c, 4, 1, 2, 2)
     await says(c, 2, b"OK", "SET", key, "last")
     last = (await ask(c, 2, "GETM", key))[1]
     c.check(last > version, expected=f"a version above {version}", node=2,
-            observed=f"version {last}", hint="Install must not lower last_version. The "
-            "arriving shard's last version can be lower than this group's.")
+            observed=f"version {last}", hint="Install must not lower "
+                                             "last_version. The arriving "
+                                             "shard's last version can be "
+                                             "lower than this group's "
+                                             "last_version.")
 
 
 @test("Moving a shard preserves each key's TTL", part="B", points=2,
@@ -185,10 +191,10 @@ async def versions_rise(c):
       hint="The groups' clocks differ. Encode the remaining time and not the expiry "
       "time.")
 async def time_left(c):
-    """The clocks of the groups are an hour apart. A key with a TTL of ten seconds
-    moves to a group whose clock is ahead, and then to one whose clock is behind.
-    Then a key with less than half a second left moves, and must still exist on
-    arrival."""
+    """The clocks of the groups are an hour apart. A key with a TTL of ten
+    seconds moves to a group whose clock is ahead, and then to one whose clock
+    is behind. Finally, a key whose TTL has less than half a second left moves,
+    and must still exist on arrival."""
     for node, offset in ((1, 0), (2, HOUR_MS), (3, -HOUR_MS)):
         await c.start(node, wall_offset_ms=offset)
     key = key_in(3)
@@ -200,7 +206,7 @@ async def time_left(c):
         left_ms = await ask(c, to, "PTTL", key)
         c.check(0 < left_ms <= 10_000,
                 expected="the TTL is positive and at most ten seconds",
-                observed=f"node {to} reports {left_ms} ms", node=to)
+                observed=f"node {to} reports a TTL of {left_ms} ms", node=to)
     await carry(c, 3, 1, 3, 5)
     await c.sleep(5_000)
     await says(c, 3, None, "GET", key, rule=CONTENTS)
@@ -217,8 +223,8 @@ async def time_left(c):
       hint="Delete must also drop the shard's sessions. Check what else your snapshots "
       "contain.")
 async def nothing_stays(c):
-    """A shard with fifty sessions passes through two groups. Afterwards, their
-    snapshots must be about as large as before."""
+    """A shard with fifty sessions passes through two groups. Afterwards, the
+    snapshots of both groups must be about as large as before."""
     key = key_in(3)
     await carry(c, 5, 1, 2, 2)
     others = {1: key_in(4), 2: key_in(5)}
@@ -233,15 +239,15 @@ async def nothing_stays(c):
         has = await state_bytes(c, node, others[node])
         c.check(has < had + 500, node=node,
                 expected=f"the snapshot has about {had} bytes, as it did before the "
-                "shard had data", observed=f"it has {has} bytes")
+                "shard had data", observed=f"the snapshot has {has} bytes")
 
 
 @test("A full shard rejects writes and can still move", part="B", points=1,
       groups=ONES, config=ALONE, worlds=("sim",), needs="moves", rule=CONTENTS)
 async def full(c):
-    """Small keys fill a shard. A write in a session is rejected, and its retry must
-    get the same reply although there is free space by then. Then the shard
-    moves."""
+    """Small keys fill a shard. A write in a session is rejected, and its retry
+    must get the same reply although there is free space at the time of the
+    retry. Finally, the shard moves."""
     key = key_in(3, "")
     many = [f"{{{key}}}{number}" for number in range(10_000, 100_000)]
     del many[(MAX_BYTES - 5_000) // (_HEAD_BYTES + len(many[0])):]

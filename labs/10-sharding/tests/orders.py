@@ -42,7 +42,7 @@ class Shard(Sessions):
         """See Keys. What a node forgets, it shows when it has begun anew."""
         return ("The node has just restarted. Check that its snapshot "
                 "contains the phase, number and sessions of every shard, "
-                "including absent ones."
+                "including absent shards."
                 ) if node in self.anew else _COMPARE
 
     def wants_map(self, latest):
@@ -191,7 +191,7 @@ def latest(shards):
 async def any_order(c):
     """Two shards move between groups. Two controllers carry out each map, and
     repeat their steps long after later moves. Clients send commands to all
-    groups, which take snapshots and restart."""
+    groups. The groups take snapshots and restart."""
     # Kit 1.1 allowed SHARD_OLD after a later map for any shard.
     numbers = (3, 4) if c.kit_at_least("1.2") else (3,)
     shards = [Shard(c, number) for number in numbers]

@@ -57,8 +57,9 @@ def left_behind(c: Any) -> List[Tuple[int, Step]]:
 
 
 @rule(source="labs/10-sharding/controller.h: the map is updated by compare-and-set",
-      hint="Two controllers read the same map, but only one can write the next. Check "
-      "that the other one reads the map again and does not carry out its own version.")
+      hint="Two controllers read the same map, but only one can write the "
+           "next map. Check that the other controller reads the map again "
+           "and does not carry out its own version.")
 def one_plan(c: Any) -> Optional[Breach]:
     """Under one map number, a shard leaves one group and arrives at one group."""
     known: Dict[Step, int] = {}

@@ -11,11 +11,11 @@ from .words import (ALONE, ONES, SERVED, ask, carry, freeze, install,
 
 @test("A group rejects commands for another group's shard", part="A",
       points=2, groups=ONES, config=ALONE, rule=SERVED,
-      hint="Check shards[shard].phase when the entry is applied. Reads have no entry, "
-      "so also check it in await_shard_kv.")
+      hint="Check shards[shard].phase when the entry is applied. Reads have "
+           "no entry, so also check the phase in await_shard_kv.")
 async def only_here(c):
-    """Group 1 has all shards. Group 2 receives reads and writes, and must redirect
-    each one with the key's slot and the owner's address."""
+    """Group 1 has all shards. Group 2 receives reads and writes, and must
+    redirect each command with the key's slot and the owner's address."""
     key = key_in(3)
     await says(c, 1, b"OK", "SET", key, "there")
     for words in (["GET", key], ["SET", key, "x"], ["APPEND", key, "x"],
@@ -36,8 +36,8 @@ async def only_here(c):
 
 @test("An entry's commands execute only if the group serves their shards", part="A",
       points=2, groups=ONES, config=ALONE, needs="only_here", rule=SERVED,
-      hint="Check each command separately. Rejecting one must not affect the others in "
-      "the entry.")
+      hint="Check each command separately. Rejecting one command must not "
+           "affect the other commands in the entry.")
 async def each_for_itself(c):
     """A client pipelines five commands, of which the second and fourth are for a
     frozen shard. Then, on a slow disk, a write is followed by the Freeze of its
@@ -96,8 +96,9 @@ async def sent_away_is_no_answer(c):
 
 @test("A multi-key command runs only if the group serves all of its keys", part="A",
       points=1, groups=ONES, config=ALONE, needs="only_here", behind="moves",
-      rule=SERVED, hint="Check the shards of all keys. If any of them is not served "
-      "here, reject the command and change nothing.")
+      rule=SERVED, hint="Check the shards of all keys. If any of these "
+                        "shards is not served here, reject the command and "
+                        "change nothing.")
 async def many_keys(c):
     """MGET reads keys in two shards, first when one group has both, and then after
     one shard has left. EXISTS and DEL of both keys must then be rejected too."""
@@ -120,8 +121,9 @@ _SLOW = {"heartbeat_ms": 1000, "election_min_ms": 2000, "election_max_ms": 4000,
 @test("A read is not served from a shard that leaves while the read waits",
       part="A", points=3, groups={1: [1, 2, 3], 2: [4]}, config=_SLOW,
       worlds=("sim",), needs=("only_here", "each_for_itself"), rule=SERVED,
-      hint="Check ownership after await_kv returns, because the state is read after "
-      "its last wait. The shard can leave during that wait.")
+      hint="Check ownership after await_kv returns, because the state is "
+           "read after the last wait in await_kv. The shard can leave during "
+           "that wait.")
 async def read_on_its_way(c):
     """The followers' replies take 200 ms. Single and pipelined reads arrive, and
     need two rounds of replies because another key expires meanwhile. During those

@@ -14,10 +14,10 @@ Command = Tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
 _LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
 _LEEWAY_MS = 500                       # a command takes less
-BESIDE = ("this group serves its keys, regardless of the other commands sent "
-          "with it")
+BESIDE = ("this group serves the command's keys, regardless of the other "
+          "commands sent at the same time")
 EACH = ("Check each command separately, including all of its keys, and give "
-        "each one its own reply.")
+        "each command its own reply.")
 
 
 def keys_of(command: Command) -> Tuple[Any, ...]:
@@ -177,8 +177,8 @@ class Sessions(Keys):
             self.c, SERVED, told, wanted, reply,
             "a write in a session executes once",
             "A session belongs to its shard. Check that the table also "
-            "remembers rejections, and that it is in every snapshot and in "
-            "the contents that Freeze returns.")
+            "remembers rejections, and that the table is in every snapshot "
+            "and in the contents that Freeze returns.")
 
     async def look(self, node: int, without: Iterable[str] = ()) -> None:
         """The keys; and each session's last request once more, and a read with
@@ -201,7 +201,7 @@ class Sessions(Keys):
             expected="SESSION returns a number that this shard has not used "
             f"yet (used: {self.given})", observed=f"it returned {session!r}",
             rule=SERVED,
-            hint="Use a new version as the session's number, so that it is "
-            "never reused.")
+            hint="Use a new version as the session's number, so that the "
+                 "number is never reused.")
         self.given.append(session)
         self.store.begin(session)

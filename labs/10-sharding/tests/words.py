@@ -149,8 +149,8 @@ async def move(c: Any, node: int, group: int, *shards: int) -> None:
         c.check(False, node=node, rule=MOVES,
                 expected="SHARD MOVE returns OK only after a map that puts shard "
                 f"{shard} in group {group} has been carried out",
-                observed="it returned OK, but the shard was never installed in that "
-                "group",
+                observed="SHARD MOVE returned OK, but the shard was never "
+                         "installed in that group",
                 hint="Before you return, check that the map is finished and has all "
                 "requested shards in the group. Another controller may have written "
                 "the map with that number.")
@@ -160,12 +160,12 @@ def all_have_left(c: Any) -> None:
     """All that controllers have frozen, they have deleted."""
     for group, step in left_behind(c):
         c.check(False, rule=MOVES,
-                expected=f"shard {step.shard} is deleted from group {group}, which it "
-                f"left under map {step.number}",
-                observed="the shard is still frozen there, but the map is marked as "
-                "finished",
-                hint="Send every Delete before you mark the map as finished. No "
-                "controller sends one afterwards.")
+                expected=f"shard {step.shard} is deleted from group {group}, "
+                         f"which the shard left under map {step.number}",
+                observed="the shard is still frozen in that group, but the "
+                         "map is marked as finished",
+                hint="Send every Delete before you mark the map as finished. "
+                     "No controller sends a Delete afterwards.")
 
 
 async def map_of(c: Any, node: int) -> List[Any]:

@@ -59,9 +59,10 @@ async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
         await c.sleep(pause_ms)
     for key, wanted, task in reads:
         await gets(c, task, f"a read of {key}", wanted, ENDS, hint=(
-            "Send the lock's shard the home shard's decision for exactly that "
-            "transaction ID. A node can resolve several locks concurrently, "
-            "so check that the calls share no variables."))
+            "Get the home shard's decision for exactly the transaction ID in "
+            "the lock. Send that decision to the shard that has the lock. A "
+            "node can resolve several locks concurrently, so check that the "
+            "calls share no variables."))
 
 
 async def one_home_is_lost(c: Any, first: int) -> None:
@@ -101,8 +102,9 @@ async def commits_just_before(c: Any, counter: int) -> None:
     await commit(c, SPREAD[0], counter)
     await gets(c, read, f"a read of {keys[0]}", [b"new"], ENDS)
     await gets(c, asked(c, 2, "GET", keys[1]), f"a read of {keys[1]}", b"new",
-               ENDS, hint="Only the coordinator may send Forget, because only "
-               "it knows that all other shards have applied their End.")
+               ENDS, hint="Only the coordinator may send Forget, because "
+                          "only the coordinator knows that all other shards "
+                          "have applied their End.")
 
 
 async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
@@ -125,8 +127,9 @@ async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
             "decided",
             observed=f"EXEC returned {reply!r}, but shard {home} has not "
             "replied to an End",
-            hint="This also applies to a refused transaction, unless the home "
-            "shard itself refused it.")
+            hint="Wait for the home shard's decision even if the transaction "
+                 "was refused, unless the home shard itself refused the "
+                 "transaction.")
 
 
 async def outlast_a_cut(c: Any, node: int) -> None:
@@ -155,9 +158,10 @@ async def outlast_a_cut(c: Any, node: int) -> None:
       worlds=("sim",), seeds=2, needs="all_or_nothing", about="one_by_one",
       behind=("dies_anywhere", "asked_again"), rule=ENDS)
 async def many_at_once(c):
-    """Clients find the locks of several dead coordinators, some of which had
-    committed. Then a live coordinator is partitioned from each group in turn
-    for eleven seconds, while it has transactions at every step."""
+    """Clients find the locks of several dead coordinators, some of whose
+    transactions had committed. Then a live coordinator is partitioned from
+    each group in turn for eleven seconds. Each partition starts when the
+    coordinator has transactions at every step of the protocol."""
     await spread(c)
     await move(c, 4, 2, SPREAD[1] + 1)
     await c.link("*", "*", delay_ms=5, jitter_ms=10)

@@ -97,16 +97,17 @@ async def bank(c):
              part="D", points=3, nodes=9, seeds=42, plan="transactions",
              needs="all_or_nothing", rule=WHOLE)
 def swarm():
-    """The test injects the same random faults as sharding/swarm. Clients read and
-    write single keys, and use MGET and MSET across groups."""
+    """The test injects the same random faults as the test sharding/swarm.
+    Clients read and write single keys, and use MGET and MSET across groups."""
 
 
 @test("Transaction commands return the same replies as in Redis", part="D", points=4,
       groups=FIVE, config={**ALONE, "lock_ms": 500}, needs="all_or_nothing",
       rule="Redis, Transactions; labs/11-transactions/README.md, Part D")
 async def redis_words(c):
-    """The test sends MULTI, EXEC, DISCARD, WATCH, MSET, MGET, DEL and EXISTS for
-    keys in three groups to a node that serves none of them."""
+    """The test sends MULTI, EXEC, DISCARD, WATCH, MSET, MGET, DEL and EXISTS
+    for keys in three groups. It sends these commands to a node that serves
+    none of the keys."""
     keys = await spread(c)
     client = await c.client(4)
 

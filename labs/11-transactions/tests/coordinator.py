@@ -42,11 +42,11 @@ async def all_or_nothing(c):
       hint="A request that finds a lock asks the home shard for the outcome. The home "
       "shard must already know the transaction by then.")
 async def home_first(c):
-    """The coordinator's messages to the home shard take 300 ms, while a client
-    reads a key of the transaction in another group. Then the home shard becomes
-    unreachable after all shards have voted Yes. Finally, the second group is
-    unreachable for a long time, which must not delay the reply to a committed or a
-    refused transaction."""
+    """The coordinator's messages to the home shard take 300 ms. During that
+    time, a client reads a key of the transaction in another group. Then the
+    home shard becomes unreachable after all shards have voted Yes. Finally,
+    the second group is unreachable for a long time, which must not delay the
+    reply to a committed or a refused transaction."""
     home, other, last = await spread(c)
     await c.link(4, 1, delay_ms=300)
     task = transacting(c, 4, ["INCR", home], ["INCR", other])
@@ -85,15 +85,15 @@ async def home_first(c):
 @test("An aborted attempt releases its locks and retries with a higher ID",
       part="B", points=1, groups=FIVE, config=HELD, worlds=("sim",),
       needs="all_or_nothing", rule=WHOLE,
-      hint="Send the abort to every shard that voted Yes. After VOTE_OLD, choose an ID "
-      "higher than the one in the vote.")
+      hint="Send the abort to every shard that voted Yes. After VOTE_OLD, "
+           "choose an ID higher than the ID in the vote.")
 async def begins_again(c):
-    """lock_ms is one hour, so no node resolves another's locks. The last of three
-    shards refuses a command, first after writes and then after reads. Next, a shard
-    refuses its second command. Then each of seven shards has seen a higher ID than
-    the previous one. After that, a transaction with a high ID locks a shard for six
-    seconds. Finally, the home shard is told to abort while the second of two shards
-    is preparing."""
+    """lock_ms is one hour, so no node resolves the locks of another node's
+    transaction. The last of three shards refuses a command, first after writes
+    and then after reads. Next, a shard refuses its second command. Then each
+    of seven shards has seen a higher ID than the previous shard. After that, a
+    transaction with a high ID locks a shard for six seconds. Finally, the home
+    shard is told to abort while the second of two shards is preparing."""
     keys = await spread(c)
     await c.link("*", "*", delay_ms=5)
     for words in (["SET", "0"], ["GET"]):
@@ -121,7 +121,8 @@ async def begins_again(c):
             "votes VOTE_LOCKED, call await_lock",
             observed="the transaction has already returned",
             expected="the transaction waits for the lock, because lock_ms is one hour",
-            hint="A transaction that holds locks may wait for more. See Task 8.")
+            hint="A transaction that holds locks may wait for more locks. "
+                 "See Task 8.")
     await abort(c, SPREAD[2], HIGH, writer=LAST)
     await becomes(c, task, [1, 2, 3])
     await at_rest(c, *keys)
@@ -141,9 +142,10 @@ async def begins_again(c):
       hint="Prepare the shards in ascending order, regardless of the order of the "
       "client's commands.")
 async def both_ways(c):
-    """lock_ms is one hour, so no node resolves another's locks. Three clients, two
-    of them at the same node, add 1, 2 or 3 to three keys, each in a different
-    order. Links reorder messages."""
+    """lock_ms is one hour, so no node resolves the locks of another node's
+    transaction. Three clients, two of them at the same node, add 1, 2 or 3 to
+    three keys. Each client lists the keys in a different order. Links reorder
+    messages."""
     keys = await spread(c)
     await c.link("*", "*", delay_ms=1, jitter_ms=c.rng.randint(0, 8),
                  reorder="0.3,50")
@@ -167,14 +169,15 @@ async def both_ways(c):
 @test("A transaction reads all of its keys at one instant",
       part="B", points=3, groups=FIVE,
       config={**ALONE, "lock_ms": 100}, worlds=("sim",), needs="all_or_nothing",
-      rule=WHOLE, hint="Lock the keys that a transaction reads or watches, and let the "
-      "home shard decide even for a read-only transaction. It may have been aborted "
-      "and unlocked in the meantime.")
+      rule=WHOLE, hint="Lock the keys that a transaction reads or watches. "
+                       "Let the home shard decide even for a read-only "
+                       "transaction. The transaction may have been aborted "
+                       "and unlocked in the meantime.")
 async def one_moment(c):
-    """A transaction reads three keys, or watches two and reads the third. Its last
-    Prepare is delayed. Meanwhile, a client waits for lock_ms, writes one of the
-    first two keys, and then writes the third. Finally, a watched key is locked by a
-    write that is later undone."""
+    """A transaction reads three keys, or watches two and reads the third. The
+    transaction's last Prepare is delayed. Meanwhile, a client waits for
+    lock_ms, writes one of the first two keys, and then writes the third.
+    Finally, a watched key is locked by a write that is later undone."""
     await spread(c)
     for turn, (watched, early) in enumerate(itertools.product((0, 2), (0, 1))):
         keys = [key_in(shard, f"{turn}-") for shard in SPREAD]
@@ -192,8 +195,9 @@ async def one_moment(c):
         seen = reader.result()
         c.check(seen in (None, [b"old"]) if watched
                 else seen[2] == b"old" or seen[early] == b"new", rule=WHOLE,
-                expected="if the transaction sees the new third value, it also sees "
-                "the earlier write", observed=repr(seen))
+                expected="if the transaction sees the new value of the third "
+                         "key, it also sees the earlier write to one of the "
+                         "first two keys", observed=repr(seen))
     client = await c.client(4)
     for words in (["WATCH", keys[1]], ["MULTI"], ["SET", keys[0], "last"]):
         await client.cmd(*words)

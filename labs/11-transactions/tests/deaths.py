@@ -36,8 +36,9 @@ async def unlocked(c, others, keys):
                     "it",
                     observed=f"after 20 s, shard {shard} still returns {reply} (the "
                     "holder's counter, writer, shard and home shard)",
-                    hint="A lock remains until its own shard receives an End. Send one "
-                    "for both outcomes, commit and abort.")
+                    hint="A lock remains until its own shard receives an "
+                         "End. Send an End for both outcomes, commit and "
+                         "abort.")
         raise
 
 
@@ -47,9 +48,9 @@ async def unlocked(c, others, keys):
       hint="Check which shard knows the decision after each step, and for how long. "
       "See the table in Task 10.")
 async def dies_anywhere(c):
-    """The coordinator is killed at its first message, then at its second, and so on
-    until it completes. Each round uses new keys, which another transaction then
-    reads and writes."""
+    """The coordinator is killed at its first message, then at its second, and
+    so on until a transaction completes. Each round uses new keys, which
+    another transaction then reads and writes."""
     await spread(c)
     for count in itertools.count(1):
         keys = [key_in(shard, f"{count}-") for shard in SPREAD]
@@ -83,8 +84,9 @@ async def dies_anywhere(c):
 @test("A slow coordinator learns that its transaction was aborted, and retries",
       part="C", points=2, groups=FIVE, config=BRIEF, worlds=("sim",),
       needs="all_or_nothing", rule=ENDS,
-      hint="await_resolve must ask the home shard to abort. If it only looks up the "
-      "outcome, a slow coordinator can still commit later.")
+      hint="await_resolve must ask the home shard to abort. If await_resolve "
+           "only looks up the outcome, a slow coordinator can still commit "
+           "later.")
 async def slow_not_dead(c):
     """The coordinator is paused after the last Prepare of three transactions, one
     of which uses a single shard. Clients at another node find the locks in each
@@ -115,13 +117,14 @@ async def slow_not_dead(c):
 @test("A transaction executes once if the reply to its commit is lost", part="C",
       points=2, groups=FIVE, config=BRIEF, worlds=("sim",),
       needs="all_or_nothing", rule=ENDS,
-      hint="The home shard committed, but its reply was lost. It must remember the "
-      "commit until the coordinator sends Forget.")
+      hint="The home shard committed, but its reply was lost. The home shard "
+           "must remember the commit until the coordinator sends Forget.")
 async def asked_again(c):
     """The home shard's reply to the End is lost. A client finds a lock in the
-    second shard, and resolves it once the home shard is reachable again. The third
-    shard gets its End from the coordinator. The coordinator must then send Forget,
-    and must also do so for a single-shard transaction."""
+    second shard, and resolves the lock once the home shard is reachable again.
+    The third shard gets its End from the coordinator. The coordinator must
+    then send Forget. It must also send Forget for a single-shard
+    transaction."""
     home, other, _ = keys = await spread(c)
     await transact(c, 5, *(["SET", key, "1"] for key in keys))
     await at_rest(c, *keys)
@@ -152,12 +155,13 @@ async def asked_again(c):
 @test("A restarted coordinator does not reuse a transaction ID", part="C",
       points=2, groups=FIVE, config=HELD, worlds=("sim",),
       needs="all_or_nothing", about="one_stamp", rule=ENDS,
-      hint="A restart resets the node's counters and its clock, but its old locks "
-      "still exist. Include node_incarnation() or a random number in the writer.")
+      hint="A restart resets the node's counters and its clock, but its old "
+           "locks still exist. Include node_incarnation() or a random number "
+           "in the writer field of the transaction ID.")
 async def same_node_again(c):
-    """The coordinator is killed once both shards are prepared. After its restart,
-    it writes other keys in the same shards. In both incarnations, the home shard
-    votes VOTE_OLD with the same high ID."""
+    """The coordinator is killed once both shards are prepared. After the
+    restart, the coordinator writes other keys in the same shards. In both
+    incarnations, the home shard votes VOTE_OLD with the same high ID."""
     home, other, _ = await spread(c)
     await abort(c, SPREAD[0], HIGH)
     again = [key_in(shard, "again") for shard in SPREAD[:2]]

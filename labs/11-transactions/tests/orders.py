@@ -13,25 +13,25 @@ from .words import HELD, HIGH, SHARD, abort, prepare
 WRITERS = (1, 2**32 + 1, 2**63 + 2)
 
 # What a vote rests on, and what to look at when it is another.
-PREPARED = "it is already prepared and has not ended", \
+PREPARED = "the transaction is already prepared and has not ended", \
     "Keep the reply to a Prepare until the transaction's End."
 OVER = "a transaction with an equal or higher ID has ended in this shard", \
     ("Every End raises the highest ended ID, even an abort or the End of a "
      "transaction that this shard does not know.")
-LOCKED = "another transaction has locked one of its keys", \
-    ("Lock every key that a command names, even if it is only read or does "
-     "not exist.")
-REFUSED = "one of its commands is refused", \
+LOCKED = "another transaction has locked one of this transaction's keys", \
+    ("Lock every key that a command names, even if the key is only read or "
+     "does not exist.")
+REFUSED = "one of the transaction's commands is refused", \
     "Check the reply to every command with is_refusal."
-FREE = "none of its keys is locked", \
+FREE = "none of the transaction's keys is locked", \
     ("An ended or refused transaction must hold no locks. A Yes vote must "
      "include a reply for each command.")
 FIRST = "the first End decides the outcome", None
 MOVED = ("Check that locks_put writes the locks, the undo records, the "
          "remembered commits and the highest ended ID.")
-ENDED = "it has already ended, or was never prepared", \
+ENDED = "the transaction has already ended, or was never prepared", \
     ("The home shard must remember committed transactions, and only those, "
-     "until their Forget.")
+     "until it receives their Forget.")
 
 
 class Shard(Keys):
@@ -86,8 +86,8 @@ class Shard(Keys):
             "state"
             % stamp, self.hint(
                 "Restore the value, version and TTL that each key had before "
-                "the transaction's first command, or delete the key if it did "
-                "not exist."))
+                "the transaction's first command. Delete a key that did not "
+                "exist then."))
 
     def hint(self, text):
         """Of steps alone any_order has found nothing wrong."""
@@ -269,6 +269,6 @@ async def any_order(c):
       part="A", points=3, groups=ONES, config=HELD, worlds=("sim",), seeds=6,
       needs="any_order", rule=SHARD, hint=MOVED)
 async def any_place(c):
-    """The test sends the same steps as any_order while the node takes
-    snapshots and restarts, and the shard moves."""
+    """The test sends the same steps as the test any_order. Meanwhile, the node
+    takes snapshots and restarts, and the shard moves."""
     await take_steps(c, breaks=True)

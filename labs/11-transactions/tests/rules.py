@@ -51,7 +51,8 @@ def sent(c: Any) -> Iterator[Tuple[Any, Step, Told]]:
 
 @rule(source="labs/11-transactions/txn_entry.h, struct stamp",
       hint="A restart resets the node's counters and its clock. Include "
-      "node_incarnation() or a random number in the writer.")
+           "node_incarnation() or a random number in the writer field of the "
+           "transaction ID.")
 def one_stamp(c: Any) -> Optional[Breach]:
     """No two transactions have the same ID."""
     known: Dict[Tuple[Stamp, int], Tuple[int, bytes]] = {}
@@ -67,12 +68,12 @@ def one_stamp(c: Any) -> Optional[Breach]:
 
 @rule(source="labs/11-transactions/README.md, Task 7",
       hint="Check that the coordinator has a reply to each step before it "
-      "sends the next one. A call that it abandoned may still have been "
-      "executed.")
+           "sends the next one. A call that the coordinator abandoned may "
+           "still have been executed.")
 def one_by_one(c: Any) -> Optional[Breach]:
-    """A coordinator prepares shards one at a time, sends the home shard's
-    decision to the others, and sends Forget only after all of them have
-    applied it."""
+    """A coordinator prepares shards one at a time, and sends the home shard's
+    decision to the other shards. It sends Forget only after all of them have
+    applied the decision."""
     homes: Dict[Stamp, int] = {}
     here = set()      # what a node has asked itself is in no frame
     for node, (act, shard, stamp, rest), _ in applied(c):
@@ -89,8 +90,8 @@ def one_by_one(c: Any) -> Optional[Breach]:
         elif act == PREPARE and any(
                 at > shard or at < shard and told[PREPARE, at]
                 and (frame.frm, stamp, at) not in here for at in asked):
-            wanted = ("shards are prepared from lowest to highest, each after "
-                      "the previous one has voted Yes")
+            wanted = ("shards are prepared from lowest to highest, each "
+                      "after the previous shard has voted Yes")
         elif act == END and shard != home \
                 and decided != rest[0] \
                 and (frame.frm, stamp, home) not in here:

@@ -22,9 +22,9 @@ from .words import (HELD, SHARD, abort, asked, commit, end, gets, prepare, votes
       "not known yet. A Prepare that finds a lock must lock nothing.")
 async def unseen(c):
     """A transaction writes one key and reads many others in its shard. Clients
-    request the written key and the last key that was read. They also request an
-    unlocked key that a second transaction tried to lock, and that differs from the
-    written key only after a zero byte."""
+    request the written key and the last key that was read. The clients also
+    request an unlocked key that a second transaction tried to lock. That key
+    differs from the written key only after a zero byte."""
     key, free = (f"{{{key_in(3)}}}\0{letter}" for letter in "ab")
     seen = key_in(3, "seen")
     for name in (key, seen, free):
@@ -33,16 +33,17 @@ async def unseen(c):
                     ["MGET", *(key_in(3, f"{n}-") for n in range(100)), seen])
     await gets(c, asked(c, 1, "GET", free), "a read of a key that is not locked",
                b"old",
-               hint="Keys can contain zero bytes. Compare them with bytes_equal.")
+               hint="Keys can contain zero bytes. Compare keys with "
+                    "bytes_equal.")
     await votes(c, "LOCKED 1 7", 3, 2, ["SET", free, "new"], ["EXISTS", free, key])
     waiting = [asked(c, 1, "GET", key), asked(c, 1, "APPEND", seen, "er")]
     await c.sleep(200)
     c.check(not waiting[0].done(), rule=SHARD,
             expected="a read of a locked key waits",
-            observed="it returned before the transaction ended")
+            observed="the request returned before the transaction ended")
     c.check(not waiting[1].done(), rule=SHARD,
             expected="a write of a locked key waits",
-            observed="it returned before the transaction ended")
+            observed="the request returned before the transaction ended")
     await gets(c, asked(c, 1, "GET", free), "a read of the unlocked key", b"old")
     await gets(c, asked(c, 1, "SET", free, "new"), "a write of the unlocked key", b"OK")
     await commit(c, 3, 1)
@@ -69,8 +70,9 @@ async def done(c):
 
 @test("Finished transactions leave no state behind", part="A", points=1, groups=ONES,
       config=HELD, needs="done", rule=SHARD,
-      hint="The home shard keeps a commit until its Forget, and other shards keep a "
-      "transaction until its End. After that, keep only the highest ended ID.")
+      hint="The home shard keeps a commit until it receives Forget. Other "
+           "shards keep a transaction until they receive its End. After "
+           "that, keep only the highest ended ID.")
 async def forgotten(c):
     """The test compares snapshot sizes before and after a hundred transactions. A
     third of them abort, and half have this shard as their home shard. Before that,
@@ -90,7 +92,7 @@ async def forgotten(c):
     after = await state_bytes(c, 1, key)
     c.check(after < before + 500, node=1, rule=SHARD,
             expected=f"the snapshot has about {before} bytes, as it did before the "
-            "hundred transactions", observed=f"it has {after} bytes")
+            "hundred transactions", observed=f"the snapshot has {after} bytes")
 
 
 @test("A key's TTL keeps running while the key is locked",
@@ -100,8 +102,8 @@ async def forgotten(c):
       "clocks differ, so encode durations and not expiry times.")
 async def grows_old(c):
     """Two keys with a TTL are overwritten, and the transaction aborts a second
-    later. This happens in one group, and then with moves to groups whose clocks are
-    an hour ahead and an hour behind."""
+    later. The test runs this first in one group. It then repeats this with
+    shard moves to groups whose clocks are an hour ahead and an hour behind."""
     for node, offset in ((1, 0), (2, HOUR_MS), (3, -HOUR_MS)):
         await c.start(node, wall_offset_ms=offset)
     brief, long = key_in(3, "brief"), key_in(3, "long")
@@ -120,7 +122,7 @@ async def grows_old(c):
         c.check(1_000 <= life_ms - left_ms < 10_000, rule=SHARD, node=target,
                 expected=f"the TTL is between one and ten seconds less than {life_ms} "
                 "ms",
-                observed=f"node {target} reports {left_ms} ms")
+                observed=f"node {target} reports a TTL of {left_ms} ms")
 
 
 @test("A shard that voted Yes can always commit", part="A", points=2,
@@ -129,17 +131,18 @@ async def grows_old(c):
       hint="Do not check conditions at the End, because another shard may already have "
       "committed. Do not expire locks or commit records either.")
 async def a_promise(c):
-    """A transaction compares one key and sets another. The first key expires in the
-    five minutes between the Yes vote and the End; the clock runs ten times as fast.
-    Meanwhile, the shard and its snapshot must remember three hundred other
-    commits."""
+    """A transaction compares one key and sets another. The first key expires
+    in the five minutes between the Yes vote and the End. The clock runs ten
+    times as fast. Meanwhile, the shard and its snapshot must remember three
+    hundred other commits."""
     mortal, other = key_in(3, "mortal"), key_in(3, "other")
     await says(c, 1, b"OK", "SET", mortal, "x", "PX", 60_000)
     with c.story.quiet():
         await ask_together(c, 1, [step for writer in range(1, 301) for step in (
             ("TXN", "PREPARE", 3, 1, writer, 3, "SET", other, "old"),
             ("TXN", "END", 3, 1, writer, "COMMIT"))])
-    c.note("transactions 1.1 to 1.300 commit at their home shard and get no Forget")
+    c.note("the transactions with the IDs 1.1 to 1.300 commit at their home "
+           "shard and get no Forget")
     version = (await ask(c, 1, "GETM", mortal))[1]
     await votes_yes(c, 3, 2, ["CAS", mortal, version, "kept"],
                     ["SET", other, "new"], home=2)
@@ -159,12 +162,13 @@ async def a_promise(c):
 @test("A refused Prepare leaves no change on any node", part="A", points=1,
       groups={1: [1, 2, 3]}, config={**CALM, "lock_ms": HOUR_MS, "snapshot_log_bytes": 0},
       worlds=("sim",), needs="done", rule=SHARD, about="snapshot-equal",
-      hint="Use is_refusal, which recognizes every reply that means that a command was "
-      "not executed.")
+      hint="Use is_refusal, which recognizes every reply for a command that "
+           "was not executed.")
 async def no_room(c):
-    """The first command of a Prepare changes a long value, and the second is
-    refused, once for each possible reason. Finally, small transactions fill a
-    nearly full shard while a follower restarts from a snapshot."""
+    """The first command of a Prepare changes a long value, and the second
+    command is refused. This is repeated for each possible reason for a
+    refusal. Finally, small transactions fill a nearly full shard while a
+    follower restarts from a snapshot."""
     leader, _ = await c.wait_for_leader()
     key, long = key_in(3), key_in(3, "long")
     for name in (key, long):
@@ -198,10 +202,11 @@ async def no_room(c):
       hint="Change transaction state only when an entry is applied. Anything recorded "
       "while serving a request is in neither the log nor a snapshot.")
 async def power_cut(c):
-    """One transaction's undo record moves with its shard. Then one transaction has
-    committed at its home shard, one has ended elsewhere, and one is prepared. The
-    leader crashes. Next, all nodes lose power, before and after a snapshot that
-    must be the same on all of them."""
+    """One transaction's undo record moves with its shard. Then the leader
+    crashes at a time when one transaction has committed at its home shard, a
+    second has ended in a shard that is not its home shard, and a third is
+    prepared. Next, all nodes lose power, both before and after a snapshot. The
+    snapshot must be the same on all nodes."""
     key, other = key_in(3), key_in(3, "other")
     await move(c, 4, 2, 3)
     await says(c, 4, b"OK", "SET", key, "old", "PX", HOUR_MS)

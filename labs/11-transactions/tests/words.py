@@ -61,7 +61,7 @@ async def end(c: Any, shard: int, counter: int, wish: str, became: str,
     """An End, which must be told what has become of the transaction."""
     reply = await ask(c, node, "TXN", "END", shard, counter, writer, wish)
     c.check(reply == became.encode(), rule=SHARD,
-            expected=f"an End that asks for {wish} returns {became}",
+            expected=f"an End that asks for '{wish}' returns '{became}'",
             observed=f"shard {shard} returned {reply!r}")
 
 

@@ -93,13 +93,13 @@ async def no_majority(c):
 @test("A later read never returns an older value than an earlier read",
       part="C", points=4,
       nodes=3, peers=[3], rule=ATOMIC,
-      hint="The first Get found the value on only one node. It must not return until a "
-      "majority has that value.")
+      hint="The first Get found the value on only one node. That Get must "
+           "not return until a majority has that value.")
 async def new_then_old(c):
-    """Node 1 is killed when a Set has reached only its own replica, and is
-    restarted. A client reads at node 2, which hears from node 1. Then node 1 is
-    partitioned, and another client reads at node 2. This time node 2 hears from
-    node 3, a scripted peer that did not get the Set."""
+    """A Set at node 1 reaches only node 1's replica. Node 1 is then killed and
+    restarted. A client reads at node 2, which hears from node 1. Then node 1
+    is partitioned, and another client reads at node 2. This time node 2 hears
+    from node 3, a scripted peer that did not get the Set."""
     one, = await replicas(c, 3, node=1)
     two, = await replicas(c, 3, node=2)
     two.cells = one.cells   # node 3 has one copy, whoever asks

@@ -38,7 +38,7 @@ async def above_all(c):
                 if msg["value"] == b"above %d" % counter]
         c.check(sent and min(sent)[0] > counter,
                 expected=f"node 1 sends LocalWrite with a counter above {counter}",
-                observed=f"it sent the timestamps {sorted(set(sent))}"
+                observed=f"node 1 sent the timestamps {sorted(set(sent))}"
                 if sent else "none",
                 node=1)
     for words in itertools.product(("SET", "GET"), repeat=2):
@@ -48,13 +48,15 @@ async def above_all(c):
 @test("Three of four nodes have a value before the client gets a reply",
       part="B", points=2, nodes=4, peers=[2, 3, 4],
       config={"store_sync_ms": 50}, rule=MAJORITY,
-      hint="Wait for majority(node_count) replies. The coordinator's own replica "
-      "counts once, and only when its copy is durable.")
+      hint="Wait for majority(node_count) replies. The coordinator's own "
+           "replica counts once, and only when that replica's copy is "
+           "durable.")
 async def majority(c):
-    """Two of the three peers do not reply to LocalWrite, and then one of them does.
-    The same is repeated with LocalRead. Node 1 loses power as soon as the client
-    has its reply, which depended on node 1's own copy. Finally, node 1 receives a
-    newer value during a Set and before a Get, while only its own disk is slow."""
+    """Two of the three peers do not reply to LocalWrite, and then one of those
+    two replies. This is repeated with LocalRead. Node 1 loses power as soon as
+    the client has a reply that depended on node 1's own copy. Finally, node 1
+    receives a newer value during a Set and before a Get. In this last part,
+    only node 1's disk is slow."""
     two, three, four = await replicas(c, 2, 3, 4)
     for method, words, wanted in ((LOCAL_WRITE, ("SET", "x", "1"), b"OK"),
                                   (LOCAL_READ, ("GET", "x"), b"1")):
@@ -89,22 +91,30 @@ async def majority(c):
         await asked.gives(wanted)
         await power_cut(c, two, three, four)
         cell = await two.read("x")
-        c.check(cell.stamp >= two.cells["x"].stamp, expected="node 1's copy is at "
-                "least as new as node 2's, because the majority included node 1",
+        c.check(cell.stamp >= two.cells["x"].stamp, expected="node 1's copy "
+                                                             "is at least as "
+                                                             "new as node "
+                                                             "2's copy, "
+                                                             "because the "
+                                                             "majority "
+                                                             "included node "
+                                                             "1",
                 observed=shown(cell), node=1)
 
 
 @test("A Get returns the newest value only after a majority has it", part="B",
       points=3, nodes=5, peers=[2, 3, 4, 5], rule=ATOMIC,
-      hint="The newest value may be on only one node, written by an unfinished or "
-      "failed Set. Write it back, because the next Get may hear from other nodes.")
+      hint="The newest value may be on only one node, written by an "
+           "unfinished or failed Set. Write that value back, because the "
+           "next Get may hear from other nodes.")
 async def writes_back(c):
     """Only node 2 has the newest value, and nodes 4 and 5 are silent. Node 3
-    replies to LocalRead but not to LocalWrite, so two Gets must wait. Nodes 1 to 3
-    then receive a later value, another client reads, and node 1 alone receives an
-    even newer value. Then node 4 starts replying. Finally, each of nodes 1 to 3 in
-    turn has a different copy from the other two: no value, a long value, an empty
-    value with a higher writer, or the same value with a newer timestamp."""
+    replies to LocalRead but not to LocalWrite, so two Gets must wait. Nodes 1
+    to 3 then receive a later value, another client reads, and node 1 alone
+    receives an even newer value. Then node 4 starts replying. Finally, each of
+    nodes 1 to 3 in turn has a different copy from the other two. That copy is
+    no value, a long value, an empty value with a higher writer, or the same
+    value with a newer timestamp."""
     two, three, four, five = await replicas(c, 2, 3, 4, 5)
     four.holds = five.holds = {LOCAL_READ, LOCAL_WRITE}
     three.holds = {LOCAL_WRITE}
@@ -131,10 +141,11 @@ async def writes_back(c):
             observed=repr(reply), node=1)
     reply = await second.reply()
     c.check(reply in (b"later", b"newest"), node=1, observed=repr(reply),
-            expected="the last GET returns 'later', which a majority had before it "
-            "started, or 'newest'",
-            hint="Do not reuse the result of an earlier Get. It started before this "
-            "value was written, so its result may be older.")
+            expected="the last GET returns 'later', which a majority had "
+                     "before that GET started, or returns 'newest'",
+            hint="Do not reuse the result of an earlier Get. That Get "
+                 "started before this value was written, so its result may "
+                 "be older.")
     await three.release()
     four.holds = {LOCAL_READ, LOCAL_WRITE}
     stamps = {stamp_of(msg) for one in (two, three, four, five)
@@ -167,21 +178,23 @@ async def quiet_read(c):
             await Asked(c, "GET", key).gives(wanted)
         after = [len(one.requests(LOCAL_WRITE, key)) for one in (two, three)]
         c.check(before == after, expected="ten GETs send no LocalWrite",
-                observed=f"they sent {sum(after) - sum(before)} LocalWrite requests",
+                observed=f"the GETs sent {sum(after) - sum(before)} "
+                         "LocalWrite requests",
                 node=1)
 
 
 @test("The coordinator retries a replica that has not replied",
       part="B", points=2, nodes=3,
       peers=[2, 3], rule=TRIES,
-      hint="Retry a failed call: the message may have been lost, or the node may be "
-      "restarting. await_group_quorum counts it as a \"no\" instead. Also retry if a "
-      "reply does not decode.")
+      hint="Retry a failed call: the message may have been lost, or the node "
+           "may be restarting. await_group_quorum does not retry: it counts "
+           "a failed call as a \"no\". Also retry if a reply does not "
+           "decode.")
 async def asks_again(c):
-    """Node 3 is silent. In each phase, node 2 ignores the first request, refuses
-    the second, fails the third, and then works normally. It also sends one
-    malformed reply to LocalRead. The test tries up to three times, because a
-    stalled machine can use up the coordinator's time limit."""
+    """Node 3 is silent. In each phase, node 2 ignores the first request,
+    refuses the second, fails the third, and then works normally. Node 2 also
+    sends one malformed reply to LocalRead. The test tries up to three times,
+    because a stalled machine can use up the coordinator's time limit."""
     two, three = await replicas(c, 2, 3)
     three.holds = {LOCAL_READ, LOCAL_WRITE}
     two.cells["y"] = Cell((5, 7), b"1")
@@ -204,9 +217,9 @@ async def asks_again(c):
 
 @test("Retries stop when the client has its reply", part="B", points=1, nodes=3,
       peers=[2, 3], worlds=("sim",), rule=TRIES,
-      hint="Use a cancel scope to end the coroutine that calls a dead node when its "
-      "phase ends. Otherwise each SET leaks one, until the node reaches "
-      "MAX_COROUTINES.")
+      hint="When a phase ends, use a cancel scope to end the coroutine that "
+           "is still calling a dead node. Otherwise each SET leaks a "
+           "coroutine, until the node reaches MAX_COROUTINES.")
 async def stops_asking(c):
     """Node 3 is silent. Node 1 is left idle for ten seconds after ten SETs, and
     again after thirty more."""
@@ -220,21 +233,24 @@ async def stops_asking(c):
         before, left = len(three.asked_for), await coroutines(c, 1)
         c.check(left == at_rest, expected=f"node 1 has {at_rest} coroutines, as it did "
                 "before the first SET",
-                observed=f"after {count} more SETs it has {left}", node=1)
+                observed=f"after {count} more SETs node 1 has {left}", node=1)
         await c.sleep(10_000)
         c.check(len(three.asked_for) == before, expected="node 3 receives no more "
                 "requests once the client has its reply",
-                observed=f"it received {len(three.asked_for) - before} more", node=1)
+                observed=f"node 3 received {len(three.asked_for) - before} "
+                         "more requests", node=1)
 
 
 @test("Concurrent coordinators choose different timestamps", part="B", points=2,
       ids=(1, 2, 5, 9, 11), worlds=("sim",), rule=UNIQUE, about="one_stamp",
-      hint="All nodes saw the same timestamp in phase 1. Check that the writer differs "
-      "for every combination of node ID and incarnation number.")
+      hint="All nodes saw the same timestamp in phase 1. Check that the "
+           "timestamp's writer field differs for every combination of node "
+           "ID and incarnation number.")
 async def two_nodes_at_once(c):
-    """Five nodes set the same register concurrently. Links are slow, so all nodes
-    finish phase 1 before any of them writes. All nodes must end up with the same
-    value. This is repeated in later incarnations of node 1, up to number 65537."""
+    """Five nodes set the same register concurrently. Links are slow, so all
+    nodes finish phase 1 before any of them writes. All nodes must end up with
+    the same value. This is repeated in later incarnations of node 1, up to
+    incarnation 65537."""
     await c.link("*", "*", delay_ms=10)
     for life in (1, 2, 3, 11, 17, 101, 257, 1001, 65537):
         if life > 1:
@@ -258,12 +274,14 @@ async def live_on(c, node: int, life: int) -> None:
 
 @test("Concurrent Sets at one node get different timestamps", part="B", points=2,
       nodes=3, peers=[2, 3], rule=UNIQUE,
-      hint="These Sets saw the same timestamp in phase 1. Check that the writer "
-      "differs between Sets at the same node.", about="one_stamp")
+      hint="These Sets saw the same timestamp in phase 1. Check that the "
+           "timestamp's writer field differs between Sets at the same "
+           "node.", about="one_stamp")
 async def two_at_once(c):
-    """The peers hold their replies while twenty Sets of one register start, so that
-    all of them see the same timestamp. A Set of another register runs among them.
-    Meanwhile, node 1's replica receives a newer value, which it must keep."""
+    """The peers hold their replies while twenty Sets of one register start, so
+    that all twenty see the same timestamp. A Set of another register runs
+    among them. Meanwhile, node 1's replica receives a newer value, which the
+    replica must keep."""
     seats = await replicas(c, 2, 3)
     for one in seats:
         one.cells["x"] = Cell((5, 7), b"old")
@@ -302,14 +320,15 @@ async def sent_with(c: Any, seat: Replica, value: str) -> Stamp:
 @test("A timestamp is not reused after a restart", part="B", points=2, nodes=3,
       peers=[2, 3], config={"store_sync_ms": 2000}, worlds=("sim",),
       rule=UNIQUE,
-      hint="A restarted node does not remember the Sets that it had started. Include "
-      "node_incarnation() or a random number in the writer.", about="one_stamp")
+      hint="A restarted node does not remember the Sets that it had started. "
+           "Include node_incarnation() or a random number in the timestamp's "
+           "writer field.", about="one_stamp")
 async def after_restart(c):
     """Node 1 sends a value to its peers, and loses power before any replica,
-    including its own, has stored it. After the restart, it sees the same timestamps
-    as before and sets other values. This happens in its second incarnation and in
-    much later ones. The counter that it sees is larger than any clock value. The
-    slow disk is simulated."""
+    including its own, has stored the value. After the restart, node 1 sees the
+    same timestamps as before and sets other values. This happens in node 1's
+    second incarnation and in much later ones. The counter that node 1 sees is
+    larger than any clock value. The slow disk is simulated."""
     seats = await replicas(c, 2, 3)
     for one in seats:
         one.cells["x"] = Cell((2**62, 7), b"old")
@@ -323,7 +342,8 @@ async def after_restart(c):
     c.check(len(set(seen)) == len(seen), observed=f"the timestamps are {seen}", node=1,
             expected=f"{len(seen)} values have {len(seen)} different timestamps")
     c.check(min(seen)[0] > 2**62, node=1, observed=f"the timestamps are {seen}",
-            expected=f"all counters are above {2 ** 62}, which every peer returned",
+            expected=f"all counters are above {2 ** 62}, the counter that "
+                     "every peer returned",
             hint="A clock does not know what other nodes have written. Take the "
             "counter from phase 1.")
 
@@ -333,12 +353,12 @@ async def after_restart(c):
       peers=[2, 3], worlds=("sim",), rule=TOLD,
       config={"store_sync_ms": LIMIT_MS + 500})
 async def says_what_it_knows(c):
-    """First no peer replies, and requests must return CLUSTERDOWN. Then no replica
-    acknowledges LocalWrite, not even node 1, whose disk is slow: a SET must return
-    LOST, and a GET that has to write back must return CLUSTERDOWN. Next, LocalRead
-    takes four seconds, which leaves one second for LocalWrite. Finally, one of the
-    phases takes three seconds, which is within the limit. The test runs only in the
-    simulator, where waiting is free."""
+    """First no peer replies, and requests must return CLUSTERDOWN. Then no
+    replica acknowledges LocalWrite, not even node 1, whose disk is slow. A SET
+    must return LOST, and a GET that has to write back must return CLUSTERDOWN.
+    Next, LocalRead takes four seconds, which leaves one second for LocalWrite.
+    Finally, one of the phases takes three seconds, which is within the limit.
+    The test runs only in the simulator, where waiting takes no real time."""
     two, three = await replicas(c, 2, 3)
     two.cells["x"] = Cell((5, 7), b"new")
     for held, words, wanted in (
@@ -363,9 +383,11 @@ async def says_what_it_knows(c):
     c.check(len(stamps) == 1,
             expected="a Set uses one timestamp for all of its attempts",
             observed=f"'2' was sent with the timestamps {sorted(stamps)}", node=1,
-            rule=ATOMIC, hint="A replica may have stored the value with the first "
-            "timestamp, and clients may have read and overwritten it since. With a "
-            "second timestamp, the Set would take effect twice.")
+            rule=ATOMIC, hint="A replica may have stored the value with the "
+                              "first timestamp, and clients may have read "
+                              "and overwritten that value since. With a "
+                              "second timestamp, the Set would take effect "
+                              "twice.")
     for words in (("SET", "x", "3"), ("GET", "x")):
         two.holds = three.holds = {LOCAL_READ, LOCAL_WRITE}
         two.held = []
@@ -377,7 +399,8 @@ async def says_what_it_knows(c):
         await c.sleep(2000)
         c.check(asked.is_answered, expected=f"{asked.text} returns within {LIMIT_MS} "
                 "ms for both phases together", rule=TRIES,
-                observed=f"it was still waiting after {LIMIT_MS + 1000} ms", node=1,
+                observed="the command was still waiting after "
+                         f"{LIMIT_MS + 1000} ms", node=1,
                 hint="Use one deadline for both phases.")
     for method in (LOCAL_READ, LOCAL_WRITE):
         for one in (two, three):    # any two copies differ

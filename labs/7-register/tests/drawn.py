@@ -129,7 +129,7 @@ class Round:
             moods = ["silent", "late", "unreachable"]
             until_ms = LIMIT_MS + 500
         mood = "slow" if seat == self.far else c.rng.choice(moods)
-        c.note(f"node {seat.id} acts as '{mood}' for {until_ms} ms")
+        c.note(f"node {seat.id} has the behavior '{mood}' for {until_ms} ms")
         if mood == "late":
             seat.holds = set(self.methods)
         elif mood == "slow":
@@ -172,7 +172,8 @@ class Round:
             self.c.check(
                 len(stamps) == 1, rule=UNIQUE, node=1,
                 expected=f"SET {key} sends its value with one timestamp",
-                observed=f"it was sent with the timestamps {sorted(stamps)}",
+                observed="the value was sent with the timestamps "
+                         f"{sorted(stamps)}",
                 hint="A Set must use one timestamp for all of its attempts. "
                 "Also check that concurrent Sets do not share variables.")
             self.done(f"SET {key}", value.encode(), copies, self.floor[key],
@@ -205,14 +206,16 @@ class Round:
             stamps and max(stamps) >= floor.stamp, node=1,
             expected=f"{what} is ordered after {shown(floor)}, which a "
             "majority already had",
-            observed=f"its value is {value[:20]!r}, with "
+            observed=f"the operation's value is {value[:20]!r}, with "
             + (f"the timestamp {max(stamps)}"
                if stamps else "a timestamp that no Set used"),
-            hint=None if stamps else "Values can be long. Copy the bytes from "
-            "cell_get or a decoder before you wait, because other coroutines "
-            "can invalidate them." if value else
-            "Use the newest timestamp of phase 1 to decide whether a register "
-            "was ever written. Do not use its value or this node's own copy.")
+            hint=None if stamps else "Values can be long. Copy the bytes "
+                                     "from cell_get or a decoder before you "
+                                     "wait, because other coroutines can "
+                                     "invalidate those bytes." if value else
+            "Use the newest timestamp of phase 1 to decide whether a "
+            "register was ever written. Do not use the register's value or "
+            "this node's own copy.")
         self.c.check(
             sum(one.stamp >= min(stamps) for one in copies) >= _NEED, node=1,
             rule=MAJORITY, expected=f"when {what} returns, three of four "
@@ -225,10 +228,10 @@ class Round:
       points=2, ids=(0, 1, 9, 15), peers=[0, 9, 15], worlds=("sim",), seeds=4,
       config={"store_sync_ms": 5}, rule=ATOMIC)
 async def among_odd_replicas(c):
-    """For a random time, each of three scripted replicas is silent, refuses,
-    fails, sends malformed replies, replies late or slowly, is unreachable, or
-    works normally. Meanwhile, clients set and get two registers at node 1,
-    whose wall clock jumps."""
+    """Each of three scripted replicas behaves in one of these ways for a
+    random time: it is silent, refuses, fails, sends malformed replies, replies
+    late or slowly, is unreachable, or works normally. Meanwhile, clients set
+    and get two registers at node 1, whose wall clock jumps."""
     seats = await replicas(c, 0, 9, 15)
     own = {key: Cell() for key in _KEYS}
     for turn in range(8):

@@ -34,8 +34,9 @@ async def stores(c):
 
 @test("A late write is acknowledged and changes nothing", part="A", points=2,
       nodes=2, peers=[2], needs="stores", rule=REPLICA,
-      hint="Acknowledge an older write too. The coordinator only needs to know that "
-      "your copy is at least as new, and it retries until you reply.",
+      hint="Acknowledge an older write too. The coordinator only needs to "
+           "know that your copy is at least as new, and the coordinator "
+           "retries until you reply.",
       about="replica_keeps")
 async def late_write(c):
     """A newer value arrives first, followed by an older value and a duplicate of
@@ -106,7 +107,7 @@ async def late_waits(c):
         cell = await two.read("x")
         c.check(cell.stamp >= (late, 7), expected="the copy is at least as new as the "
                 f"acknowledged write (counter {late}, writer 7)",
-                observed=f"its timestamp is {cell.stamp}", node=1)
+                observed=f"the copy's timestamp is {cell.stamp}", node=1)
 
 
 async def writes_on(c, seat, counter):
@@ -120,14 +121,15 @@ async def writes_on(c, seat, counter):
       part="A", points=3, nodes=2,
       peers=[2], config=SLOW_DISK, worlds=("sim",), needs="survives",
       rule=REPLICA,
-      hint="LocalRead must return only a durable value. A Get skips its write-back if "
-      "a majority agrees, so if their copies are lost, the next Get returns an older "
-      "value.",
+      hint="LocalRead must return only a durable value. A Get skips its "
+           "write-back if a majority agrees. If that majority's copies are "
+           "then lost, the next Get returns an older value.",
       about="replica_keeps")
 async def shown_stays(c):
-    """LocalRead arrives while a value is being written to a slow disk, and more
-    values arrive while it waits. The power fails as soon as it replies. In the last
-    round, another register's value has just become durable."""
+    """LocalRead arrives while a value is being written to a slow disk, and
+    more values arrive while LocalRead waits. The power fails as soon as
+    LocalRead replies. In the last round, another register's value has just
+    become durable."""
     two, = await replicas(c, 2)
     for turn in range(4):
         if turn == 3:
@@ -144,4 +146,4 @@ async def shown_stays(c):
         after = await two.read("x")
         c.check(after.stamp >= before.stamp, expected="the copy is at least as new as "
                 f"the one that LocalRead returned (timestamp {before.stamp})",
-                observed=f"its timestamp is {after.stamp}", node=1)
+                observed=f"the copy's timestamp is {after.stamp}", node=1)

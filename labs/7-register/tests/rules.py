@@ -39,10 +39,12 @@ def answers(frames: List[Frame]) -> Iterator[Answer]:
             yield Answer(request, one, request.msg["key"], stamp_of(told.msg))
 
 
-@rule(source=UNIQUE, hint="Two Sets that saw the same timestamp need different "
-      "writers, even at one node or across a restart. If no client set one of the "
-      "values, check your use of cell_get: its bytes are valid only until the next "
-      "cell_put, which can run during any wait.")
+@rule(source=UNIQUE, hint="Two Sets that saw the same timestamp need "
+                          "different writers, even at one node or across a "
+                          "restart. If no client set one of the values, "
+                          "check your use of cell_get: the bytes that "
+                          "cell_get returns are valid only until the next "
+                          "cell_put, which can run during any wait.")
 def one_stamp(c: Any) -> Optional[Breach]:
     """Values of a register that have equal timestamps are equal."""
     known: Dict[Tuple[bytes, Stamp], Tuple[bytes, Frame]] = {}
@@ -100,8 +102,8 @@ def replica_keeps(c: Any) -> Optional[Breach]:
                     f"node {one.reply.frm} still has the value that it acknowledged or "
                     f"returned in frame {past.reply.n} (counter {past.stamp[0]}, "
                     f"writer {past.stamp[1]}), or a newer one",
-                    f"its reply to frame {one.request.n} has counter {one.stamp[0]} "
-                    f"and writer {one.stamp[1]}",
+                    f"the node's reply to frame {one.request.n} has counter "
+                    f"{one.stamp[0]} and writer {one.stamp[1]}",
                     frames=[past.reply.n, one.request.n, one.reply.n],
                     node=one.reply.frm, hint=forgot(c, past, one))
         if not former or one.stamp > former[-1].stamp:

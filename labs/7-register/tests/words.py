@@ -272,19 +272,20 @@ def said(reply: Any) -> str:
 def _why(is_get: bool, wanted: Any, reply: Any) -> Optional[str]:
     """Where to look when a client was told one thing in the place of another."""
     if wanted == b"" and reply is None:
-        return ("Use the timestamp to decide whether a register was ever written, "
-                "because its value can be empty.")
+        return ("Use the timestamp to decide whether a register was ever "
+                "written, because a written value can be empty.")
     if wanted == "LOST" and reply == "CLUSTERDOWN":
-        return ("Return REGISTER_LOST once the value has been sent. A replica may have "
-                "stored it, and any later Get can spread it.")
+        return ("Return REGISTER_LOST once the value has been sent. A "
+                "replica may have stored the value, and any later Get can "
+                "copy it to other replicas.")
     if wanted == "CLUSTERDOWN" and reply == "LOST":
         return ("A Get never returns LOST, because it writes no new value."
                 if is_get else
                 "Return REGISTER_UNAVAILABLE if no LocalWrite was sent, because "
                 "nothing was written.")
     if isinstance(wanted, str):
-        return ("Do not report success before a majority has the value. The next Get "
-                "might not find it.")
+        return ("Do not report success before a majority has the value. The "
+                "next Get might not find the value.")
     return None
 
 

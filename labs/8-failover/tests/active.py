@@ -29,13 +29,13 @@ LONG_VALUE = (MAX_BODY - 140) // 3
       config=dict(ACTIVE, checkpoint_ms=50),
       rule="labs/8-failover/server.h: in active replication, an update carries "
       "requests",
-      hint="Send the state only when requests will not do: to a joining server, and to "
-      "all members in a new view.")
+      hint="Send the state only when requests are not enough: to a joining "
+           "server, and to all members in a new view.")
 async def all_execute(c):
-    """The first update of each view must carry the state. Clients write values that
-    together are too long for one update, and then send short requests. Finally, the
-    primary is killed. Its successor must have the long values and remember the
-    reply to a GET."""
+    """The first update of each view must carry the state. Clients write values
+    that together are too long for one update, and then send short requests.
+    Finally, the primary is killed. The next primary must have the long values
+    and remember the reply to a GET."""
     view = await until_group(c, 3)
     for number in range(1, 4):
         await says(c, 1, number, "INCR", "first")
@@ -92,12 +92,13 @@ async def follows(c, three, monitor):
 @test("A pending request completes after the primary dies", part="D",
       points=1, nodes=4, peers=[1, 3, 4], config=dict(CALM, **ACTIVE),
       rule=HELD,
-      hint="The request was sent to every member. A member that becomes the primary "
-      "must execute it without being asked again.")
+      hint="The request was sent to every member. A member that becomes the "
+           "primary must execute the request without being asked again.")
 async def masked(c):
-    """Node 2 sends a request to all members, and node 4 sends one to node 2, only
-    once. The primary never orders them and is removed, which leaves nodes 2 and 4.
-    Later, a duplicate of node 4's request arrives."""
+    """Node 2 sends a request to all members, and node 4 sends another request
+    to node 2, only once. The primary never puts these requests in an update
+    and is removed, which leaves nodes 2 and 4. Later, a duplicate of node 4's
+    request arrives."""
     three, four = await places(c, 3, 4)
     monitor = await lead(c, three)
     await says(c, 2, 1, "INCR", "n")
@@ -120,11 +121,12 @@ async def masked(c):
     c.check(not asked.done(), node=2, expected="the client has no reply yet, because "
             "node 4 does not have the update from the new primary, node 2",
             observed="the client already has its reply",
-            hint="A member that becomes the primary must wait, like any primary, until "
-            "all members have one of its own updates.")
+            hint="A member that becomes the primary must wait, like any "
+                 "primary, until all members have an update that this new "
+                 "primary made.")
     c.check(all(one.msg["held"] < first for one in four.held), node=2,
-            expected=f"held is below {first}, because node 4 is not known to have that "
-            "update",
+            expected=f"the held field of node 2's updates is below {first}, "
+                     "because node 4 is not known to have that update",
             observed="held is "
             f"{max([one.msg['held'] for one in four.held], default=0)}",
             hint="A new primary knows which updates it has itself, but not which ones "
@@ -152,9 +154,10 @@ async def masked(c):
       "the order of the updates, and not as they arrive from clients.")
 async def one_order(c):
     """A client writes while the group has one member, and a session sends each
-    request twice. Then five clients append to one key through all nodes, and share
-    updates with reads, errors and duplicates. Finally, the primary is killed twice,
-    and each successor must have the same state."""
+    request twice. Then five clients append to one key through all nodes. Their
+    requests share updates with reads, failing requests and duplicates.
+    Finally, the primary is killed twice, and each successor must have the same
+    state."""
     await says(c, 1, b"OK", "SET", "early", "x")
     await until_group(c, 3)
     await ask_twice(c)
@@ -175,10 +178,20 @@ async def one_order(c):
         await c.kill(view.members[0].id)
         now = await c.kv.client().get("x")
         c.check(now == value, expected="the next primary has the same value",
-                observed=_difference(value, now), hint="An update can carry many "
-                "requests. Execute all of them, even if one returns an error.")
-        await says(c, 1, b"5", "GET", "n", rule=ONCE, hint="A request that was sent to "
-                   "three nodes can appear three times in one update. Execute it once.")
+                observed=_difference(value, now), hint="An update can carry "
+                                                       "many requests. "
+                                                       "Execute all of the "
+                                                       "requests, even if "
+                                                       "one returns an "
+                                                       "error.")
+        await says(c, 1, b"5", "GET", "n", rule=ONCE, hint="A request that "
+                                                           "was sent to "
+                                                           "three nodes can "
+                                                           "appear three "
+                                                           "times in one "
+                                                           "update. Execute "
+                                                           "the request only "
+                                                           "once.")
         await says(c, 1, b"x", "GET", "early",
                    hint="The front end must read view_now() again for each attempt.")
         await c.start(view.members[0].id)
@@ -195,8 +208,9 @@ def _difference(one: bytes, other: bytes) -> str:
 @test("A backup replies only after all members have the request",
       part="D", points=1, nodes=3, peers=[1, 3],
       config=dict(CALM, **ACTIVE), needs="all_execute", rule=HELD,
-      hint="If a backup replies and then dies, the other members may never get the "
-      "request. Wait until the `held` field of an update covers it.")
+      hint="If a backup replies and then dies, the other members may never "
+           "get the request. Wait until the `held` field of an update covers "
+           "the request.")
 async def first_answer(c):
     """Node 3 is the primary and replies to no client. Node 2 executes the updates,
     and must reply when it learns that all members have the request. Then node 2 is
@@ -214,18 +228,19 @@ async def first_answer(c):
     wanted = three.held[0].msg
     c.check(not wanted["is_state"], node=2, rule=ORDER,
             expected="an up-to-date backup receives requests",
-            observed="it received the state")
+            observed="the backup received the state")
     view, first = await follows(c, three, monitor), three.ahead()
     at = first + 3      # the update with the request
     for number, like in ((first, state), (first + 1, other), (first + 2, other),
                          (at, wanted), (at, wanted)):
         c.check(await three.update(view, number, TWO, like, held=first - 1),
                 expected=f"node 2 acknowledges update {number}, even if it is a "
-                "duplicate", node=2, rule=ORDER, observed="it rejected the update")
+                "duplicate", node=2, rule=ORDER, observed="node 2 rejected "
+                                                          "the update")
     for _ in range(2):
         c.check(not await three.update(view, at + 2, TWO, other), node=2, rule=ORDER,
                 expected=f"node 2 lacks update {at + 1}, so it rejects the next update "
-                "every time", observed="it accepted the requests")
+                "every time", observed="node 2 accepted the requests")
     for step in range(3):
         await three.update(view, at + 1 + step, TWO, other, held=first + step)
         await c.sleep(250)
@@ -235,10 +250,10 @@ async def first_answer(c):
     c.check(not await three.update(view, last + 1, TWO, other), node=2, rule=FIRST,
             expected=f"node 2 has not received the state of {view}, so it rejects "
             "requests from that view",
-            observed="it accepted the requests",
-            hint="The update number follows node 2's last one, but that was from "
-            "another view. Compare the view too, because the new primary's state can "
-            "differ.")
+            observed="node 2 accepted the requests",
+            hint="The update has the number that node 2 expects next, but "
+                 "node 2's last update was from another view. Compare the "
+                 "view too, because the new primary's state can differ.")
 
 
 async def goes_on(c, request, seat, view, first, like):
@@ -250,7 +265,8 @@ async def goes_on(c, request, seat, view, first, like):
         if request.done:
             break
     reply = await request.reply()
-    c.check(reply == 7, expected="node 2 then replies 7", node=2,
+    c.check(reply == 7, expected="node 2 then replies with the value "
+                                 "7", node=2,
             observed=repr(reply))
     return number
 
@@ -261,9 +277,9 @@ async def goes_on(c, request, seat, view, first, like):
       hint="If the state is replaced while a request waits, the new state may not "
       "include that request. Check server.restored after each wait.")
 async def replaced_meanwhile(c):
-    """Node 2 has executed a request and is waiting for all members to have it when
-    the primary dies. The next primary never received the request, and sends its own
-    state."""
+    """Node 2 has executed a request and is waiting until all members have it.
+    The primary dies during that wait. The next primary never received the
+    request, and sends its own state."""
     three, four = await places(c, 3, 4)
     monitor = await lead(c, three)
     await says(c, 2, 1, "INCR", "state")
@@ -285,7 +301,7 @@ async def replaced_meanwhile(c):
     for number, like in ((first, state), (first + 1, wanted)):
         c.check(await three.update(view, number, TWO, like, held=number - 1),
                 expected=f"node 2 accepts update {number}", node=2, rule=ORDER,
-                observed="it rejected the update")
+                observed="node 2 rejected the update")
     view = await monitor.set(FOUR, TWO)
     await four.tell(view)
     first += 1000
@@ -304,8 +320,9 @@ async def replaced_meanwhile(c):
       config=dict(ACTIVE, detect_ms=DETECT_MS), needs="all_execute", rule=HELD,
       behind="comes_and_goes")
 async def active_comes_and_goes(c):
-    """The test runs the same scenario as comes_and_goes, with active replication.
-    Servers reject requests that do not follow their last update."""
+    """The test runs the same scenario as the test comes_and_goes, with active
+    replication. Servers reject requests that do not follow their last
+    update."""
     await draws(c)
 
 
@@ -313,8 +330,8 @@ async def active_comes_and_goes(c):
       points=1, nodes=4, peers=[1, 3, 4], config=dict(ACTIVE, detect_ms=DETECT_MS),
       worlds=("sim",), rule=AGAIN, behind="brought")
 async def brought_to_all(c):
-    """The test runs the same scenario as brought, with active replication. One
-    random member replies, and the other does not."""
+    """The test runs the same scenario as the test brought, with active
+    replication. One random member replies, and the other does not."""
     await asks(c)
 
 
@@ -322,4 +339,5 @@ async def brought_to_all(c):
              part="D", points=1, nodes=4,
              seeds=60, plan="active", needs="all_execute", rule=ONCE)
 def active_swarm():
-    """The test injects the same random faults as swarm, with active replication."""
+    """The test injects the same random faults as the test swarm, with active
+    replication."""

@@ -30,18 +30,19 @@ async def written(c, three, value):
       hint="Ignore a checkpoint that is older than the one you have: compare the view "
       "and then the number. Also read the view again after waiting for checkpoint_ms.")
 async def late_checkpoint(c):
-    """Node 2 is deposed while it waits to make its next checkpoint. It accepts a
-    checkpoint from node 3, and then the previous one arrives. Node 2 must resend a
-    command that node 3 does not answer. Then node 2 becomes the primary again, and
-    must not reuse the last update of its earlier view."""
+    """Node 2 is deposed while it waits to make its next checkpoint. Node 2
+    accepts a checkpoint from node 3, and then node 3's previous checkpoint
+    arrives. Node 2 must resend a command that node 3 does not answer. Then
+    node 2 becomes the primary again, and must not reuse the last update of its
+    earlier view."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     new, former = await written(c, three, "new"), await written(c, three, "former")
     asked = asyncio.ensure_future(c.cmd(2, "GET", "x"))
     await c.sleep(5)
     c.check(c.proxy.name != "sim" or not asked.done(), node=2, rule=HELD,
-            expected="the GET has no reply yet, because node 3 has accepted no update "
-            "since it arrived",
+            expected="the GET has no reply yet, because node 3 has accepted "
+                     "no update since the GET arrived",
             observed="the GET has already returned",
             hint="A read must wait for an update, as a write does. Otherwise a deposed "
             "primary returns stale data.")
@@ -50,14 +51,16 @@ async def late_checkpoint(c):
     await three.tell(view)
     await c.sleep(LONG_MS)
     c.check(await three.update(view, former["number"] + 1, TWO, new), node=2,
-            expected="node 2 accepts the checkpoint", observed="it rejected the update")
+            expected="node 2 accepts the checkpoint", observed="node 2 "
+                                                               "rejected the "
+                                                               "update")
     await three.update(view, former["number"], TWO, former)
     if c.proxy.name == "sim":   # where five seconds cost nothing
         seen = len(three.executes)
         await asked
         c.check(len(three.executes) > seen, node=2, rule="labs/8-failover/README.md, "
                 "Task 14: the front end retries until it gets a reply",
-                observed="node 2 did not resend it",
+                observed="node 2 did not resend the command",
                 expected="node 2 resends the command to the primary, node 3, which has "
                 "not replied")
     seen = len(three.updates)
@@ -67,7 +70,8 @@ async def late_checkpoint(c):
     c.check(former["content"] not in [one.msg["content"] for one in
                                       three.updates[seen:]], node=2,
             expected="node 2, the primary again, sends its current state",
-            observed="it sent the checkpoint from its earlier time as primary")
+            observed="node 2 sent the checkpoint from its earlier time as "
+                     "primary")
     await says(c, 2, b"new", "GET", "x", rule=ORDER)
     await asked
 
@@ -77,9 +81,10 @@ async def late_checkpoint(c):
       hint="Compare views before update numbers. The old primary's number can be the "
       "higher one.")
 async def old_primary(c):
-    """The test creates random views. Their primaries, nodes 3 and 4, send updates
-    of old and new views in random order, some addressed to another incarnation of
-    node 2. Whenever node 2 is the primary, a client reads its state."""
+    """The test creates random views. Their primaries, nodes 3 and 4, send
+    updates of old and new views in random order. Some updates are addressed to
+    another incarnation of node 2. Whenever node 2 is the primary, a client
+    reads its state."""
     three, four = await places(c, 3, 4)
     monitor = await lead(c, three)
     states = [(one.encode(), await written(c, three, one)) for one in "abc"]
@@ -115,8 +120,9 @@ async def old_primary(c):
         has_later = to == TWO and view.number < max(stamp[0], *(
             one.number for one in views if one.members[0] == TWO and one <= known))
         c.check(taken == wanted or has_later, node=2, observed="taken" if taken else "refused",
-                expected=f"the update is {'taken' if wanted else 'refused'}; node 2's "
-                f"latest is update {stamp[1]} of view {stamp[0]}")
+                expected=f"the update is {'taken' if wanted else 'refused'}; "
+                         f"node 2's latest update is update {stamp[1]} of "
+                         f"view {stamp[0]}")
         if wanted and (view.number, number) > stamp:
             value, stamp = brings, (view.number, number)
     await two_primaries(c, three, four, monitor.view.number + 2, states)
@@ -129,7 +135,7 @@ async def two_primaries(c, three, four, first, states):
     await three.update(old, 2005, TWO, a)
     await four.tell(new)
     c.check(not await three.update(old, 2006, TWO, b), node=2,
-            observed="it accepted the update",
+            observed="node 2 accepted the update",
             expected=f"node 2 knows {new}, so it rejects an update of the previous "
             "view")
     await four.update(new, 2005, TWO, like)
@@ -152,8 +158,9 @@ async def next_view(c, monitor):
       "recognizes the retry.")
 async def answer_lost(c):
     """The primary sends an update and dies before it replies to the client. A
-    server that accepted the update becomes the primary, and the client retries. The
-    new primary must not reply until the other member has its update."""
+    server that accepted the update becomes the primary, and the client
+    retries. The new primary must not reply until the other member has the new
+    primary's update."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     await c.kv.client([2]).incr("x", 5)
@@ -169,10 +176,10 @@ async def answer_lost(c):
     await three.tell(view)
     c.check(not await three.update(view, three.ahead(), TWO, sent), node=2,
             expected="node 2 rejects an update for its previous incarnation",
-            observed="it accepted the update", rule=JOINING)
+            observed="node 2 accepted the update", rule=JOINING)
     c.check(await three.update(view, three.ahead(), me, sent), node=2,
             expected="node 2's new incarnation accepts the state",
-            observed="it rejected the update")
+            observed="node 2 rejected the update")
     three.holding = True
     await monitor.set(me)
     await three.tell(await monitor.set(me, THREE))
@@ -186,7 +193,7 @@ async def answer_lost(c):
     three.view = await monitor.set(me)
     await says(c, 2, b"12", "GET", "x", rule=ONCE)
     c.check(await view_of(c, 2) == three.view, node=2, rule=TOLD,
-            observed="it knows a different view",
+            observed="node 2 knows a different view",
             expected=f"node 2 learns {three.view} from node 3's reply")
 
 
@@ -195,9 +202,10 @@ async def answer_lost(c):
       hint="If the state is replaced while a reply is held back, the request's effect "
       "may be lost. Check server.restored after each wait.")
 async def leads_again(c):
-    """Node 2 executes a request that no backup has, and is paused. Meanwhile, node
-    3 becomes the primary and is then removed. When node 2 resumes, it receives node
-    3's state and learns that it is the primary again, both at once."""
+    """Node 2 executes a request that no backup has, and is paused. Meanwhile,
+    node 3 becomes the primary and is then removed. When node 2 resumes, two
+    things happen at once: node 2 receives node 3's state, and learns that it
+    is the primary again."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     state = three.latest()  # an empty one, with which node 3 was let in
@@ -219,6 +227,6 @@ async def leads_again(c):
     await three.outcome_of(call)
     await three.release()  # node 2 may take it for one who wants to join
     reply = await one.reply()
-    c.check(reply == 7, node=2, expected="the request returns 7",
+    c.check(reply == 7, node=2, expected="the request returns the value 7",
             observed=repr(reply))
     await says(c, 2, b"7", "GET", "n")

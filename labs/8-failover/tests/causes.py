@@ -40,10 +40,10 @@ def not_accused(c: Any) -> Cause:
                 not frame.msg["adds"]
                 for frame in lately(c, one.id, Method.CHANGE)):
             return (f"member {gone[0]} of {view} is dead, but {one} does not "
-                    "ask the monitor to remove it",
-                    "Every member must ask to remove any other member that it "
-                    "suspects or that has restarted. It may be the only one "
-                    "left to do so.")
+                    "ask the monitor to remove that member",
+                    "Every member must ask to remove any other member that "
+                    "it suspects or that has restarted. The asking member "
+                    "may be the only one that is still able to ask.")
     return None
 
 
@@ -59,8 +59,9 @@ def not_joining(c: Any) -> Cause:
                     "A server must keep asking to join while it is not a "
                     "member, even if it was one before.")
         return (f"node {node} asks to join, but is not a member of {view}",
-                "The primary must send the state to a joining server, and ask "
-                "the monitor to add it once it has the latest update.")
+                "The primary must send the state to a joining server, and "
+                "ask the monitor to add that server once the server has the "
+                "latest update.")
     return None
 
 
@@ -72,8 +73,8 @@ def not_beating(c: Any) -> Cause:
             if to not in (frm, *told) and c.alive(frm) and c.alive(to):
                 return (f"node {frm} sends no heartbeats to node {to}",
                         "Send heartbeats to every other node, including "
-                        "suspected ones. Otherwise they can never be trusted "
-                        "again.")
+                        "suspected nodes. Otherwise a suspected node can "
+                        "never be trusted again.")
     return None
 
 

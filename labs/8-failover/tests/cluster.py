@@ -18,8 +18,9 @@ from .words import (HELD, JOINING, ONCE, Member, others, says, until_group,
 
 WORDS = ("get", "get", "set", "append", "incr")
 _MOST_LEFT = 30   # coroutines more than before
-_AGAIN = ("In replica_execute, a request is new only if its sequence number is higher "
-          "than the client's latest. Check the cases of an equal and a lower number.")
+_AGAIN = ("In replica_execute, a request is new only if its sequence number "
+          "is higher than the client's latest sequence number. Check the "
+          "cases of an equal and a lower number.")
 
 
 async def finish(c: Any, clients: Clients, least: int) -> None:
@@ -67,9 +68,9 @@ async def words(c):
         if node == 1 and total:
             await until_group(c, 3)
             await c.link("*", "*", delay_ms=160)
-            slow = ("A reply now takes at least 320 ms. Check that both the front end "
-                    "and the sending of updates allow more time after an attempt times "
-                    "out.")
+            slow = ("A reply now takes at least 320 ms. Check that both the "
+                    "front end and the code that sends updates allow more "
+                    "time after an attempt times out.")
         total += node
         await says(c, node, b"OK", "SET", f"key {node}", "a", rule=ONCE,
                    hint=slow)
@@ -107,8 +108,8 @@ async def ask_twice(c: Any) -> None:
         first = await c.cmd(2, "REQ", session, number, *words)
         c.check(str(first).startswith(wanted), rule=ONCE, observed=f"{first!r}", node=2,
                 expected=f"{' '.join(map(str, words))} returns {wanted}",
-                hint="An error from the store is a valid reply, because the group "
-                "executed the command. Do not retry it.")
+                hint="An error from the store is a valid reply, because the "
+                     "group executed the command. Do not retry the command.")
         await says(c, 3, b"OK", "SET", "twice", value)
         again = await c.cmd(4, "REQ", session, number, *words)
         c.check(str(again) == str(first), rule=ONCE, observed=f"{again!r}",
@@ -130,8 +131,8 @@ async def ask_twice(c: Any) -> None:
       hint="A partitioned primary does not know that it was deposed. Hold reads back "
       "until all members have acknowledged an update.")
 async def reads_too(c):
-    """The primary is partitioned while clients keep reading from it. The other
-    servers continue and accept a write."""
+    """The primary is partitioned while clients keep reading from that primary.
+    The other servers continue and accept a write."""
     kv = c.kv.client()
     await kv.set("x", "old")
     for turn in range(3):
@@ -147,9 +148,10 @@ async def reads_too(c):
 
 @test("A primary that restarts quickly is treated as a new, empty server", part="C",
       points=1, nodes=4, needs="words", rule=HELD, about="patient",
-      hint="No timeout has expired, so compare incarnations: the restarted node is not "
-      "the member that the view names. Also check that the reply to a retry waits "
-      "until all members have the request.")
+      hint="No timeout has expired, so compare incarnations: the restarted "
+           "node is not the member that is listed in the view. Also check "
+           "that the reply to a retry waits until all members have the "
+           "request.")
 async def fast_restart(c):
     """The primary is killed and immediately restarted three times, the last time
     together with the first backup. Then, in the simulator, all servers restart at
@@ -185,9 +187,9 @@ async def fast_restart(c):
 @test("Falsely suspecting a server loses no requests", part="C",
       points=1, nodes=4, needs="words", rule=ONCE)
 async def wrong_suspicion(c):
-    """Each server in turn is paused, and later partitioned, for long enough to be
-    suspected. After the clients stop, their requests must leave no coroutines
-    behind."""
+    """Each server in turn is paused, and later partitioned, each time for long
+    enough to be suspected. After the clients stop, their requests must leave
+    no coroutines behind."""
     await until_group(c, 3)
     before = [await coroutines(c, node) for node in c.ids]
     clients = Clients(c, 2, does=WORDS)

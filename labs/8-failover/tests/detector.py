@@ -23,7 +23,8 @@ LONGEST_S = 100.0   # that patience may last
 STRANGE = View(1_000_000, (Member(99, 1),))
 CUTS = 11           # it would last longer by then, had it no limit
 SHOWN = ("TRUSTS shows the value of detector_life at the last broadcast of "
-         "detector_changed. Also broadcast it when a node's incarnation changes.")
+         "detector_changed. Also broadcast detector_changed when a node's "
+         "incarnation changes.")
 
 
 async def mistakes(c: Any, node: int) -> int:
@@ -49,8 +50,8 @@ def check_life(c: Any, node: int, other: int, known: int, life: int) -> None:
     """What a node knows of another one's life, as TRUSTS shows it."""
     c.check(known == life, node=node, rule=LIVES,
             expected=f"node {node} reports that node {other} is in incarnation {life}",
-            observed=f"it reports incarnation {known}"
-            if known else "it reports no incarnation",
+            observed=f"the node reports incarnation {known}"
+            if known else "the node reports no incarnation",
             hint=SHOWN
                  + " Ignore messages from an incarnation that is older than the latest "
             "one seen." * (known > 0))
@@ -87,7 +88,7 @@ async def trusts(c):
         for other, one in (await beliefs(c, node)).items():
             c.check(one.trusted and one.suspected == 0, node=node,
                     expected=f"node {node} has never suspected node {other}",
-                    observed=f"it suspected that node {one.suspected} times")
+                    observed=f"the number of suspicions was {one.suspected}")
             check_life(c, node, other, one.life, 1)
 
 
@@ -114,10 +115,12 @@ async def notices_death(c):
     await c.sleep(2000)
     for node in rest:
         one = (await beliefs(c, node))[3]
-        c.check(not one.trusted, node=node, observed=f"node {node} trusts it again",
+        c.check(not one.trusted, node=node, observed=f"node {node} trusts "
+                                                     "node 3 again",
                 expected="node 3, which is dead, remains suspected")
         c.check(one.suspected > 0, node=node, expected="detector_changed is broadcast "
-                "when a node is suspected", observed="node 2 did not resend it")
+                "when a node is suspected", observed="TRUSTS counts no "
+                                                     "suspicion of node 3")
 
 
 @test("A quick restart is detected as a new incarnation", part="A",
@@ -125,8 +128,9 @@ async def notices_death(c):
       hint="The node was never silent for long enough to be suspected. Use the "
       "incarnation number in its heartbeats.")
 async def notices_restart(c):
-    """Node 3 is killed and restarted twice. Then, in the simulator, it alternates
-    between staying down until it is suspected and restarting immediately."""
+    """Node 3 is killed and restarted twice. Then, in the simulator, node 3 is
+    killed several more times. It alternately stays down until it is suspected,
+    or restarts immediately."""
     async def is_known() -> bool:
         for node in (1, 2, 4):
             one = (await beliefs(c, node))[3]
@@ -200,8 +204,8 @@ async def former_life(c):
       part="A", points=1,
       nodes=3, peers=[1, 3], config={"detect_ms": 400}, worlds=("sim",),
       needs="former_life", rule="labs/8-failover/README.md, Task 2",
-      hint="Compare the incarnation first. A message from an earlier one must not "
-      "reset the silence timer or end a suspicion.")
+      hint="Compare the incarnation first. A message from an earlier "
+           "incarnation must not reset the silence timer or end a suspicion.")
 async def last_words(c):
     """Node 3 dies in incarnation 7 and is suspected. Then messages from incarnation
     6 arrive. Node 3 restarts and dies again while those messages continue."""
@@ -221,15 +225,17 @@ async def last_words(c):
         three.is_mute = False
         for _ in range(8):
             await c.sleep(c.config["detect_ms"] / 8)
-            c.check(await is_suspected(), node=2, observed="node 2 trusts it again",
+            c.check(await is_suspected(), node=2, observed="node 2 trusts "
+                                                           "node 3 again",
                     expected=f"node 3, which died in incarnation {life}, remains "
                     "suspected when messages from incarnation 6 arrive")
 
 
 @test("The timeout grows after a false suspicion", part="A", points=1, nodes=3,
       worlds=("sim",), needs="trusts", rule=ACCURATE,
-      hint="If a suspected node is heard from in the same incarnation, double its "
-      "timeout. Also check that late messages count.")
+      hint="If a suspected node is heard from in the same incarnation, "
+           "double the timeout for that node. Also check that a late message "
+           "counts as hearing from the node.")
 async def learns_patience(c):
     """All links take up to 500 ms, which the nodes do not know. The test runs in
     the simulator, where that bound is exact."""
@@ -238,8 +244,9 @@ async def learns_patience(c):
     for node in c.ids:
         count = await mistakes(c, node)
         c.check(count <= MOST_MISTAKES, node=node,
-                expected=f"each node is falsely suspected at most {MOST_MISTAKES} "
-                "times in fifty seconds, because its timeout doubles each time",
+                expected="each node is falsely suspected at most "
+                         f"{MOST_MISTAKES} times in fifty seconds, because "
+                         "the timeout for that node doubles each time",
                 observed=f"node {node} suspected one peer {count} times")
     await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust each other")
 
@@ -250,9 +257,10 @@ async def learns_patience(c):
       hint="Limit the timeout to at most 100 seconds. A link that was cut for a minute "
       "also looks like a false suspicion.")
 async def limited_patience(c):
-    """A link is cut repeatedly until one end suspects the other, and once for a
-    minute. Then a different node dies, which was never falsely suspected. The test
-    runs in the simulator, with clocks that run ten times as fast."""
+    """A link is cut repeatedly until one end suspects the other, and once for
+    a minute. Then a different node dies. That node was never falsely
+    suspected. The test runs in the simulator, with clocks that run ten times
+    as fast."""
     async def is_suspected(whom: int = 3) -> bool:
         return not (await beliefs(c, 2))[whom].trusted
 
@@ -270,8 +278,8 @@ async def limited_patience(c):
         return
     await c.kill(1)
     await c.until(lambda: is_suspected(1), limit_s=2.5 / HASTE,
-                  what="node 2 suspects node 1 quickly, because only node 3's timeout "
-                  "has grown",
+                  what="node 2 suspects node 1 quickly, because only the "
+                       "timeout for node 3 has grown",
                   hint="Keep a separate timeout for each peer.")
 
 
@@ -296,8 +304,9 @@ async def trusts_again(c):
         await until_trusted(c, [2], [1, 3], ACCURATE, "node 2 is trusted again")
         count = await mistakes(c, 1)
         c.check(count >= turn, node=1, observed=f"TRUSTS counts {count} suspicions",
-                expected=f"TRUSTS counts {turn} suspicions, because detector_changed "
-                "is broadcast when each one starts and ends")
+                expected=f"TRUSTS counts {turn} suspicions, because "
+                         "detector_changed is broadcast when each suspicion "
+                         "starts and ends")
 
 
 @test("A node suspects no peer because of its own pause", part="A",
@@ -316,5 +325,5 @@ async def own_sleep(c):
         await c.sleep(500)
     count = await mistakes(c, 2)
     c.check(count == 0, expected="node 2 has suspected no peer",
-            observed=f"it suspected one peer {count} times",
+            observed=f"node 2 suspected one peer {count} times",
             node=2)

@@ -197,7 +197,7 @@ class Group:
         self.front = await self.monitor.peer.dial(2)    # it brings requests
         await self.c.until(
             lambda: TWO in self.monitor.view.members,
-            what="node 2 asks the monitor to add it as the first member")
+            what="node 2 asks the monitor to make node 2 the first member")
         await self.c.cmd(2, "SET", "word", "no number")
 
     def judge(self) -> None:
@@ -225,13 +225,14 @@ class Group:
             f"members of {view} have an update that covers its request",
             observed=f"the client has its reply, but {one} has accepted no "
             "such update",
-            hint="Once you ask the monitor to add a server, treat it as a "
-            "member until a view says otherwise. This holds even if the call "
-            "fails, more Joins arrive, or another joining server dies."
+            hint="Once you ask the monitor to add a server, treat that "
+                 "server as a member until a view says otherwise. This holds "
+                 "even if the call fails, more Joins arrive, or another "
+                 "joining server dies."
             if is_new
             else "A reply confirms one update for one incarnation, and only "
-            "if `taken` is set. Keep waiting for a member until a view "
-            "excludes it.")
+                 "if `taken` is set. Keep waiting for a member until a view "
+                 "excludes that member.")
 
     async def ask(self, asked: Optional[Asked] = None) -> None:
         """A new request, or one that was made before."""
@@ -335,8 +336,9 @@ class Group:
                 observed="that has not happened after 20 s; the view is "
                 f"{self.monitor.view}",
                 hint="Ask the monitor to remove a dead member, and stop "
-                "waiting for a dead joining server that you have not "
-                "proposed. Retry every call that gets no reply.")
+                     "waiting for a dead joining server that you have not "
+                     "yet asked the monitor to add. Retry every call that "
+                     "gets no reply.")
         for one in self.servers.values():
             one.joins = False
             if one.is_mute:

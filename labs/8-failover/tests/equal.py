@@ -55,7 +55,7 @@ async def leads_after(monitor: Monitor, three: Place, me: Member,
         three.c.check(
             await three.update(view, number, me, like, held=number - 1),
             expected=f"node 2 accepts update {number}",
-            observed="it rejected the update",
+            observed="node 2 rejected the update",
             node=2)
     for call in calls:      # a primary would execute what it has forgotten
         await three.ask_on.send("CANCEL", call_id=call)
@@ -78,10 +78,10 @@ async def is_deposed(c: Any, monitor: Monitor, three: Place) -> None:
                     and one.call_id == call and one.msg["outcome"] == 0
                     for one in c.frames[since:]), rule=HELD, node=2,
             expected="the request gets no reply, because no other server has "
-            "it",
+                     "the request",
             observed="node 2 replied although it is no longer a member",
             hint="The reply is in node 2's table, but no update has covered "
-            "it. A server that is not a member must not reply.")
+                 "the request. A server that is not a member must not reply.")
     three.holding, three.held = False, []
     await leads_after(monitor, three, TWO, updates)
 
@@ -93,12 +93,13 @@ async def equal_again(c):
     """Node 2 is deposed with a request in progress, and becomes the primary
     again. Several requests share an update, including duplicates, late
     requests and errors. Node 2 then restarts and receives these updates as a
-    backup, while one of the requests is waiting there."""
+    backup. At that time, one of the requests is waiting at node 2."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     await says(c, 2, b"OK", "SET", "long", "x" * LONG_BYTES)
     await is_deposed(c, monitor, three)
-    await says(c, 2, b"OK", "SET", "m", "the view's first update is a state")
+    await says(c, 2, b"OK", "SET", "m", "the view's first update carries the "
+                                        "state")
     for call in [await execute(three, *one) for one in SHARED]:
         await three.outcome_of(call)
     told = [await three.answer_to(await execute(three, *one)) for one in ALONE]
@@ -107,10 +108,10 @@ async def equal_again(c):
     await monitor.set(THREE)
     await leads_after(monitor, three, Member(2, 2), updates, ALONE[:1])
     await says(c, 2, value, "GET", "n", rule=EQUAL, hint=(
-        "Node 2 had this value when it made the updates. Check that they "
-        "carry exactly the requests executed since the last state. A backup "
-        "must only look up replies and never execute a request itself, even "
-        "if the table has evicted it."))
+        "Node 2 had this value when it made the updates. Check that the "
+        "updates carry exactly the requests executed since the last state. A "
+        "backup must only look up replies and never execute a request "
+        "itself, even if the table has evicted the request's reply."))
     for request, first in list(zip(ALONE, told))[2:]:
         again = await three.answer_to(await execute(three, *request))
         c.check(again == first, node=2, observed=repr(again["answer"]),

@@ -156,8 +156,8 @@ async def asks(c: Any) -> None:
     await group.serve(["zz"], TROUBLES[0], 0)
 
 
-@test("The front end retries a command at the current primary until it "
-      "replies",
+@test("The front end retries a command at the current primary until it gets "
+      "a reply",
       part="C",
       points=1, nodes=4, peers=[1, 3, 4], config={"detect_ms": DETECT_MS},
       worlds=("sim",), rule=AGAIN, about="patient")

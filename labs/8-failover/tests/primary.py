@@ -59,13 +59,14 @@ async def held_back(c):
     await c.sleep(LONG_MS)
     first.check_waits("node 4 does not have the update")
     c.check(not again.done(), expected="the retry of the request has no reply yet",
-            observed="it was answered from the table although node 4 does not have the "
-            "update", node=2)
+            observed="the retry was answered from the table of replies "
+                     "although node 4 does not have the update", node=2)
     await four.release()
     reply = await first.reply()
-    c.check(reply == 7, expected="the request then returns 7", observed=repr(reply))
-    c.check(await again == 7, expected="the retry also returns 7",
-            observed="it returned something else", node=2)
+    c.check(reply == 7, expected="the request then returns the value "
+                                 "7", observed=repr(reply))
+    c.check(await again == 7, expected="the retry also returns the value 7",
+            observed="the retry did not return 7", node=2)
     three.holding = four.holding = True
     await first.begin("INCRBY", "x", 1)
     await c.until(lambda: three.held or four.held, what="node 2 sends the next update")
@@ -78,12 +79,14 @@ async def held_back(c):
     await c.sleep(LONG_MS)
     later.check_waits("the request arrived while an update was in flight, and no "
                       "backup has a later update",
-                      hint="An update that was made before a request arrived does not "
-                      "cover that request. Wait for the next one.")
+                      hint="An update that was made before a request arrived "
+                           "does not cover that request. Wait for the next "
+                           "update.")
     for one in (three, four):
         await one.release()
     replies = [await first.reply(), await later.reply()]
-    c.check(replies == [8, 1], expected="the two requests then return 8 and 1",
+    c.check(replies == [8, 1], expected="the two requests then return the "
+                                        "values 8 and 1",
             observed=repr(replies))
 
 
@@ -94,9 +97,10 @@ async def held_back(c):
       "from the last update that it accepted, so it can reuse numbers from an earlier "
       "view.")
 async def in_office_again(c):
-    """Node 3 accepts an update in each of seven views, and node 4 accepts none.
-    Node 4 then becomes the primary and sends an update with a lower number. Node 2
-    becomes the primary again, until a rejection reports a view without it."""
+    """Node 3 accepts an update in each of seven views, and node 4 accepts
+    none. Node 4 then becomes the primary and sends an update with a lower
+    number. Node 2 becomes the primary again, until a backup rejects an update
+    and reports a view without node 2."""
     three, four = await places(c, 3, 4)
     monitor = await lead(c, three, four)
     for one in (busy := Request(c), last := Request(c)):
@@ -112,7 +116,7 @@ async def in_office_again(c):
     await four.tell(await monitor.set(FOUR, THREE, Member(2, 1)))
     c.check(await four.update(monitor.view, state["number"] + 1, Member(2, 1), state),
             expected="node 2 accepts the new primary's state",
-            observed="it rejected the update",
+            observed="node 2 rejected the update",
             node=2)
     three.holding = True
     await until_known(c, await monitor.set(Member(2, 1), THREE))
@@ -121,7 +125,8 @@ async def in_office_again(c):
     last.check_waits("node 3 has accepted no update in this view")
     await three.release()
     replies = [await last.reply(), await busy.reply()]
-    c.check(replies == [3, 1], expected="the two requests then return 3 and 1",
+    c.check(replies == [3, 1], expected="the two requests then return the "
+                                        "values 3 and 1",
             observed=repr(replies))
     monitor.silent = monitor.is_mute = three.is_mute = three.holding = True
     await last.begin("INCR", "x")
@@ -167,7 +172,7 @@ async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
     c.check(monitor.asked_to(True, one.me) == asked, node=2, rule=JOINING,
             expected=f"the primary does not ask the monitor to add {one.me} before "
             "that server acknowledges the state",
-            observed="the monitor was asked to add it",
+            observed="the monitor was asked to add that server",
             hint="Do not rely on an earlier acknowledgment. The server may have "
             "restarted, or there may have been writes since.")
     await one.release()
@@ -177,13 +182,15 @@ async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
 @test("A joining server gets the state first, and then counts as a member",
       part="C", points=1, nodes=4, peers=[1, 3, 4],
       config={"detect_ms": 1000, "checkpoint_ms": 100}, rule=JOINING,
-      hint="Until the monitor's reply arrives, the primary cannot know whether the new "
-      "server is a member. Wait for it, because it could become the next primary.")
+      hint="Until the monitor's reply arrives, the primary cannot know "
+           "whether the new server is a member. Wait for the new server's "
+           "acknowledgments, because that server could become the next "
+           "primary.")
 async def state_first(c):
-    """Node 3 asks to join and is slow to accept the state. The monitor then adds
-    it, but the monitor's reply is lost, and node 3 is silent for a while. Later,
-    node 3 is removed, restarts and asks to join again, with no writes in
-    between."""
+    """Node 3 asks to join and is slow to accept the state. The monitor then
+    adds node 3, but the monitor's reply is lost, and node 3 is silent for a
+    while. Later, node 3 is removed, restarts and asks to join again, with no
+    writes in between."""
     (three,) = await places(c, 3)
     three.me = Member(3, 2)
     monitor = await lead(c)
@@ -199,14 +206,16 @@ async def state_first(c):
     one.check_waits("node 3 may be a member and does not have the update",
                     rule=JOINING)
     c.check(c.proxy.name != "sim" or len(three.updates) > seen + 1, node=2,
-            rule="labs/8-failover/README.md, Task 10: the primary resends an update "
-            "until each member accepts it",
+            rule="labs/8-failover/README.md, Task 10: the primary resends an "
+                 "update until each member accepts the update",
             expected="an unacknowledged update is sent again",
-            observed="it was sent only once in more than four seconds")
+            observed="the update was sent only once in more than four "
+                     "seconds")
     three.is_mute = False
     await three.release()
     reply = await one.reply()
-    c.check(reply == 7, expected="the request then returns 7", observed=repr(reply))
+    c.check(reply == 7, expected="the request then returns the value "
+                                 "7", observed=repr(reply))
     monitor.is_mute = monitor.silent = False
     await monitor.set(monitor.view.members[0])
     await monitor.tell(monitor.view)
@@ -234,9 +243,9 @@ async def asks_to_join(c: Any, monitor: Any, *others: Place) -> None:
                       rule="labs/8-failover/README.md, Task 12: a server that is not a "
                       "member keeps asking the primary to join",
                       what=f"node 2 keeps sending Join to the primary, {seat.me}",
-                      hint="Look up the primary again for each attempt. Keep asking "
-                      "after a reply, because a primary drops a joining server that it "
-                      "suspects.")
+                      hint="Look up the primary again for each attempt. Keep "
+                           "asking after a reply, because a primary drops a "
+                           "joining server that the primary suspects.")
 
 
 async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
@@ -262,10 +271,12 @@ async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
                       rule="labs/8-failover/README.md, Task 13: removing failed "
                       "members", what="node 2, a member, asks the monitor to remove "
                       + " and ".join(map(str, sorted(gone))),
-                      hint="Every member must keep asking to remove a suspected or "
-                      "restarted member until a view excludes it, whether that is the "
-                      "primary or a backup. The other members may be unable to reach "
-                      "the monitor.")
+                      hint="Every member must keep asking to remove a "
+                           "suspected or restarted member until a view "
+                           "excludes that member. This applies whether the "
+                           "failed member is the primary or a backup. The "
+                           "other members may be unable to reach the "
+                           "monitor.")
         for one in dead:
             one.is_mute = False
         await c.sleep(300)      # node 2 hears their next lives
@@ -274,13 +285,13 @@ async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
 @test("The primary waits for a dead backup until the monitor removes it", part="C",
       points=1, nodes=5, peers=[1, 3, 4, 5], config={"detect_ms": 1000},
       rule=LEAVING,
-      hint="Wait until a view excludes the backup. It may be alive and become the next "
-      "primary.")
+      hint="Wait until a view excludes the backup. The backup may be alive "
+           "and become the next primary.")
 async def removal_last(c):
-    """Node 3 falls silent, and node 2 asks the monitor to remove it. The monitor is
-    slow, and reports the new view only in its reply to that request. Then, in the
-    simulator, node 2 joins other groups and takes each position in the view while
-    other members die."""
+    """Node 3 falls silent, and node 2 asks the monitor to remove node 3. The
+    monitor is slow, and reports the new view only in its reply to that
+    request. Then, in the simulator, node 2 joins other groups, each time at a
+    different position in the view, and other members die."""
     three, *rest = await places(c, 3, 4, 5)
     monitor = await lead(c, three)
     monitor.idle = True
@@ -295,10 +306,11 @@ async def removal_last(c):
                   "the caller learns the view in the reply",
                   what="the client gets its reply after the monitor tells node 2 that "
                   "node 3 is removed",
-                  hint="Learn the view from the reply to Change. No other message "
-                  "carries it in this test.", limit_s=12)
+                  hint="Learn the view from the reply to Change. No other "
+                       "message carries the view in this test.", limit_s=12)
     reply = await one.reply()
-    c.check(reply == 7, expected="the request then returns 7", observed=repr(reply))
+    c.check(reply == 7, expected="the request then returns the value "
+                                 "7", observed=repr(reply))
     if c.proxy.name == "sim":
         monitor.is_brief = monitor.is_mute = False
         three.me = Member(3, 2)

@@ -37,8 +37,8 @@ def one_view(c: Any) -> Optional[Breach]:
         first, said = known.setdefault(view.number, (view, frame))
         if first != view:
             return Breach(f"view {view.number} has one list of members",
-                          f"it is {first} in frame {said.n}, and {view} in "
-                          f"frame {frame.n}", [said.n, frame.n], frame.frm)
+                          f"the view is {first} in frame {said.n}, and {view} "
+                          f"in frame {frame.n}", [said.n, frame.n], frame.frm)
     return None
 
 
@@ -60,9 +60,14 @@ def heirs(c: Any) -> Optional[Breach]:
         stay = [one for one in then.members[1:] if one in now.members[1:]]
         if [one for one in now.members[1:] if one in stay] != stay:
             return Breach("backups keep their order", f"{now} follows {then}",
-                          [before.n, frame.n], hint="Append a new member at the end, "
-                          "and close the gap when you remove one. If the primary is "
-                          "removed, move the requester to the front.")
+                          [before.n, frame.n], hint="Append a new member at "
+                                                    "the end, and close the "
+                                                    "gap when you remove "
+                                                    "one. If the primary is "
+                                                    "removed, move the "
+                                                    "member that asked for "
+                                                    "the removal to the "
+                                                    "front.")
     return None
 
 
@@ -81,10 +86,11 @@ def newest_told(c: Any) -> Optional[Breach]:
         if not 1 <= life <= lives:
             return Breach(f"node {frame.frm}, which was started {lives} times, reports "
                           "its own incarnation",
-                          f"it reports incarnation {life}",
+                          f"the node reports incarnation {life}",
                           [frame.n], frame.frm,
-                          hint="A reply must carry the incarnation of the replying "
-                          "node, and not the one from the request.")
+                          hint="A reply must carry the incarnation of the "
+                               "replying node, and not the incarnation from "
+                               "the request.")
         known, said = newest.setdefault((frame.frm, life), (view, frame))
         if view.number > known.number:
             newest[frame.frm, life] = view, frame
@@ -116,11 +122,12 @@ def one_update(c: Any) -> Optional[Breach]:
 
 
 @rule(source=_UPDATES,
-      hint="A new primary must continue numbering from the last update that it "
-      "accepted, and set held only to an update that all members have acknowledged.")
+      hint="A new primary must continue numbering from the last update that "
+           "it accepted. It must set the held field only to an update that "
+           "all members have acknowledged.")
 def rising(c: Any) -> Optional[Breach]:
-    """An update's number is higher than that of its sender's previous update, and
-    all members have the update that held names."""
+    """An update's number is higher than that of its sender's previous update,
+    and all members have the update whose number is in the held field."""
     calls: Dict[Tuple[int, int], Tuple[Member, Tuple[int, int]]] = {}
     latest: Dict[Member, Tuple[int, int]] = {}    # view and number
     for frame in c.frames:
@@ -147,7 +154,8 @@ def rising(c: Any) -> Optional[Breach]:
         if stamp > former and number <= former[1] and frame.frm in c.nodes:
             return Breach(f"{sender} had update {former[1]} of view {former[0]}, so "
                           "its next update has a higher number",
-                          f"it sent update {number} of view {view.number}",
+                          f"that server sent update {number} of view "
+                          f"{view.number}",
                           [frame.n], frame.frm)
         latest[sender] = max(stamp, former)
     return None
@@ -156,8 +164,8 @@ def rising(c: Any) -> Optional[Breach]:
 @rule(source="labs/8-failover/view.h, await_view_beyond", hint="Check the view number "
       "again after each wait. A wakeup does not mean that the view is new enough.")
 def beyond(c: Any) -> Optional[Breach]:
-    """A View call returns a view with a higher number than the caller's, and a
-    Change call returns the current view."""
+    """A View call returns a view with a higher number than the caller's view,
+    and a Change call returns the current view."""
     after: Dict[Tuple[int, int], int] = {}
     newest: Dict[int, View] = {}    # that a node has answered
     for frame in c.frames:
@@ -178,8 +186,8 @@ def beyond(c: Any) -> Optional[Breach]:
                 and c.proxy.name == "sim":
             return Breach(f"the reply has the current view; node {frame.frm} has "
                           f"already reported {told}", str(view), [frame.n], frame.frm,
-                          hint="Read the view when you reply, because it can change "
-                          "while the request waits.")
+                          hint="Read the view when you reply, because the "
+                               "view can change while the request waits.")
     return None
 
 
@@ -194,7 +202,8 @@ def patient(c: Any) -> Optional[Breach]:
             if one.reply.startswith("error 'LOST") and lasted < _LIMIT_S:
                 return Breach(f"node {node.id} keeps retrying {one.text} for five "
                               "seconds",
-                              f"it returned LOST after {lasted:.3f} s", node=node.id)
+                              f"the node returned LOST after {lasted:.3f} "
+                              "s", node=node.id)
     return None
 
 

@@ -15,7 +15,7 @@ def expect(c, seen, number, *members, hint=None):
     """The monitor's answer is this view."""
     wanted = View(number, members)
     c.check(seen == wanted, expected=f"the monitor replies with {wanted}",
-            observed=f"it replied with {seen}", node=1, hint=hint)
+            observed=f"node 2 replied with {seen}", node=1, hint=hint)
 
 
 @test("The monitor applies a change only in the view that it is meant for",
@@ -69,7 +69,7 @@ async def draws(c, *lives):
             seen = await seats[by.id].change(asked, adds, who, by)
         before = view
         view = with_allowed_order(c, changed(view, asked, by, adds, who), before, seen)
-        c.check(seen == view, node=1, observed=f"it replied with {seen}",
+        c.check(seen == view, node=1, observed=f"node 2 replied with {seen}",
                 expected=f"in {before}, {by} asks to {'add' if adds else 'remove'} "
                 f"{who} with expected view {asked}, and the monitor replies with "
                 f"{view}")
@@ -88,8 +88,9 @@ async def members_only(c):
 @test("A member that removes the primary becomes the new primary", part="B",
       points=1, nodes=7, peers=[2, 3, 4, 5, 6, 7], config=CALM,
       needs="compares", rule=VIEWS,
-      hint="Move the requester to the front, because it is known to be alive. The "
-      "other members keep their order.")
+      hint="Move the member that asked for the removal to the front, because "
+           "that member is known to be alive. The other members keep their "
+           "order.")
 async def accuser_leads(c):
     """Six servers join and remove each other, which is enough to reveal changes in
     their order."""
@@ -99,8 +100,9 @@ async def accuser_leads(c):
 @test("The last member is never removed or replaced by its next incarnation",
       part="B", points=1, nodes=3, peers=[2, 3], config=CALM,
       needs="members_only", rule=VIEWS,
-      hint="Only that member had the state, and it cannot be recovered. Starting a new "
-      "group would hide the data loss.", about="heirs")
+      hint="Only that member had the state, and the state cannot be "
+           "recovered. Starting a new group would hide the data "
+           "loss.", about="heirs")
 async def last_stays(c):
     """Several incarnations of two servers ask to add and remove each other and
     themselves."""
@@ -113,10 +115,10 @@ async def last_stays(c):
       hint="Publish a view only after await_note has succeeded. Two member lists with "
       "one number would be two groups, each with a primary.")
 async def remembers(c):
-    """The monitor has a slow disk, and loses power each time a subscriber learns of
-    a view. In the simulator, a sync fails during startup, and another while a view
-    is written. Then several changes arrive concurrently, many times. Finally, a
-    change arrives during startup."""
+    """The monitor has a slow disk, and loses power each time a subscriber
+    learns of a view. In the simulator, one sync fails during startup, and
+    another sync fails while a view is written. Then several changes arrive
+    concurrently, many times. Finally, a change arrives during startup."""
     two, three = await around(c, 1, 2, 3)
     members = ()
     for number, (adds, who) in enumerate(
@@ -133,7 +135,7 @@ async def remembers(c):
         await restart(c, 1, two, three)
         msg = await two.outcome_of(await two.send(Method.VIEW, after=number))
         c.check(msg["outcome"] == 0, node=1,
-                observed=f"it knows no view above {number}",
+                observed=f"node 1 knows no view above {number}",
                 expected=f"node 1 still knows view {number + 1}, which it sent to node "
                 "3 before the power failure" + ", even though a sync fails during "
                 "startup" * refuses,
@@ -170,8 +172,9 @@ async def while_it_starts(c, two, three):
         await c.sleep(20)
     await restart(c, 1, two, three)
     expect(c, view_in((await two.ask(Method.VIEW, after=0))["view"]), view.number,
-           *view.members, hint="Load the stored view before you serve requests. They "
-           "can arrive whenever view_start suspends.")
+           *view.members, hint="Load the stored view before you serve "
+                               "requests. Requests can arrive whenever "
+                               "view_start suspends.")
 
 
 async def crowd(c, turn, *seats):
@@ -202,8 +205,9 @@ async def crowd(c, turn, *seats):
     c.check(failed <= 1, node=1, observed=f"{failed} changes returned an error",
             expected="a change that waited for another change's disk write gets a "
             "normal reply, even if that write failed",
-            hint="A failed await_note affects only its own change. Wake the waiting "
-            "changes, and compare each with the current view.")
+            hint="A failed await_note affects only its own change. Wake the "
+                 "waiting changes, and compare each change with the current "
+                 "view.")
     await c.sleep(300)      # the notes of those who have given up are written
     if is_sim:
         await c.disk.set(1, fail_at=0)
@@ -245,9 +249,9 @@ async def accuse(seat, other):
       hint="Wait in the View handler until the view is new enough. The request's "
       "cancel token ends the wait if the caller gives up.")
 async def subscribers(c):
-    """Node 3 waits for each of the next two views, and two changes create them.
-    Node 4 sends a hundred View calls and cancels each one. It then asks for a view
-    after 0, which already exists."""
+    """Node 3 waits for each of the next two views, and two changes create
+    them. Node 4 sends a hundred View calls and cancels each one. Node 4 then
+    sends a View call with after = 0, and such a view already exists."""
     two, three, four = await around(c, 1, 2, 3, 4)
     await two.change(0, True, TWO)
     waits = await three.send(Method.VIEW, after=1, budget_ms=100_000)
@@ -273,7 +277,7 @@ async def subscribers(c):
     begun = c.now_ms()
     msg = await four.outcome_of(await four.send(Method.VIEW, after=0))
     c.check(msg["outcome"] == 0 and (c.now_ms() - begun < 1000 or c.proxy.name != "sim"),
-            node=1, observed="it did not return promptly",
+            node=1, observed="the call did not return promptly",
             expected="a View call with after = 0 returns view 2 immediately",
             hint="Reply with any view whose number is higher than `after`.")
     expect(c, view_in(msg["view"]), 2, TWO, THREE)
@@ -306,8 +310,9 @@ class Source(Monitor):
       "views",
       hint="Send a new View call whenever the previous one ends, for any reason.")
 async def subscribes(c):
-    """Node 2 can learn views only from its View calls. Between views, its calls
-    fail, or nothing changes for twenty seconds. Then heartbeats carry new views."""
+    """Node 2 can learn views only from its View calls. Between views, these
+    calls fail, or nothing changes for twenty seconds. Then heartbeats carry
+    new views."""
     monitor = Source(c)
     await monitor.sit()
     monitor.begin()
@@ -321,7 +326,8 @@ async def subscribes(c):
 
         await c.until(is_known, what=f"node 2 learns {view}")
         if trouble:
-            c.note(f"node 2's next View call {trouble}, and so does the one after it")
+            c.note(f"node 2's next View call {trouble}, and so does the "
+                   "following call")
             await c.until(lambda: not monitor.troubles, what="node 2 makes two View calls")
         elif life == 3:
             await c.sleep(20_000)
@@ -330,7 +336,7 @@ async def subscribes(c):
         msg = await monitor.ask(Method.HEARTBEAT, life=life, view=view.span())
         c.check(await view_of(c, 2) == view, rule=TOLD, node=2,
                 expected=f"node 2 learns {view} from incarnation {life} of node 1",
-                observed=f"it replied with {view_in(msg['view'])}",
+                observed=f"node 2 replied with {view_in(msg['view'])}",
                 hint="Learn a newer view from any message, even one from an earlier "
                 "incarnation.")
 
@@ -354,8 +360,8 @@ async def all_members(c, after=0):
       nodes=4, start=False, rule=TOLD,
       hint="Learn the views in heartbeats and in their replies.")
 async def hearsay(c):
-    """Node 4 is partitioned from the monitor from the start. When all three servers
-    are members, one of them is killed and restarted."""
+    """Node 4 is partitioned from the monitor from the start. When all three
+    servers are members, one of the servers is killed and restarted."""
     await c.cut(1, 4)
     await c.start()
     first = await all_members(c)

@@ -25,13 +25,14 @@ VIEWS = ("labs/8-failover/view.h: the conditions under which the monitor applies
          "change")
 TOLD = ("labs/8-failover/view.h: the view with the higher number wins, regardless of "
         "its sender")
-HELD = ("labs/8-failover/server.h: a reply is sent only when every member has an "
-        "update that covers it")
+HELD = ("labs/8-failover/server.h: a reply is sent only when every member "
+        "has an update that covers the request")
 ORDER = "labs/8-failover/README.md, Part C: backups apply updates in order"
 ONCE = "labs/8-failover/server.h, await_group_execute: a command executes once"
-JOINING = ("labs/8-failover/README.md, Task 12: a joining server counts before the "
-           "monitor adds it")
-LEAVING = "labs/8-failover/README.md, Task 13: a member counts until a view excludes it"
+JOINING = ("labs/8-failover/README.md, Task 12: a joining server counts as a "
+           "member before the monitor adds it")
+LEAVING = ("labs/8-failover/README.md, Task 13: a server counts as a member "
+           "until a view excludes it")
 
 
 def changed(view: View, expected: int, by: Member, adds: bool, who: Member
@@ -119,8 +120,9 @@ async def says(c: Any, node: int, wanted: Any, *words: Any,
     """A command, which must be answered so."""
     reply = await c.cmd(node, *words)
     if isinstance(reply, RespError) and str(reply).startswith("OLDSEQUENCE"):
-        hint = ("RPC_FAILED reaches the client as OLDSEQUENCE. Return it only if a "
-                "later request of that client already has its reply.")
+        hint = ("RPC_FAILED reaches the client as OLDSEQUENCE. Return "
+                "RPC_FAILED only if a later request of that client already "
+                "has its reply.")
     c.check(not isinstance(reply, RespError) and reply == wanted, node=node,
             expected=f"{' '.join(map(str, words))[:60]} returns {wanted!r}",
             observed=f"node {node} returned {reply!r}", rule=rule, hint=hint)
@@ -217,7 +219,7 @@ class Place(Seat):
         known = view_in(msg["view"])
         self.c.check(known.number >= view.number, rule=TOLD, node=self.node,
                      expected=f"node {self.node} learns {view}",
-                     observed=f"it replied with {known}")
+                     observed=f"the node replied with {known}")
         self.c.note(f"node {self.id} announces {view}")
 
     async def change(self, expected: int, adds: bool, who: Member,
@@ -260,8 +262,9 @@ class Place(Seat):
         for frame in reversed(self.updates):
             if frame.msg["is_state"] == is_state:
                 return frame.msg
-        raise Failure("the first update of a view carries the state, and with active 1 "
-                      "the following ones carry requests", "no "
+        raise Failure("the first update of a view carries the state, and in "
+                      "active replication (active 1) the following updates "
+                      "carry requests", "no "
                       f"{'state' if is_state else 'request'} was sent",
                       rule=ORDER, node=self.node)
 
@@ -341,7 +344,8 @@ async def lead(c: Any, *backups: Place) -> Monitor:
     (monitor,) = await around(c, 2, 1)
     me = Member(2, c.nodes[2].lives)
     await c.until(lambda: me in monitor.view.members, rule=VIEWS,
-                  what="node 2 asks the monitor to add it as the first member",
+                  what="node 2 asks the monitor to make node 2 the first "
+                       "member",
                   hint="The first server must call await_view_change(0, true, "
                   "member_self()).")
     for one in backups:

@@ -125,12 +125,13 @@ async def leaves(c: Any, seats: Seats) -> None:
       worlds=("sim",), rule=COUNTS,
       behind=("in_force_at_once", "own_vote", "spare_is_quiet", "new_majority",
               "removes_itself"),
-      hint="Labs 2, 3 and 6 must call members_voters() every time they count, "
-      "and count their own node only if it is a voter.")
+      hint="Labs 2, 3 and 6 must call members_voters() every time they count "
+           "a majority. A node must count itself only if it is a voter.")
 async def stages_below(c: Any) -> None:
-    """A spare node runs alone. Then node 1 is elected, commits and reads with
-    four, five and three voters, and while it removes itself. Each operation
-    must fail with one reply too few, and succeed with just enough."""
+    """A spare node (a node that is not a voter) runs alone. Then node 1 is
+    elected, commits writes and serves reads. The test checks this with four,
+    five and three voters, and during node 1's own removal. Each operation must
+    fail with one reply too few, and succeed with just enough."""
     seats = await voters(c, 2, 3, 4)
     await c.link(3, 1, delay_ms=5)      # its refusal comes after others' votes
     with own_stages():

@@ -42,8 +42,9 @@ async def grows(c):
       hint="Wait for the new node to catch up first. If two of four voters are down, "
       "nothing can commit, not even the new node's removal.")
 async def keeps_up_first(c):
-    """Node 3 is dead, and a client asks to add node 4, which is not running. Writes
-    must continue. Finally, node 3 is removed, and a client asks to add it again."""
+    """Node 3 is dead, and a client asks to add node 4, which is not running.
+    Writes must continue. Finally, node 3 is removed, and a client asks to add
+    node 3 again."""
     await c.kv.client().set("x", "before")
     await c.kill(3)
     kv = c.kv.client([1, 2])
@@ -65,17 +66,18 @@ async def keeps_up_first(c):
             observed="MEMBER ADD 3 returned OK")
 
 
-@test("A new node gets ten rounds to catch up", part="C", points=2,
+@test("A new node gets ten replication rounds to catch up", part="C", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=ROUNDS,
       hint="Run up to ten rounds, and accept the node as soon as one round takes no "
       "longer than election_min_ms.")
 async def ten_rounds(c):
-    """Writes run continuously. Node 4 lags by twice election_min_ms for a while,
-    and then by half of it. After it is removed, it lags by twice that time again,
-    and then dies while catching up. Finally, only node 4 stores three writes that
-    the next leader's log lacks. It is then silent, then replies without storing
-    anything, and then stores everything."""
+    """Writes run continuously. Node 4 lags by twice election_min_ms for a
+    while, and then by half of election_min_ms. After node 4 is removed, it
+    lags by twice election_min_ms again, and then dies while catching up.
+    Finally, only node 4 stores three writes that the next leader's log lacks.
+    After that, node 4 is first silent, next replies without storing anything,
+    and at last stores everything."""
     async def write() -> None:
         while True:
             await c.cmd(1, "SET", "x", "1")
@@ -94,9 +96,11 @@ async def ten_rounds(c):
     await c.sleep(2500)         # a few long rounds
     tasks.pop().cancel()
     tasks.append(asyncio.ensure_future(lag(0.5, 1)))
-    await joins.says(b"OK", ROUNDS, "node 4's rounds are now short", hint=(
-        "A round ends when node 4 has stored the entries that were in the log when "
-        "that round started; ignore later ones. One short round is enough."))
+    await joins.says(b"OK", ROUNDS, "node 4's catch-up rounds are now "
+                                    "short", hint=(
+        "A round ends when node 4 has stored the entries that were in the "
+        "log when that round started; ignore later entries. One short round "
+        "is enough."))
     tasks.pop().cancel()
     await Change(c, "REMOVE", 4).says(b"OK")
     tasks.append(asyncio.ensure_future(lag(2, 15)))
@@ -108,8 +112,8 @@ async def ten_rounds(c):
     await joins.waits("node 4 replies but lacks some writes", ROUNDS)
     four.holding = True
     await joins.says("-SLOW", ROUNDS, "node 4 died while catching up", hint=(
-        "A node can fall silent after it has replied to this leader. Track how long it "
-        "has been silent."))
+        "A node can fall silent after it has replied to this leader. Track "
+        "how long the node has been silent."))
     await four.release()
     await loses_what_four_has(c, two, three, four)
     await c.link(4, 1, delay_ms=40)     # its refusal is its last word for a while
@@ -124,7 +128,8 @@ async def ten_rounds(c):
     await joins.waits("node 4 has stored nothing in this leader's term", ROUNDS)
     await c.heal()
     four.most = None
-    await joins.says(b"OK", ROUNDS, "node 4's second round is short", hint=(
+    await joins.says(b"OK", ROUNDS, "node 4's second catch-up round is "
+                                    "short", hint=(
         "Count the rounds separately for each MEMBER ADD."))
 
 
@@ -184,8 +189,8 @@ async def knows(c, node, wanted):
       ids=[1, 2, 3, 4], spares=[4], config=BRISK, rule=ROUNDS)
 async def by_snapshot(c):
     """The new node receives a snapshot, because the other nodes have compacted
-    their logs. It is then partitioned and removed, and learns of its removal from a
-    second snapshot."""
+    their logs. The new node is then partitioned and removed, and learns of its
+    removal from a second snapshot."""
     kv = c.kv.client([1, 2, 3])
     for letter in "wx":
         for number in range(8):
@@ -215,12 +220,14 @@ async def by_snapshot(c):
 @test("A node that is being removed can still be elected", part="C", points=2,
       ids=[1, 2, 3, 4, 5], spares=[5], config=BRISK, needs="two_and_one",
       rule=MAY_LEAD,
-      hint="The node must keep starting elections until its removal is committed. It "
-      "has the longest log, and the others cannot win without its vote.")
+      hint="The node must keep starting elections until its removal is "
+           "committed. That node has the longest log, and the other nodes "
+           "cannot win without its vote.")
 async def still_needed(c):
-    """One of four nodes is dead. The leader appends its own removal to its log
-    only, and is killed. The other two nodes cannot win, because they need three
-    votes. After the old leader restarts, it must win and finish its removal."""
+    """One of four nodes is dead. The leader appends its own removal to its
+    log, and is killed before any other node stores that entry. The other two
+    nodes cannot win, because they need three votes. After the old leader
+    restarts, it must win and finish its removal."""
     kv = c.kv.client()
     await kv.set("x", "1")
     old = kv.found
@@ -244,10 +251,11 @@ async def still_needed(c):
     c.check(served.result() == b"2", expected="x is 2", observed=repr(served))
 
 
-@test("A new voter can get a vote from a node that does not know it", part="C",
+@test("A new voter can get a vote from a node that missed the "
+      "change", part="C",
       points=1, ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE,
-      hint="A node must consider a vote request even if it or the candidate is not in "
-      "its own configuration.")
+      hint="A node must consider a vote request even if the node's "
+           "configuration does not include the node itself or the candidate.")
 async def not_heard_of(c):
     """One of two nodes is partitioned while a third is added, and then the leader
     dies. The third node needs the vote of the node that missed the change."""

@@ -78,8 +78,9 @@ class Model:
         elif fate == "full":
             await self.no_room(change, after)
         elif 2 * len((stores | {1}) & after) > len(after):
-            await change.says(b"OK", why="no other change is in progress, and "
-                              f"a majority of {sorted(after)} stores this one")
+            await change.says(b"OK", why="no other change is in progress, "
+                                         f"and a majority of {sorted(after)} "
+                                         "stores this change")
             self.voters = after
         else:
             await self.under_way(change, after, node, fate)
@@ -111,7 +112,8 @@ class Model:
         if fate == "never":
             await self.fall()
             await change.says("-LOST",
-                              why="another leader truncated its entry")
+                              why="another leader truncated the entry for "
+                                  "this change")
             change = Change(self.c, *change.words.split())
             await change.says(b"OK", why="the previous change was truncated, "
                               "and an entry from this term is committed")
@@ -143,7 +145,7 @@ class Model:
         await changes[dead].says(
             "-SLOW or -BUSY" + " or -MOVED or -CLUSTERDOWN or -LOST" * falls,
             ROUNDS, "the node is silent",
-            "Track the rounds of each new node separately.")
+            "Track the catch-up rounds of each new node separately.")
         await self.comes_late(dead)
         for one in (dead, other):
             await Change(c, "REMOVE", one.id).says(b"OK")
@@ -165,15 +167,16 @@ class Model:
         await changes[0].says(
             b"OK", why="the node has now caught up, and no other change is in "
             "progress",
-            hint="Check that a catch-up wait leaves no state behind, however "
-            "it ends.")
+            hint="Check that a catch-up wait leaves no state behind, no "
+                 "matter how the wait ends.")
         for _, data in self.seats[0].log[since:]:
             c.check(seat.id in (voters_in(data) or [seat.id]), rule=ANSWERS,
                     expected=f"node {seat.id} becomes a voter and remains one",
                     observed="a configuration entry has the voters "
                     f"{list(data[2:])}",
-                    hint="After waiting for a node to catch up, check whether "
-                    "another request has already added it.")
+                    hint="After waiting for a node to catch up, check "
+                         "whether another request has already added that "
+                         "node.")
 
     async def fall(self) -> None:
         """Another leads, and cuts off what only node 1 has, or a newcomer.
@@ -200,11 +203,12 @@ class Model:
       rule=ANSWERS,
       behind=("own_entry_first", "one_at_a_time"),
       hint="A change that was truncated or has committed must not block the "
-      "next one. Check what node 1 still remembers of it.")
+           "next one. Check what node 1 still remembers of the earlier "
+           "change.")
 async def change_after_change(c):
     """Two nodes are added concurrently, and one of them is dead. Then changes
     and writes are stored by some nodes, stored by all, or truncated by the
-    next leader. Once, the proposal queue is full when a change arrives."""
+    next leader. One change arrives when the proposal queue is full."""
     model = Model(c, await led(c, 2, 3, 4, 5, spares=[4, 5]))
     for falls in (False, True):
         await model.two_newcomers(falls)

@@ -16,8 +16,9 @@ TERM_OF_ANOTHER = 1000
 @test("A leader starts no change before it commits an entry from its term", part="B",
       points=2, ids=[1, 2, 3, 4], peers=[2, 3], spares=[4],
       config=dict(EAGER, apply_ms=500), worlds=("sim",), rule=NO_OP_FIRST,
-      hint="An earlier leader may have started a conflicting change. Committing an "
-      "entry from this term ensures that only one of the two survives.")
+      hint="An earlier leader may have started a conflicting change. "
+           "Committing an entry from this term ensures that only one of the "
+           "two changes survives.")
 async def own_entry_first(c):
     """Node 1 is elected, but no follower stores its first entry. Then that entry is
     committed but not yet applied."""
@@ -28,7 +29,7 @@ async def own_entry_first(c):
     await asyncio.wait({early.task}, timeout=0.6)
     c.check(not proposed(*seats), expected="the leader proposes no configuration "
             "before an entry from its term is committed",
-            observed="it sent a configuration entry",
+            observed="the leader sent a configuration entry",
             rule=NO_OP_FIRST, node=1)
     await early.says("-BUSY", NO_OP_FIRST)
     two.most = three.most = None
@@ -41,9 +42,9 @@ async def own_entry_first(c):
       part="B", points=2, ids=[1, 2, 3, 4], peers=[2, 3],
       spares=[4], config=EAGER, worlds=("sim",), rule=STEPS)
 async def one_at_a_time(c):
-    """A second change arrives while the first is only in the leader's log. Finally,
-    the leader is deposed while it waits for a silent new node, and must not report
-    that as SLOW."""
+    """A second change arrives while the first is only in the leader's log.
+    Finally, the leader is deposed while it waits for a silent new node, and
+    must not return SLOW for that change."""
     two, three = await led(c, 2, 3)
     hold(two, three)
     first = Change(c, "REMOVE", 3)
@@ -52,7 +53,7 @@ async def one_at_a_time(c):
     two.most = three.most = None
     await first.says(b"OK")
     c.check(set(proposed(two, three)) == {frozenset([1, 2])},
-            expected="the only proposed configuration is 1, 2",
+            expected="the only proposed configuration has the voters 1, 2",
             observed=str(sorted(map(sorted, set(proposed(two, three))))),
             rule=STEPS, node=1)
     await fall_silent(c, two, three)
@@ -71,34 +72,37 @@ async def one_at_a_time(c):
 @test("A change commits with a majority of the new voters", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=NEW_ONES,
-      hint="Check that lab 3 counts voters (Task 1). A majority of 1, 2, 3 is two "
-      "nodes, however many the configuration file lists.")
+      hint="Check that lab 3 counts voters (Task 1). A majority of the "
+           "voters 1, 2, 3 is two nodes, no matter how many nodes the "
+           "configuration file lists.")
 async def new_majority(c):
-    """Only node 2 stores a write, which is enough to commit it. Node 4 is added,
-    and two of four voters are not enough. Then node 4 is removed while nodes 3 and
-    4 are silent. Finally, node 3 is removed, which both remaining voters must
-    store."""
+    """Only node 2 stores a write, which is enough to commit the write. Node 4
+    is added, and two of four voters are not enough. Then node 4 is removed
+    while nodes 3 and 4 are silent. Finally, node 3 is removed, and both
+    remaining voters must store that change."""
     two, three, four = await led(c, 2, 3, 4, spares=[4])
     hold(three, four)
     write = asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
     await asyncio.wait({write}, timeout=5)
     c.check(write.done() and write.result() == b"OK",
-            expected="a write that nodes 1 and 2 have stored commits, because they are "
-            "a majority of 1, 2, 3", observed="it did not commit",
+            expected="a write that nodes 1 and 2 have stored commits, "
+                     "because they are a majority of the voters 1, 2, "
+                     "3", observed="the write did not commit",
             rule=NEW_ONES, node=1)
     three.most = four.most = None
     await c.until(lambda: len(four.log) == len(two.log) == len(three.log),
                   what="all followers store the write")
     hold(three, four)
     joins = Change(c, "ADD", 4)
-    await joins.waits("only nodes 1 and 2 have stored it, and a majority of 1, 2, 3, 4 "
-                      "is three", NEW_ONES)
+    await joins.waits("only nodes 1 and 2 have stored the change, and a "
+                      "majority of the voters 1, 2, 3, 4 is three "
+                      "nodes", NEW_ONES)
     four.most = None
     await joins.says(b"OK")
     three.most = None
     await fall_silent(c, three, four)
     await Change(c, "REMOVE", 4).says(
-        b"OK", why="nodes 1 and 2 are a majority of 1, 2, 3",
+        b"OK", why="nodes 1 and 2 are a majority of the voters 1, 2, 3",
         hint="A change must start even if no majority of the old voters is replying "
         "(Task 5).")
     await three.release()
@@ -106,8 +110,9 @@ async def new_majority(c):
                   what="nodes 2 and 3 store the change")
     await fall_silent(c, two)
     leaves = Change(c, "REMOVE", 3)
-    await leaves.waits("only nodes 1 and 3 have stored it, and the new voters 1, 2 are "
-                       "both needed; node 2's silence is no reason to reject it",
+    await leaves.waits("only nodes 1 and 3 have stored the change, and the "
+                       "new voters 1, 2 are both needed; node 2's silence is "
+                       "no reason to reject the change",
                        NEW_ONES)
     await two.release()
     await leaves.says(b"OK")
@@ -116,8 +121,9 @@ async def new_majority(c):
 @test("A leader that removes itself does not count itself, and steps down", part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4], spares=[5],
       config=dict(EAGER, apply_ms=300), worlds=("sim",), rule=LEAVES,
-      hint="Step down only when the latest configuration excludes this node and is "
-      "committed. The entry that is being applied may be an earlier change.")
+      hint="Step down only when the latest configuration is committed and "
+           "excludes this node. The entry that is being applied may be an "
+           "earlier change.")
 async def removes_itself(c):
     """The removal of node 4 is committed but not yet applied when node 1 is asked
     to remove itself. First one of the two remaining voters stores that change, and
@@ -134,8 +140,8 @@ async def removes_itself(c):
         await first.says(b"OK")
         leaves = Change(c, "REMOVE", 1)
     await first.says(b"OK")
-    await leaves.waits("only node 2 has stored it, and the new voters 2, 3 are both "
-                       "needed",
+    await leaves.waits("only node 2 has stored the change, and the new "
+                       "voters 2, 3 are both needed",
                        LEAVES)
     count = len(two.appends)
     await c.until(lambda: len(two.appends) > count + 1, limit_s=5, rule=LEAVES,
@@ -158,8 +164,8 @@ async def removes_itself(c):
       part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), needs="in_force_at_once", about="one-change", rule=STEPS,
-      hint="The voters can change while a new node catches up. Read them again "
-      "afterwards.")
+      hint="The voters can change while a new node catches up. Read the "
+           "voters again afterwards.")
 async def meanwhile_removed(c):
     """Two clients add node 4, which lacks a write for a long time. Node 3 is
     removed, and node 2 falls silent. Then node 4 catches up and forms a majority
@@ -180,26 +186,30 @@ async def meanwhile_removed(c):
     asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
     await c.sleep(120)          # less than election_min_ms: this round will do
     c.check(not any(4 in voters for voters in proposed(two, four)), node=1, rule=ROUNDS,
-            expected="node 4 becomes a voter only after it has stored the whole log as "
-            "of the start of the round",
-            observed="it became a voter while it lacked an uncommitted write")
+            expected="node 4 becomes a voter only after it has stored every "
+                     "entry that was in the log when the catch-up round "
+                     "started",
+            observed="node 4 became a voter although it lacked an "
+                     "uncommitted write")
     four.most += 1
     await c.sleep(600)
     c.check(b"OK" not in [one.task.result() for one in both if one.task.done()],
             expected="neither client gets OK, because only node 1 has stored the entry "
             "that adds node 4", observed="a client got OK", rule=ANSWERS, node=1,
-            hint="If the requested change is already in the log, return OK only once "
-            "it is committed.")
+            hint="If the requested change is already in the log, return OK "
+                 "only once that change is committed.")
     four.most = None
     await asyncio.wait({one.task for one in both}, timeout=10)
     c.check(frozenset([1, 2, 3, 4]) not in proposed(four), node=1,
             expected="the voters change from 1, 2 to 1, 2, 4",
-            observed="they changed to 1, 2, 3, 4, which adds two voters at once")
+            observed="the voters changed to 1, 2, 3, 4, which adds two "
+                     "voters at once")
     both.sort(key=lambda one: one.task.done() and one.task.result() != b"OK")
     await both[0].says(b"OK", "labs/9-membership/README.md, Task 5: no other condition "
                        "delays a change, and a new voter may restore a majority", hint=(
-        "Node 4 had a slow round and then a fast one. An uncommitted write is not a "
-        "change in progress, so it must not block this one."))
+        "Node 4 had a slow catch-up round and then a fast round. An "
+        "uncommitted write is not a change in progress, so the write must "
+        "not block this change."))
 
 
 @test("MEMBER ADD and MEMBER REMOVE return the correct result", part="B", points=1,

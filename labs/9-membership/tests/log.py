@@ -20,21 +20,22 @@ OLD = ("Check when your cached configuration becomes stale. Entries can be trunc
 @test("A configuration takes effect as soon as it is in the log", part="A", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
       worlds=("sim",), rule=IN_FORCE,
-      hint="Check that members_voters finds a configuration that is not applied yet, "
-      "and that your election code calls it (Task 1).")
+      hint="Check that members_voters finds a configuration that is not "
+           "applied yet, and that your election code calls members_voters "
+           "(Task 1).")
 async def in_force_at_once(c):
-    """An uncommitted entry makes node 4 a voter. A candidate now needs three of
-    four votes, so its own vote and node 2's are not enough."""
+    """An uncommitted entry makes node 4 a voter. A candidate now needs three
+    of four votes, so its own vote and node 2's vote are not enough."""
     two, three, four = await voters(c, 2, 3, 4)
     await two.give(TERM, entries=[(TERM, entry(1, 2, 3, 4))])
     two.votes = True
-    await stands_in_vain(c, [two, three, four], "a majority of 1, 2, 3, 4 is "
-                         "three")
+    await stands_in_vain(c, [two, three, four], "a majority of the voters 1, "
+                                                "2, 3, 4 is three nodes")
     c.check(four.vote_requests,
             expected="node 1 requests a vote from node 4, which is now a voter",
-            observed="it did not commit", rule=IN_FORCE, node=1)
+            observed="node 4 received no vote request", rule=IN_FORCE, node=1)
     four.votes = True
-    await is_elected(c, [two, three, four], "nodes 2 and 4 vote for it")
+    await is_elected(c, [two, three, four], "nodes 2 and 4 vote for node 1")
 
 
 @test("A candidate that is not a voter does not count its own vote", part="A", points=2,
@@ -42,16 +43,16 @@ async def in_force_at_once(c):
       rule=IN_FORCE,
       hint="A candidate must count its own vote only if it is a voter (Task 1).")
 async def own_vote(c):
-    """Node 1's removal is not committed, so it still starts elections. It needs the
-    votes of both other nodes. Once elected, it must commit its removal and step
-    down."""
+    """Node 1's removal is not committed, so node 1 still starts elections.
+    Node 1 needs the votes of both other nodes. Once elected, it must commit
+    its removal and step down."""
     two, three = await voters(c, 2, 3)
     await two.give(TERM, entries=[(TERM, entry(2, 3))])
     two.votes = True
     await stands_in_vain(c, [two, three],
                          "it needs both of the voters 2, 3, and is not a voter itself")
     three.votes = True
-    await is_elected(c, [two, three], "both voters vote for it", MAY_LEAD)
+    await is_elected(c, [two, three], "both voters vote for node 1", MAY_LEAD)
     await leads_no_more(c, two)
 
 
@@ -61,8 +62,8 @@ async def own_vote(c):
       hint="Do not check the configuration when you grant a vote. A node may not know "
       "yet that it or the candidate is a voter.")
 async def strangers(c):
-    """According to the logs of nodes 1 and 5, neither node 4 nor node 5 is a voter.
-    Both must still vote for node 4."""
+    """According to the logs of nodes 1 and 5, neither node 4 nor node 5 is a
+    voter. Nodes 1 and 5 must still vote for node 4."""
     await c.kill(2)
     await c.kill(3)
     await c.start(5)
@@ -79,9 +80,10 @@ async def strangers(c):
       peers=[2, 3], spares=[1], config=EAGER, worlds=("sim",),
       needs="in_force_at_once", rule=MAY_LEAD)
 async def spare_is_quiet(c):
-    """Node 1 is not a voter and hears from no leader, so it must stay quiet, even
-    when other voters change. Then its log adds it and removes it again. Neither
-    entry is known to be committed, so it must start elections."""
+    """Node 1 is not a voter and hears from no leader, so it must stay quiet,
+    even when other voters change. Then node 1 receives one entry that adds it
+    and another that removes it. Neither entry is known to be committed, so
+    node 1 must start elections."""
     await c.start(1)
     two, three = await sit(c, 2, 3)
     await is_quiet(c, "it is not a voter")
@@ -95,8 +97,8 @@ async def spare_is_quiet(c):
     since = len(c.frames)
     await c.until(lambda: any(one.frm == 1 and one.method == Method.REQUEST_VOTE
                               for one in c.frames[since:]), limit_s=10, rule=MAY_LEAD,
-                  what="node 1 requests votes, because entry 1 adds it and the "
-                  "uncommitted entry 2 removes it",
+                  what="node 1 requests votes, because entry 1 adds node 1 "
+                       "and the uncommitted entry 2 removes node 1",
                   hint="Neither entry is applied yet. Check whether node 1 was a voter "
                   "in the configuration just before the latest one in its log.")
 
@@ -107,12 +109,13 @@ async def spare_is_quiet(c):
       hint="Until its removal is committed, the node may be the only one whose log is "
       "up to date enough to win.")
 async def removal_known(c):
-    """Node 1's removal is first only in its log, and then a leader reports it as
-    committed. Next, node 1 is added again and restarts. When it is elected, it
-    applies its old removal again and must remain the leader."""
+    """Node 1's removal is first only in its log, and then a leader reports the
+    removal as committed. Next, node 1 is added again and restarts. When node 1
+    is elected, it applies its old removal again and must remain the leader."""
     two, three = await voters(c, 2, 3)
     await two.give(TERM, entries=[(TERM, entry(2, 3))])
-    await stands_in_vain(c, [two, three], "no node votes for it", MAY_LEAD)
+    await stands_in_vain(c, [two, three], "no node votes for node "
+                                          "1", MAY_LEAD)
     await three.append(2 * TERM, 1, TERM, commit=1)
     await is_quiet(c, "it knows that it was removed")
     await three.give(2 * TERM, 1, TERM, [(2 * TERM, entry(1, 2, 3))])
@@ -123,7 +126,8 @@ async def removal_known(c):
     await c.sleep(1000)
     terms = {msg["term"] for msg in two.sent_since(since)}
     c.check(len(terms) == 1, expected="node 1, which is a voter, remains the leader in "
-            "one term for a second", observed=f"it led in the terms {sorted(terms)}",
+            "one term for a second", observed="node 1 was the leader in the "
+                                              f"terms {sorted(terms)}",
             rule=LEAVES, node=1,
             hint="Do not step down if a later entry has made the node a voter again "
             "(Task 6). After a restart, the old removal is applied again.")
@@ -215,10 +219,11 @@ class Log:
       ids=[1, 2, 3, 4, 5], peers=[2, 3], spares=[4, 5], worlds=("sim",), seeds=4,
       config=dict(EAGER, apply_ms=150), rule=IN_FORCE)
 async def follows_the_log(c):
-    """Entries, including configurations, are appended and truncated at random. Some
-    are committed and applied slowly. The node takes snapshots and loses power. The
-    test sometimes asks it for the voters, and sometimes waits for its election
-    timeout. Finally, only the last entries of its log change."""
+    """Entries, including configurations, are appended and truncated at random.
+    Some entries are committed and applied slowly. The node takes snapshots and
+    loses power. The test sometimes asks the node for the voters, and sometimes
+    waits for the node's election timeout. Finally, only the last entries of
+    its log change."""
     log = Log(c, await voters(c, 2, 3))
     for turn in range(1, 37):
         is_calm = turn > 24
@@ -232,9 +237,10 @@ async def follows_the_log(c):
         if c.rng.random() < (0.6 if is_calm else 0.15):
             await power_cut(c, *log.seats)
             log.known = log.snapshot
-            hint = ("The node has just restarted. It must use the latest configuration "
-                    "in its log, or else the one in its snapshot, which is the last "
-                    "one that was applied or restored.")
+            hint = ("The node has just restarted. It must use the latest "
+                    "configuration in its log. If the log has none, the node "
+                    "must use the configuration in its snapshot, which is "
+                    "the last one that was applied or restored.")
         if c.rng.random() < 0.3:
             await log.check_campaigns()
         if c.rng.random() < 0.9:
@@ -248,9 +254,9 @@ async def follows_the_log(c):
       hint="Store the last applied configuration. Do not use the configuration file, "
       "or the latest configuration in the log, which can still be truncated.")
 async def in_snapshots(c):
-    """An entry that adds node 4 is committed and included in a snapshot. An entry
-    that removes it is not committed, and is truncated after a restart. Then the
-    node takes another snapshot."""
+    """An entry that adds node 4 is committed and included in a snapshot. An
+    entry that removes node 4 is not committed, and is truncated after a
+    restart. Then the node takes another snapshot."""
     two, three, four = await voters(c, 2, 3, 4)
     await two.give(TERM, entries=[(TERM, entry(1, 2, 3, 4)),
                                   (TERM, entry(1, 2, 3))], commit=1)
@@ -259,8 +265,9 @@ async def in_snapshots(c):
     await power_cut(c, three)
     await three.append(2 * TERM, 1, TERM, [(2 * TERM, b"")])
     two.votes = True
-    await stands_in_vain(c, [two, three, four], "a majority of 1, 2, 3, 4 is "
-                         "three", KEPT)
+    await stands_in_vain(c, [two, three, four], "a majority of the voters 1, "
+                                                "2, 3, 4 is three "
+                                                "nodes", KEPT)
     await three.append(3 * TERM, 2, 2 * TERM, commit=2)
     await c.cmd(1, "SNAPSHOT")
     await power_cut(c, three)
@@ -278,9 +285,9 @@ async def in_snapshots(c):
       "first chunk",
       hint="Produce the store's first chunk in the same call as your own first chunk.")
 async def one_moment(c):
-    """Node 1, the only voter, starts a snapshot on a full disk and abandons it.
-    Then it increments a counter while it takes another snapshot, and restarts. The
-    entries after the snapshot are applied again."""
+    """Node 1, the only voter, starts a snapshot on a full disk and abandons
+    it. Node 1 then increments a counter during another snapshot, and restarts.
+    The entries after the snapshot are applied again."""
     await c.kv.client([1]).set("x", "1")
     await c.disk.set(1, sync_us=0)      # entries commit while a piece is written
     for letter in (b"x", b"y"):
@@ -298,5 +305,6 @@ async def one_moment(c):
         await c.kv.client([1]).set("x", "it leads")
         value = await c.cmd(1, "GET", "count")
         c.check(value == str(count).encode(),
-                expected=f"count is {count}, as it was before the restart",
+                expected=f"the key 'count' is {count}, as it was before the "
+                         "restart",
                 observed=repr(value), node=1)

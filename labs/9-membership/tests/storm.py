@@ -52,8 +52,8 @@ class Changes:
       hint="This test depends on lab 6, part A: voters that hear from a leader reject "
       "vote requests. Check that your lab 6 passes.")
 async def disruptive(c):
-    """A node is removed while it can send but not receive messages, and then starts
-    elections for ten seconds. Writes must continue in the same term."""
+    """A node can send but not receive messages. That node is removed, and then
+    starts elections for ten seconds. Writes must continue in the same term."""
     kv = c.kv.client()
     await kv.set("x", "1")
     gone = others(c, kv.found, 4)[0]
@@ -68,7 +68,7 @@ async def disruptive(c):
     asked = [one for one in c.frames if one.frm == gone and one.type == "REQUEST"
              and one.method == Method.REQUEST_VOTE]
     c.check(len(asked) > 5, expected=f"node {gone} keeps starting elections",
-            observed=f"it sent only {len(asked)} vote requests")
+            observed=f"the node sent only {len(asked)} vote requests")
     last = max(c.leaders_by_term())
     c.check(last == term, expected=f"the leader of term {term} remains the leader",
             observed=f"a leader was elected in term {last}")
@@ -77,13 +77,14 @@ async def disruptive(c):
 @test("Lease reads stay correct while the voters change", part="D", points=1,
       ids=[1, 2, 3, 4, 5], spares=[4, 5], config=BRISK, worlds=("sim",), seeds=2,
       rule="labs/6-lease/lease.h, lease_holds",
-      hint="Lab 6 must count only the promises of voters, and its own only if it is a "
-      "voter (Task 1).")
+      hint="Lab 6 must count only the promises of voters, and the leader's "
+           "own promise only if the leader is a voter (Task 1).")
 async def leases(c):
-    """One of three voters is dead, and two spares are not running. Two promises are
-    then a majority, so reads must send no messages. Next, the voters change several
-    times. After each change, the leader is partitioned together with its readers,
-    all non-voters, and as many voters as a majority can spare, while the other side
+    """One of three voters is dead, and two spare nodes are not running. Two
+    promises are then a majority, so reads must send no messages. Next, the
+    voters change several times. After each change, the network is partitioned.
+    One side has the leader, the reading clients, all non-voters and as many
+    other voters as possible. The other side still has a majority, and accepts
     writes."""
     kv = c.kv.client()
     await kv.set("x", "1")
@@ -97,9 +98,12 @@ async def leases(c):
     beats = 2 + (c.now_ms() - began_ms) / c.config["heartbeat_ms"]
     (other,) = others(c, kv.found, dead, 4, 5)
     sent = [one for one in appends(c, since) if one.to == other]
-    c.check(len(sent) <= beats, expected="a hundred reads send no AppendEntries other "
-            f"than at most {beats:.0f} heartbeats, because the leader and node {other} "
-            "are a majority of three voters", observed=f"{len(sent)} were sent",
+    c.check(len(sent) <= beats, expected="a hundred reads send no "
+                                         "AppendEntries (apart from at most "
+                                         f"{beats:.0f} heartbeats), because "
+                                         f"the leader and node {other} are a "
+                                         "majority of three "
+                                         "voters", observed=f"{len(sent)} were sent",
             node=kv.found)
     for node in (dead, 4, 5):
         await c.start(node)
@@ -141,9 +145,9 @@ async def churn(c):
              part="D", points=4, nodes=5,
              seeds=150, plan="members",
              rule="labs/9-membership/README.md, Parts A and B",
-             hint="If lab 5 passes its randomized test, check the membership code: "
-             "which votes and copies count, from when they count, and what a change "
-             "waits for.")
+             hint="If lab 5 passes its randomized test, check the membership "
+                  "code: which nodes count toward a majority, when they "
+                  "start to count, and what a change waits for.")
 def swarm():
-    """The test injects the same random faults as in lab 5, while it asks the leader
-    to add or remove random voters."""
+    """The test injects the same random faults as in lab 5. Meanwhile, the test
+    asks the leader to add or remove random voters."""

@@ -32,8 +32,9 @@ NO_OP_FIRST = ("a leader changes the voters only when an entry from its term "
                "is committed (Ongaro on raft-dev, 2015; README.md, Part B)")
 NEW_ONES = ("a configuration entry is committed by a majority of the new voters "
             "(Ongaro's thesis, section 4.1)")
-LEAVES = ("a leader that removes itself does not count itself, and steps down "
-          "when that is committed (Ongaro's thesis, section 4.2.2)")
+LEAVES = ("a leader that removes itself does not count itself, and steps "
+          "down when its removal is committed (Ongaro's thesis, section "
+          "4.2.2)")
 ROUNDS = ("a new server catches up before it gets a vote (Ongaro's thesis, section "
           "4.2.1)")
 ANSWERS = "labs/9-membership/membership.h, enum changed"
@@ -72,8 +73,8 @@ async def stands_in_vain(c: Any, seats: Sequence[Follower], why: str,
     leads_to = [one.id for one, had in zip(seats, since)
                 if len(one.appends) > had]
     c.check(not leads_to, expected=f"node 1 is not elected: {why}",
-            observed="it became the leader and sent AppendEntries to node "
-            f"{leads_to[:1]}",
+            observed="node 1 became the leader and sent AppendEntries to "
+                     f"node {leads_to[:1]}",
             rule=rule, node=1)
 
 
@@ -93,7 +94,7 @@ async def is_quiet(c: Any, why: str) -> None:
     asked = [one for one in c.frames[since:] if one.frm == 1
              and one.type == "REQUEST" and one.method == Method.REQUEST_VOTE]
     c.check(not asked, expected=f"node 1 starts no election: {why}",
-            observed=f"it sent {len(asked)} vote requests", rule=MAY_LEAD,
+            observed=f"node 1 sent {len(asked)} vote requests", rule=MAY_LEAD,
             node=1)
 
 
@@ -121,7 +122,8 @@ async def leads_no_more(c: Any, seat: Follower) -> None:
     count = len(seat.appends)
     await c.sleep(1000)
     c.check(len(seat.appends) == count, expected="node 1 steps down",
-            observed="it still sent AppendEntries after its removal was committed",
+            observed="node 1 still sent AppendEntries after its removal was "
+                     "committed",
             rule=LEAVES, node=1, hint="The leader must step down once its removal is "
             "committed, even if it was elected only to finish that removal (Task 6).")
 
