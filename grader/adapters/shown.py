@@ -25,11 +25,11 @@ Test = Mapping[str, Any]
 PASSED, NOT_RUN, NOT_BUILT, OURS = \
     "passed", "not_run", "not_built", "grader_error"
 WITHHELD = ("this is a hidden test; the details will be available when the "
-            "course publishes it")
-SECRET = "(available when the course publishes its seeds)"
+            "course publishes the test")
+SECRET = "(available when the course publishes the tests seeds)"
 ON_REFERENCE = "reference"  # the stack of a test
 UNSEEN = ("not shown, because your code ran with the reference solution of "
-          "earlier labs and could have read it")
+          "earlier labs and could have read that solution")
 ON_OWN = "with your own earlier labs: "
 NOT_RUN_YET = "not run, because grading stopped first"
 _SEED = "(secret)"

@@ -60,7 +60,8 @@ def parser() -> argparse.ArgumentParser:
                             "student, or a platform's download")
     add = found.add_argument_group("what to do").add_argument
     add("--out", metavar="RESULTS", type=pathlib.Path,
-        help="the results directory; up-to-date results in it are reused")
+        help="the results directory; results that are already up to date are "
+             "reused")
     add("--look", action="store_true",
         help="list each student's labs and the submissions that would be "
              "refused, without grading")
@@ -164,7 +165,8 @@ def _add_people(parser: argparse.ArgumentParser) -> None:
     add("--canvas", metavar="FILE", type=pathlib.Path,
         help="read Canvas's gradebook export, and write RESULTS/canvas.csv "
              "with grades in one column")
-    add("--column", metavar="NAME", help="with --canvas: the assignment")
+    add("--column", metavar="NAME", help="with --canvas: the name of the "
+                                         "assignment")
     add("--missing", metavar="POINTS", type=_grade,
         help="the grade to post for students who submitted nothing (default: "
              "leave their cells empty)")
@@ -173,7 +175,8 @@ def _add_people(parser: argparse.ArgumentParser) -> None:
     add("--encoding", metavar="NAME", default="",
         help="the encoding of CSV files, such as cp1250 (default: detect it)")
     add("--dates", choices=(times.DAY_FIRST, times.MONTH_FIRST), default="",
-        help="which comes first in a roster's dates such as 1/2/2026")
+        help="whether the day or the month comes first in roster dates such "
+             "as 1/2/2026")
     add("--term", metavar="RESULTS[=WEIGHT]", nargs="*",
         help="write one table of several labs to --out FILE.csv (default: the "
              "labs in course.ini)")

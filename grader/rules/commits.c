@@ -79,9 +79,9 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
             "; node %d had the committed entry and still voted for node %d",
             culprit->id, leader->id);
     broken(judge, culprit, "leader-completeness", term,
-           "node %d, the leader of term %llu, has committed entry %llu of term "
-           "%llu (%s by node %d) in its log | frame %llu shows that its entry "
-           "%llu has term %llu%s",
+           "node %d, the leader of term %llu, holds the committed entry %llu "
+           "of term %llu (%s by node %d) in its log | frame %llu shows that "
+           "the leader's entry %llu has term %llu%s",
            leader->id, U(term), U(commit->row.key[0]), U(commit->term),
            commit->frame != 0 ? "committed" : "applied",
            judge->nodes[commit->place].id, U(claim->frame),
@@ -177,16 +177,16 @@ static void commit_quorum(struct judge *judge, const struct said *said,
     if (majority < said->commit)
         broken(judge, node, "commit-quorum", said->term,
                "node %d, the leader of term %llu, commits entry %llu only when "
-               "%d of %d nodes (itself included) have it | it sent "
-               "leader_commit %llu in frame %llu, when the highest entry known "
-               "to be on %d nodes was %llu",
+               "%d of %d nodes (itself included) have that entry | the leader "
+               "sent leader_commit %llu in frame %llu, when the highest entry "
+               "known to be on %d nodes was %llu",
                node->id, U(said->term), U(said->commit), need, judge->count,
                U(said->commit), U(said->frame), need, U(majority));
     else if (majority <= term->old_high)
         broken(
             judge, node, "commit-own-term", said->term,
             "node %d, the leader of term %llu, advances its commit index only "
-            "after a majority has an entry of term %llu | it sent "
+            "after a majority has an entry of term %llu | the leader sent "
             "leader_commit %llu in frame %llu, when a majority had "
             "acknowledged only up to entry %llu, which is from an earlier term",
             node->id, U(said->term), U(said->term), U(said->commit),
@@ -205,7 +205,7 @@ static void commit_kept(struct judge *judge, const struct said *said)
         broken(judge, node, "commit-kept", said->term,
                "node %d keeps a commit index of at least %llu, because it had "
                "applied that entry before it became a candidate in term %llu | "
-               "it sent leader_commit %llu in frame %llu",
+               "the node sent leader_commit %llu in frame %llu",
                node->id, U(node->stood_applied), U(said->term), U(said->commit),
                U(said->frame));
 }
@@ -220,7 +220,8 @@ void commits_sent(struct judge *judge, const struct said *said,
     if (said->commit <= term->commit)
         return;
     commit_quorum(judge, said, term);
-    snprintf(how, sizeof(how), "it sent leader_commit %llu in frame %llu",
+    snprintf(how, sizeof(how),
+             "the leader sent leader_commit %llu in frame %llu",
              U(said->commit), U(said->frame));
     own_disk(judge, term, said->commit, how);
     term->commit = said->commit;

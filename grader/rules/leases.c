@@ -45,7 +45,8 @@ void judge_answered(struct judge *judge, int id, uint64_t now_us,
            frames_before,
            "node %d, the leader of term %llu, answers a read only after %d of "
            "%d nodes (itself included) have replied to a request sent after "
-           "the read arrived%s | it answered with only %d of them",
+           "the read arrived%s | the leader answered when only %d of the nodes "
+           "counted toward that majority",
            id, U(node->led_term), need, judge->count,
            judge->has_leases ? ", or are still bound by a lease promise" : "",
            count);
@@ -86,7 +87,7 @@ static void released(struct judge *judge, const struct said *answer)
         return;
     broken(judge, node, "released", request->term,
            "node %d, which %s, adopts term %llu when it receives a RequestVote "
-           "| it refused and stayed in term %llu (frame %llu)",
+           "| the node refused and stayed in term %llu (frame %llu)",
            node->id,
            answer->term == node->led_term
                ? "is a leader without a lease"
@@ -112,7 +113,7 @@ static void promise(struct judge *judge, const struct said *answer)
     broken(judge, node, "promise", request->term,
            "node %d heard from the leader of term %llu (frame %llu), so for "
            "%.0f ms it neither votes nor adopts a candidate's term | %.1f ms "
-           "later%s it %s term %llu (frame %llu)",
+           "later%s the node %s term %llu (frame %llu)",
            node->id, U(voice->term), U(voice->frame),
            (double)judge->silence_us / 1000,
            (double)(answer->now_us - voice->came_us) / 1000,

@@ -44,14 +44,15 @@ static bool names_sender(struct judge *judge, const struct seen_frame *seen,
 
     if (seen->dialler != seen->from)
         broken(judge, node, "sender", 0,
-               "node %d sends requests only on streams that it dialled | its "
-               "%s in frame %llu arrived on stream %llu, which node %d dialled",
+               "node %d sends requests only on streams that it dialled | the "
+               "node's %s in frame %llu arrived on stream %llu, which node %d "
+               "dialled",
                node->id, method, U(seen->number), U(seen->stream),
                seen->dialler);
     else if (named != (uint32_t)seen->from)
         broken(judge, node, "sender", 0,
-               "a request from node %d names node %d as the %s | its %s in "
-               "frame %llu names node %lu",
+               "a request from node %d names node %d as the %s | the node's %s "
+               "in frame %llu names node %lu",
                node->id, node->id, is_vote ? "candidate" : "leader", method,
                U(seen->number), (unsigned long)named);
     return seen->dialler == seen->from && named == (uint32_t)seen->from;

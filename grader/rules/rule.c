@@ -16,15 +16,16 @@ static const struct rule elections[] = {
     {"vote-once",
      "a node votes for at most one candidate per term, including itself",
      FIGURE_2 "RequestVote, Receiver 2, and section 5.2",
-     "Check voted_for before granting a vote. Clear it only when the term "
-     "increases."},
+     "Check voted_for before granting a vote. Clear voted_for only when the "
+     "term increases."},
     {"vote-quorum", "a node becomes leader only with votes from a majority",
      FIGURE_2 "Candidates, and section 5.2",
      "A majority is more than half of the whole cluster, not of the nodes that "
      "replied. Do not count votes from another term."},
     {"term-kept", "a node's term never decreases, even across restarts",
      FIGURE_2 "persistent state, and section 5.1",
-     "Sync the new term to disk before you send any message that carries it."},
+     "Sync the new term to disk before you send any message that carries that "
+     "term."},
     {"vote-kept", "a node remembers its vote after a restart",
      FIGURE_2 "persistent state, and section 5.2",
      "Save the term and the vote in one atomic update. If you save them "
@@ -44,7 +45,8 @@ static const struct rule elections[] = {
      "a node does not start an election while it is hearing from the leader",
      FIGURE_2 "Followers, and section 5.2",
      "Check that every AppendEntries from the current leader resets the "
-     "election timer, and that it does so on arrival, not after a wait."},
+     "election timer, and that the reset happens when the request arrives, not "
+     "after a wait."},
     {"stands",
      "a node starts an election if it does not hear from the current leader "
      "for the maximum election timeout",
@@ -52,7 +54,7 @@ static const struct rule elections[] = {
      "If the node was the leader, check that it keeps sending heartbeats. "
      "Reset the election timer only when you hear from the leader of the "
      "current term, grant a vote or start an election. A refused vote or a "
-     "message from an old term must not reset it."},
+     "message from an old term must not reset the timer."},
     {"steps-down",
      "a leader or candidate that learns of a higher term becomes a follower",
      FIGURE_2 "All Servers, second rule",
@@ -66,9 +68,9 @@ static const struct rule elections[] = {
      "a leader answers a read only after a majority has acknowledged its "
      "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
-     "A reply proves only that the node was the leader when it sent the "
-     "request. Do not count replies to requests sent before the read arrived, "
-     "and do not count errors."},
+     "A follower's reply proves only that the node was still the leader when "
+     "the node sent the request. Do not count replies to requests sent before "
+     "the read arrived, and do not count errors."},
     {"leased",
      "a leader answers a read only while it holds a lease, or after a majority "
      "has acknowledged its leadership since the read arrived",
@@ -82,14 +84,15 @@ static const struct rule elections[] = {
      "Ongaro's thesis, sections 4.2.3 and 6.4.1; labs/6-lease/README.md, Part "
      "A",
      "Every AppendEntries and every InstallSnapshot chunk from the leader "
-     "renews the promise. While it lasts, refuse every RequestVote, from any "
-     "node and for any term. A restart does not end the promise."},
+     "renews the voter's promise not to vote. Until the promise expires, "
+     "refuse every RequestVote, from any node and for any term. A restart does "
+     "not end the promise."},
     {"released",
      "a voter without an active promise adopts a candidate's higher term",
      "labs/6-lease/README.md, Part A, Task 3",
-     "A voter's promise lasts for election_min_ms after it last heard from the "
-     "leader. A leader's own promise lasts as long as its lease, and the lease "
-     "ends when its term changes."},
+     "A voter's promise lasts for election_min_ms after the voter last heard "
+     "from the leader. A leader's own promise lasts as long as its lease. The "
+     "lease ends when the leader's term changes."},
     {"term-taken", "a node adopts every higher term that it sees",
      FIGURE_2 "All Servers, second rule",
      "Adopt the request's term before you do anything else, and put your "
@@ -108,8 +111,8 @@ static const struct rule elections[] = {
 static const struct rule logs_rules[] = {
     {"leader-append-only", "a leader only appends to its log",
      "Leader Append-Only, Raft paper, Figure 3",
-     "Check the code that removes or replaces entries. Only a follower may do "
-     "that, when its log conflicts with the leader's."},
+     "Check the code that removes or replaces entries. Only a follower may "
+     "remove entries, and only when its log conflicts with the leader's log."},
     {"log-matching",
      "if two logs have an entry with the same index and term, they are "
      "identical up to that entry",
@@ -121,12 +124,12 @@ static const struct rule logs_rules[] = {
      "a committed entry is in the log of every later leader",
      "Leader Completeness, Raft paper, Figure 3, and section 5.4.3",
      "There are three usual causes: the leader committed the entry before a "
-     "majority had it on disk, a voter elected a candidate that lacked the "
-     "entry, or a node lost an entry that it had acknowledged."},
+     "majority had the entry on disk, a voter elected a candidate that lacked "
+     "the entry, or a node lost an entry that it had acknowledged."},
     {"commit-quorum", "an entry is committed only when a majority has it",
      FIGURE_2 "Leaders, last rule",
-     "Check which match_index values you count, and that only replies from the "
-     "current term raise them."},
+     "Check which match_index values you count. Only replies from the current "
+     "term may raise match_index."},
     {"commit-own-term",
      "a leader commits an entry by counting replicas only if the entry is from "
      "its own term",
@@ -134,15 +137,15 @@ static const struct rule logs_rules[] = {
      "Compare the entry's term with current_term before you count replicas."},
     {"commit-kept", "a node's commit index never decreases",
      FIGURE_2 "State, commitIndex",
-     "A delayed request can carry an older leader_commit. Use it only if it is "
-     "higher than your commit index."},
+     "A delayed request can carry an older leader_commit. Use leader_commit "
+     "only if it is higher than your commit index."},
     {"own-disk",
      "a leader counts itself toward a majority only after the entry is on its "
      "own disk",
      FIGURE_2 "Leaders, last rule, and persistent state",
-     "Count only the entries that a completed sync covered. Reset that index "
-     "in each new term, because entries that were durable in an earlier term "
-     "may have been replaced."},
+     "Count only the entries that a completed sync covered. Reset your record "
+     "of the last synced index in each new term, because entries that were "
+     "durable in an earlier term may have been replaced."},
     {"match-kept",
      "a follower keeps the entries that it has acknowledged to the leader",
      "Raft paper, section 5.3, and Figure 2, AppendEntries, Receiver 3",
@@ -151,34 +154,36 @@ static const struct rule logs_rules[] = {
     {"apply-order", "a node applies each entry once, in log order",
      FIGURE_2 "All Servers, first rule",
      "Apply entries in a single coroutine, and advance last_applied before you "
-     "take the next entry, even if applying suspends."},
+     "take the next entry, even if the coroutine suspends while applying an "
+     "entry."},
     {"apply-committed",
      "a node applies only entries that it knows are committed",
      "Raft paper, section 5.3",
      "A follower raises commit_index to the smaller of leader_commit and the "
-     "index of the last entry that this request has shown to match."},
+     "index of the last entry that the current AppendEntries request has shown "
+     "to match the leader's log."},
     {"state-machine-safety",
      "no two nodes apply different entries at the same index",
      "State Machine Safety, Raft paper, Figure 3, and section 5.4.3",
-     "Check whether a node dropped or kept an entry wrongly, or applied an "
-     "entry that it had read before a wait and that was replaced during the "
-     "wait."},
+     "Check whether a node wrongly dropped or kept an entry. Also check "
+     "whether a node read an entry, waited, and applied the old copy although "
+     "the entry was replaced during the wait."},
     {"snapshot-equal",
      "the state after a given entry is the same on every node",
      "Raft paper, section 7",
      "A snapshot must hold exactly the state after its last entry. Check that "
-     "later entries cannot change it while it is written, and that equal "
-     "states produce equal bytes."},
+     "later entries cannot change the snapshot while it is being written, and "
+     "that equal states produce equal bytes."},
     {"durable",
      "a node syncs its term, vote and log entries before it sends a message "
      "that depends on them",
      FIGURE_2 "persistent state",
-     "Before you send, wait for a sync that started after the write. This "
-     "applies to refusals too. If the term changes during a sync, sync again."},
+     "Before you send a message, even a refusal, wait for a sync that started "
+     "after the write. If the term changes during a sync, sync again."},
     {"power-cut", "committed entries are on the disks of a majority",
      FIGURE_2 "persistent state",
      "Check whether a node acknowledges an entry before the sync that covers "
-     "it has completed."},
+     "the entry has completed."},
 };
 
 /* What explorations demand besides: sim/explore/trial.h. */
@@ -196,8 +201,8 @@ static const struct rule trials[] = {
     {"commits",
      "after faults stop, new proposals commit and every node applies them",
      "Raft paper, section 5.3",
-     "Check what the leader sends to a follower that is behind, even if the "
-     "next entry is large, and how it handles the reply."},
+     "Check what the leader sends to a follower that is behind, including when "
+     "the next entry is large. Also check how the leader handles the reply."},
     {"served", "after faults stop, every client gets a reply",
      "the lab's assignment",
      "The report lists what each node is waiting for. Look for a wait that can "
@@ -210,8 +215,8 @@ static const struct rule trials[] = {
      "only the voters in a node's own log count toward its majorities",
      "labs/9-membership/README.md, Task 1 and Part A",
      "members_voters must return the latest voters in the log, or the "
-     "snapshot's voters if the log has none. Call it every time you count "
-     "votes or replicas."},
+     "snapshot's voters if the log has none. Call members_voters every time "
+     "you count votes or replicas."},
     {"voter-stands",
      "a node starts an election only if it is a voter, or does not yet know "
      "that its removal is committed",
@@ -228,20 +233,21 @@ static const struct rule trials[] = {
      "entry, or a second change can start in between."},
     {"one-group", "after faults stop, exactly one group serves each key",
      "labs/10-sharding/README.md, Background",
-     "Check that a delayed step of an old move is ignored, that shard numbers "
-     "survive snapshots and restarts, and that refusing one command does not "
-     "affect the other commands in its batch."},
+     "Check that a delayed step of an old shard move is ignored. Check that "
+     "shard numbers survive snapshots and restarts. Check that refusing one "
+     "command does not affect the other commands in the same batch."},
     {"held-by-all",
      "the primary replies to a client only after all members of the view hold "
      "the update",
      "labs/8-failover/README.md, Background",
-     "A member holds an update only after it has replied that it accepted the "
-     "update, and only until it restarts. Sending the update, or getting just "
-     "any reply, is not enough."},
+     "A member holds an update only after replying that it accepted the "
+     "update, and only until the member restarts. Sending the update is not "
+     "enough, and neither is a reply that does not accept the update."},
     {"one-view", "a view number always refers to the same list of members",
      "labs/8-failover/view.h",
-     "The monitor must sync a view before it tells any node about it. After a "
-     "restart, it must load the saved view before it serves the first change."},
+     "The monitor must sync a view before telling any node about that view. "
+     "After a restart, the monitor must load the saved view before it serves "
+     "the first change."},
     {"one-store",
      "each command takes effect at a single moment between its call and its "
      "reply",
@@ -255,15 +261,16 @@ static const struct rule trials[] = {
     {"seen-commit",
      "an entry that was reported to a client as committed is never lost",
      "Raft paper, section 8",
-     "Reply to the client only when its own entry has been applied. A "
-     "different entry may be applied at the same index, so compare the term "
-     "too."},
+     "Reply to the client only when the entry for that client's command has "
+     "been applied. A different entry may be applied at the same index, so "
+     "compare the term too."},
     {"applied-once", "a command takes effect at most once",
      "Raft paper, section 8",
      "Check whether your code proposes the same command a second time."},
     {"invented", "nodes apply only commands that clients proposed",
      "Raft paper, section 5.3",
-     "Check whether you reuse a buffer before copying its entry."},
+     "Check whether you reuse a buffer before the entry in that buffer has "
+     "been copied."},
     {"schedule",
      "the schedule of a randomized test contains only valid simulator commands",
      "grader/sim/orders/orders.h", ""},

@@ -54,8 +54,8 @@ static void count(struct judge *judge, const struct said *said,
         __builtin_popcount(voters->who))
         broken(judge, &judge->nodes[said->from], "voters-count", said->term,
                "node %d %s in term %llu only with a majority of the voters in "
-               "its log (nodes %s) | frame %llu shows that it did so with only "
-               "these nodes: %s",
+               "its log (nodes %s) | frame %llu shows that the node had the "
+               "support of only these nodes: %s",
                judge->nodes[said->from].id, does, U(said->term),
                list(judge, voters->who, ids), U(said->frame),
                list(judge, who, helped));
@@ -74,8 +74,8 @@ static void may_stand(struct judge *judge, const struct said *said)
     if (at != NULL && (at->who >> said->from & 1) == 0)
         broken(judge, node, "voter-stands", said->term,
                "node %d does not start an election, because it is not a voter "
-               "and has no uncommitted removal | it requested votes for term "
-               "%llu in frame %llu; the voters in its log are %s",
+               "and has no uncommitted removal | the node requested votes for "
+               "term %llu in frame %llu; the voters in its log are %s",
                node->id, U(said->term), U(said->frame),
                list(judge, node->stood_voters->who, ids));
 }

@@ -69,8 +69,8 @@ def parser() -> argparse.ArgumentParser:
     add("--lab", required=True,
         help="the lab whose node is tested, together with its earlier labs")
     add("--out", metavar="DIR", type=pathlib.Path,
-        help="write index.html and matrix.json here; in a results "
-             "directory, they go into bake-off/")
+        help="write index.html and matrix.json here; in a results directory, "
+             "the files go into bake-off/")
     add("--replay", metavar="A+B:SEED",
         help="replay one seed for two authors, with full details")
     add("--seeds", metavar="N", type=_count, default=SEEDS,

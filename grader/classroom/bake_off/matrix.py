@@ -182,7 +182,7 @@ def _places(quarrels: Sequence[Quarrel]) -> Dict[str, int]:
 
 def _legend(matrix: Matrix) -> str:
     used = set("".join(matrix.cells))
-    own = " (filled if it is the row's author)"
+    own = " (filled if the author in that row is at fault)"
     return "".join(
         f'<span><i class="{_KINDS[sign]} own"></i>{_e(words)}'
         f"{own * (sign == BROKEN)}</span>"

@@ -155,9 +155,10 @@ def _check_maximum(filled: Filled, platform: str, most: Optional[float],
                    told: Class, scale: bool) -> None:
     worth = max((mark.max_score for mark in told.marks), default=0.0)
     if scale and not most:
-        raise Trouble(f"--scale needs the assignment's maximum points, but "
-                      f"{platform}'s file has none; set them in {platform}, "
-                      "and export it again with its 'Points Possible' row")
+        raise Trouble("--scale needs the assignment's maximum points, but "
+                      f"{platform}'s file has none; set the points in "
+                      f"{platform}, and export the file again with the "
+                      "'Points Possible' row")
     if scale:
         filled.notes.append(
             f"--scale changed nothing: both maximums are {worth:g}"

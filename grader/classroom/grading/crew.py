@@ -60,8 +60,9 @@ def claim(results: pathlib.Path, part: str = "") -> Iterator[None]:
         except BlockingIOError:
             file.seek(0)
             raise Trouble(f"process {file.read().strip() or 'unknown'} is "
-                          f"already grading into {results}; wait for it, or "
-                          "choose another --out") from None
+                          f"already grading into {results}; wait for that "
+                          "process to finish, or choose another "
+                          "--out") from None
         file.truncate(0)
         file.write(str(os.getpid()))
         file.flush()

@@ -72,7 +72,7 @@ def to_look_at(result: Result) -> List[str]:
     """A sentence for the instructor on each test that is provisional."""
     return [f"{test['name']} needs review: the grader itself failed in it "
             f"twice ({test['observed']}), so its {test['max_score']} points "
-            "are withheld; decide it in overrides.json"
+            "are withheld; set the test's score in overrides.json"
             for lab in result.get("labs", ()) for test in lab["tests"]
             if test.get("provisional") and _is_ours(test)]
 

@@ -186,12 +186,13 @@ def _count_used(results: pathlib.Path, name: str, graded: Sequence[Graded],
     lost = [identity.label(one) for one in before
             if one.result.get("free_days")
             and not any(one is other for other in same.values())]
-    return [f"{one}; their free days there were not counted"
+    return [f"{one}; the student's free days in that lab were not counted"
             for one in doubts] + [
         f"free days used in {name} were not counted for {'; '.join(lost)}: no "
         "student here has that name or id"] * bool(lost) + [
-        f"free days used in {name} are not known yet for {', '.join(unknown)};"
-        f" finish grading it and run --report {name}"] * bool(unknown)
+        f"free days used in {name} are not known yet for "
+        f"{', '.join(unknown)}; finish grading that lab and run --report "
+        f"{name}"] * bool(unknown)
 
 
 def submitted(one: Graded, late: Late) -> Optional[Time]:

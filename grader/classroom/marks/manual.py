@@ -74,7 +74,8 @@ def read(path: pathlib.Path, encoding: str = ""
         if not most or name in [one.name for one in found]:
             raise Trouble(f"{path}: column '{heading}' needs a unique name "
                           "and a maximum; write its heading like "
-                          f"'{name or 'Questions'} (20)', or delete it")
+                          f"'{name or 'Questions'} (20)', or delete the "
+                          "column")
         roster.uses[at] = f"points out of {most:g}"
         found.append(Column(name, most, path.name, [
             {"line": one.line, "name": one.name, "ids": one.ids,
@@ -159,8 +160,9 @@ def resolved(kept: Sequence[Column], directory: Directory
         if manual.most != column.most:
             raise Trouble(
                 f"{column.source}: '{name}' is out of {column.most:g} here, "
-                f"but out of {manual.most:g} in an earlier file; correct it, "
-                f"or delete {store.MANUAL} in the results to start again")
+                f"but out of {manual.most:g} in an earlier file; correct the "
+                f"maximum, or delete {store.MANUAL} in the results to start "
+                "again")
         lines: Dict[str, int] = {}
         for row in (one for one in column.rows if one["points"] is not None):
             where = f"{column.source}, line {row['line']}"

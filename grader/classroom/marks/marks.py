@@ -96,7 +96,7 @@ def mark_all(graded: Sequence[Graded], policy: Policy = Policy()
     most = full_marks(graded)
     for name in set(policy.manual) & set(most):
         raise Trouble(f"the column of manual points '{name}' has the name of "
-                      "a lab; give it another heading")
+                      "a lab; give the column another heading")
     tests = {test["name"]: (lab, test["max_score"]) for one in graded
              for lab, test in one.tests()} if policy.overrides else {}
     return [_mark(one, most, tests, policy) for one in graded]
@@ -208,7 +208,8 @@ def _apply(mark: Mark, over: Override, what: str, before: float, most: float,
     if over.was is not None and abs(over.was - given) > 0.005:
         mark.notices.append(
             f"the override of {what} was written for a score of {over.was:g}, "
-            f'but the score is now {given:g}; review it and update "was"')
+            f"but the score is now {given:g}; review the override and update "
+            "\"was\"")
     if after > most + 0.005 and after > before:
         mark.notices.append(
             f"the override of {what} gives {after:g} of {most:g} points. To "

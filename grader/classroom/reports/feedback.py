@@ -100,7 +100,8 @@ def write(results: pathlib.Path, told: Class) -> List[str]:
 def _unequal_partners(told: Class) -> List[str]:
     return [f"{label(one)} has {told.mark_of(one.student).final:g} points, "
             f"but Gradescope will show the score of {one.meta['with_name']}, "
-            "who submitted; correct it there by hand" for one in told.graded
+            "who submitted; correct the score in Gradescope by "
+            "hand" for one in told.graded
             if one.meta.get("with") in told.all_marks and
             told.mark_of(one.student).final
             != told.mark_of(one.meta["with"]).final]

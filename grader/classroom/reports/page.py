@@ -343,9 +343,10 @@ def _tests(told: Class, extras: Extras) -> str:
         ["Test", "#Points", "#Graded", "#Passed, %", "#Difficulty",
          "#Discrimination", "#Spread", "Remark"], rows, "sorts") or "",
         "Difficulty is the mean fraction of a test's points earned (1 is "
-        "easy). Discrimination is its correlation with the rest of its lab, "
-        "from -1 to 1. Spread is the mean fraction earned by the top 27 % of "
-        "the class minus that of the bottom 27 %."
+        "easy). Discrimination is the correlation between the test and the "
+        "rest of the lab, from -1 to 1. Spread is the mean fraction earned "
+        "by the top 27 % of the class minus the mean fraction earned by the "
+        "bottom 27 %."
         + (f" Cronbach's alpha: {alphas}." if alphas else ""))
 
 

@@ -239,7 +239,8 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
     if course and plan.path is not None:
         warnings.append(f"the deadline and extensions in {plan.path.name} "
                         f"were ignored, because {inputs.late} takes "
-                        "precedence; delete it from the results to use them")
+                        "precedence; to use them, delete the second file "
+                        "from the results")
     return lateness.parse_late(data, inputs.late.name, plan.zone)
 
 

@@ -64,7 +64,7 @@ def write(words: Sequence[str], drop: int, out: pathlib.Path,
         names = [identity.label(row.who) for row in rows
                  if at not in row.shares]
         warnings += [f"{results.name} has no row for {'; '.join(names)}, who "
-                     "got 0 for it"] * bool(names)
+                     "got 0 for that lab"] * bool(names)
     store.write_text(out, sheet.table(_table(labs, rows, drop), comma))
     return warnings, [f"{len(rows)} students in {len(labs)} labs: {out}"]
 
@@ -93,8 +93,8 @@ def _stale_free_days(results: pathlib.Path, told: Class) -> List[str]:
             == told.mark_of(one.student).free_days for one in told.graded):
         return []
     return [f"the free days used in {results.name} have changed since its "
-            "last report; run --report on it and on each later lab, then "
-            "--term again"]
+            "last report; run --report on that lab and on each later lab, "
+            "and then run --term again"]
 
 
 def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int

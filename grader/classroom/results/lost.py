@@ -58,4 +58,5 @@ def text(one: Graded) -> str:
     return "\n".join([
         f"{one.student} lost {points:g} points. To rerun a test in the "
         "sandbox on the graded "
-        "files,", "run its command in the kit's directory.", *lines]) + "\n"
+        "files,", "run the command shown for that test in the kit's "
+                  "directory.", *lines]) + "\n"

@@ -151,11 +151,11 @@ def _warning(sheet: Sheet, heading: str, roles: Sequence[str], role: str,
     if not role and cells and re.search(r"exten|deadline|\bdue", heading,
                                         re.IGNORECASE):
         return (f"{start} was ignored. If it has the dates of extensions, add "
-                f"--roster-column '{heading}=extension'; if not, "
+                f"--roster-column '{heading}=extension'; if not, use "
                 f"'{heading}=ignore'")
     if not role and SUBMITTED not in roles and any(
             re.search(r"\d[-/.]\d+[-/.]\d|\d:\d\d", one) for one in cells):
         return (f"{start} has dates and was ignored. If they are submission "
                 f"times, add --roster-column '{heading}=submitted'; if not, "
-                f"'{heading}=ignore'")
+                f"use '{heading}=ignore'")
     return ""

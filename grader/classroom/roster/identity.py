@@ -196,4 +196,4 @@ class Directory:
         close = difflib.get_close_matches("".join(words_of(text)), spellings,
                                           1, 0.75)
         return f"did you mean {label(spellings[close[0]])}?" if close else \
-            "check the spelling, or give a --roster that lists it"
+            "check the spelling, or give a --roster that lists the student"

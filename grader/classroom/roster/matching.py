@@ -51,8 +51,8 @@ def match(roster: Roster, graded: Sequence[Graded]) -> Matched:
                                 for at in sorted(people))
             found.doubts.append(
                 f"{label(one)} may be {names} in {roster.name}, so none of "
-                f"them was used. Put '{one.student}' in an id column of the "
-                "right row, in a file for --roster")
+                f"those rows was used. Put '{one.student}' in an id column of "
+                "the right row, in a file for --roster")
         else:
             found.strangers.append(one)
     for at, mine in claims.items():

@@ -110,7 +110,7 @@ def read_as(kind: str, path: pathlib.Path, encoding: str = "", order: str = ""
     sheet = Sheet(path, encoding)
     if sheet.sheet_names:
         raise Trouble(f"{path} is a workbook, but {kind.title()} imports only "
-                      "CSV; use the CSV file that it exported")
+                      "CSV; use the CSV file that the platform exported")
     roster = (_moodle if kind == MOODLE else _canvas)(sheet)
     if roster is None:
         raise Trouble(

@@ -97,8 +97,9 @@ def write(folder: pathlib.Path, command: str, catches: Sequence[Catch],
                   "marks an addition to that list.", "`costs` is the number of points "
                                            "lost in the lab, including tests "
                                            "that are skipped",
-              "because a prerequisite fails. For a bug in an earlier lab, it "
-              "is the loss on that code;", "the official loss is smaller, because the "
+              "because a prerequisite fails. For a bug in an earlier lab, "
+              "`costs` is the loss when the tests run on the buggy "
+              "code;", "the official loss is smaller, because the "
                                   "run on the reference solution also "
                                   "counts.",
               "`seeds` is the largest number of seeds that the test needed "

@@ -154,9 +154,9 @@ def _parse_hunk(lines: Sequence[str], at: int) -> Tuple[Hunk, int]:
         line = lines[at] if at < len(lines) else "(the end)"
         mark, rest = line[:1] or " ", line[1:]  # editors cut a lone space
         if mark not in " -+":
-            raise PatchError(f"line {at + 1}: the hunk of line {first + 1} is "
-                             f"{old_count} old and {new_count} new lines "
-                             f"long, and ends too soon with '{line}'")
+            raise PatchError(f"line {at + 1}: the hunk at line {first + 1} "
+                             f"declares {old_count} old and {new_count} new "
+                             f"lines, but ends too soon with '{line}'")
         if mark in " -":
             old.append(rest)
         if mark in " +":

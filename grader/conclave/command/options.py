@@ -133,9 +133,9 @@ def _add_selection(made: argparse.ArgumentParser) -> None:
     whose.add_argument("--solution", action="store_true",
                        help="grade the reference solution in solution/")
     add("--kit", metavar="VERSION",
-        help="the kit that the labs were started with, such as 1.0; its "
-             "headers and tests apply (default: read from the file KIT, or "
-             "detected by compiling)")
+        help="the kit that the labs were started with, such as 1.0; that "
+             "kit's headers and tests are used (default: read from the file "
+             "KIT, or detected by compiling)")
 
 
 def _add_edit_loop(made: argparse.ArgumentParser) -> None:
@@ -176,16 +176,18 @@ def _add_running(made: argparse.ArgumentParser) -> None:
              "or a percentage of its default, such as 10%% (--list shows the "
              "defaults); for other tests, use --repeat")
     add("--world", choices=(SIM, REAL, BOTH),
-        help="run tests in the simulator, with real processes, or both; with "
-             "both, a test uses real processes only after it passes in the "
-             "simulator (default: the simulator, and both for one test per "
-             "part; with --official, --replay and --bug: both)")
+        help="run tests in the simulator, with real processes, or both; in "
+             "both modes, a test uses real processes only after it passes in "
+             "the simulator (default: one test per part runs in both modes, "
+             "and the others run in the simulator; with --official, --replay "
+             "and --bug, the default is both)")
     add("--processes", "--isolate", action="store_true",
-        help="run each simulated node in a separate process, so that it "
-             "cannot corrupt the others; nodes behave the same")
+        help="run each simulated node in a separate process, so that one "
+             "node cannot corrupt the memory of another; the behavior of the "
+             "nodes does not change")
     add("--no-memory-checks", dest="memory_checks", action="store_false",
-        help="skip the extra runs that look for memory bugs; they never "
-             "affect points")
+        help="skip the extra runs that look for memory bugs; those runs "
+             "never affect points")
     add("--jobs", metavar="N", type=_positive, default=default_jobs(),
         help="how many tests run in parallel (default: depends on the number "
              "of CPUs)")

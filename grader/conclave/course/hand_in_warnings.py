@@ -47,13 +47,14 @@ def edited_kit(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[str]:
                 f"You edited the kit header {name}, and your code depends on "
                 f"it ({', '.join(users[:4])}{', ...' * (len(users) > 4)}). "
                 "Official grading uses the original header, so a file that "
-                "needs your edit will not compile there, and its tests will "
-                "score 0. Move your declarations to a file in your lab's "
-                "directory, restore the header, and grade again.")
+                "needs your edit will not compile, and the tests that use "
+                "that file will score 0. Move your declarations to a file in "
+                "your lab's directory, restore the header, and grade again.")
         else:
             warnings.append(
                 f"You edited {name}, but official grading uses the original. "
-                "Restore it and grade again to see your real score.")
+                "Restore the original and grade again to see your real "
+                "score.")
     return warnings
 
 

@@ -82,7 +82,8 @@ class Breaker:
                 self._say(f"node {node} is "
                           + ("the leader" if node == self._watch.leader()
                              else "running")
-                          + "; killing it first, and restarting it from its disk")
+                          + "; the node is killed first and then restarted "
+                            "from its disk")
             await self._cluster.kill(node)
         wrong = await self._cluster.start(nodes)
         for node in nodes:
@@ -166,9 +167,10 @@ class Breaker:
             self._say(f"node {node}'s links are fast again")
             return
         late = "" if 2 * delay_ms < _TIMEOUT_MS else \
-            f". A round trip now exceeds the {_TIMEOUT_MS} ms RPC timeout, so " \
-            "the node is effectively cut off. If it is the leader, clients " \
-            "get no replies until it steps down or you type `heal`"
+            (f". A round trip now exceeds the {_TIMEOUT_MS} ms RPC timeout, "
+             "so the node is effectively cut off. If the node is the leader, "
+             "clients get no replies until the node steps down or you type "
+             "`heal`")
         self._say(f"messages to and from node {node} take {delay_ms} ms longer"
                   + late)
 

@@ -55,11 +55,12 @@ class _Wire(asyncio.Protocol):
 
     def connection_lost(self, _: Optional[Exception]) -> None:
         if self._waiting is not None and not self._waiting.done():
-            self._waiting.set_exception(ConnectionError("it was closed"))
+            self._waiting.set_exception(ConnectionError("the connection was "
+                                                        "closed"))
 
     async def ask(self, data: bytes) -> bytes:
         if self.transport is None or self.transport.is_closing():
-            raise ConnectionError("it was closed")
+            raise ConnectionError("the connection was closed")
         loop = asyncio.get_running_loop()
         self._waiting = loop.create_future()
         self.asked_s = loop.time()
@@ -151,7 +152,7 @@ class Writer:
             _, wire = await within(
                 _SILENCE_S, loop.create_connection(_Wire, host, port))
         except asyncio.TimeoutError:
-            raise ConnectionError("it was not accepted") from None
+            raise ConnectionError("the connection was not accepted") from None
         return wire
 
     async def _silent(self) -> None:

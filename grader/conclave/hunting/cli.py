@@ -45,7 +45,7 @@ def _parser(names: Sequence[str]) -> argparse.ArgumentParser:
     add("--seed", type=int, default=1, metavar="N",
         help="the first seed (default: 1)")
     add("--seeds", type=int, default=SEEDS, metavar="N",
-        help="with how many seeds each correct node must pass (default: "
+        help="the number of seeds that each correct node must pass (default: "
              "%(default)s; official grading: 20)")
     add("--jobs", type=int, default=usable_cpus(), metavar="N",
         help="nodes tested in parallel (default: the number of CPUs)")

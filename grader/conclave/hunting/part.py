@@ -91,15 +91,16 @@ def play(trial: Trial) -> TestResult:
         counted = count(played)
         mine = counted.convicted.intersection(played.pack.having(True))
         result.earned = counted.points(spec.points)
-        result.observed = (f"they catch {len(mine)} of the "
-                           f"{len(nodes.having(True))} public ones")
+        result.observed = (f"your hunts catch {len(mine)} of the "
+                           f"{len(nodes.having(True))} public buggy nodes")
         if played.has_hidden:
             more = len(counted.convicted) - len(mine)
             result.observed += f" and {more} of the hidden ones"
         else:
-            result.hint = ("Full points need some of the hidden nodes, which "
-                           "only official grading has. For details, run: "
-                           f"grader/hunt {spec.name}")
+            result.hint = ("For full points, your hunts must also catch some "
+                           "of the hidden nodes, which run only in official "
+                           "grading. For details, run: grader/hunt "
+                           f"{spec.name}")
         result.story = told.matrix(played) + told.remarks(played)
     except NoHunts as error:
         result.observed = f"{spec.name}.py: {error}"

@@ -90,7 +90,7 @@ def standing(played: Round, counted: Count, points: int) -> List[str]:
     lines = _said(
         f"Your hunts catch {len(convicted)} of the {len(wrong)} buggy nodes: "
         f"{counted.points(points)} of {points} points. Official grading adds "
-        f"hidden nodes; catching {ENOUGH} in total earns full points.")
+        f"hidden nodes; catching {ENOUGH} nodes in total earns full points.")
     for number in convicted:
         lines += _said(f"{number}  {known[number].what}", 2)
     hints = sorted({known[one].hint for one in wrong if one not in convicted})

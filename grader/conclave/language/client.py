@@ -49,7 +49,7 @@ class Client:
                                       node.connect(text=cls.speaks_text))
         except asyncio.TimeoutError:
             raise Failure(f"node {node.id} accepts client connections",
-                          "it did not accept a connection", rule=_RULE,
+                          "the node did not accept a connection", rule=_RULE,
                           node=node.id) from None
         except OSError as error:
             raise await _lost(node, process, "refused a client connection "
@@ -91,7 +91,7 @@ class Client:
                          self._connection.ended())
         except asyncio.TimeoutError:
             raise Failure(f"node {self._node.id} closes the connection",
-                          "it left the connection open", rule=_RULE,
+                          "the node left the connection open", rule=_RULE,
                           node=self._node.id) from None
         except OSError:
             return
@@ -182,8 +182,8 @@ async def _silent(node: "Node", process: "Life", command: str, limit_s: float,
         return Failure(expected, f"{observed}, although it replies to PING",
                        rule=_RULE, node=node.id,
                        hint="The coroutine that handles the command is still "
-                            "waiting. Check that the event or condition it waits "
-                            "for is signaled.")
+                            "waiting. Check that your code signals the event "
+                            "or condition that the coroutine waits for.")
     if used_s < _BUSY_SHARE * limit_s:
         return Failure(expected, f"{observed}, and did not reply to PING either",
                        rule=_RULE, node=node.id)

@@ -120,11 +120,13 @@ class History:
             return said[1:] or ["no sequential order explains the history"]
         strange = _NEVER_GIVEN.search(" ".join(said))
         if strange:
-            raise Failure("each command returns a reply that is possible for it",
+            raise Failure("each command returns a reply that is possible for "
+                          "that command",
                           lines[int(strange[1]) - 1].split(" ", 3)[3],
-                          hint="Versions must be positive, and a count for one "
-                               "key must be 0 or 1. Check whether this is the "
-                               "reply to a different command.")
+                          hint="Versions must be positive, and a count for "
+                               "one key must be 0 or 1. Check whether the "
+                               "node sent a reply that belongs to a "
+                               "different command.")
         raise GraderError("the linearizability checker gave no verdict: "
                           + " ".join(said))
 
@@ -149,7 +151,8 @@ def failure_of(reasons: Sequence[str], hint: str) -> Failure:
                                                          "linearizable ", "After that, "))]
     return Failure("the replies could have come from a single store that executes "
                    "one operation at a time",
-                   "no such order exists; the last steps show why. "
+                   "no order of the operations explains the replies; the "
+                   "last steps show why. "
                    + " ".join(last), rule=_RULE, hint=hint or _HINT)
 
 

@@ -188,8 +188,9 @@ class Log:
                 f"{last.text or last.outcome}") \
             if last else ""
         return Failure(f"command {name_of(data)} is committed",
-                       f"no node committed it in {patience.limit_s:g} s and "
-                       f"{tries - 1} attempts{said}", rule=_PROMISE)
+                       "no node committed the command in "
+                       f"{patience.limit_s:g} s and {tries - 1} "
+                       f"attempts{said}", rule=_PROMISE)
 
     # What nodes have applied
 
@@ -237,8 +238,8 @@ class Log:
                     f"node {late[0]} applies all entries up to {top.shown}, "
                     f"which node {top.node} reported as committed at index "
                     f"{top.index}",
-                    f"after {patience.limit_s:g} s, it has "
-                    f"applied only {self.reached(late[0])} entries",
+                    f"after {patience.limit_s:g} s, the node has applied only "
+                    f"{self.reached(late[0])} entries",
                     rule=_PROMISE, node=late[0])
         self.check_applied()
         self._c.note(f"nodes {chosen} have applied every acknowledged command")
@@ -281,13 +282,14 @@ def _check_fate(made: Proposal, book: Dict[int, Tuple[int, Act]],
     if len(found) > 1:
         raise Failure(f"command {made.shown} was proposed once, so it is applied "
                       "at most once",
-                      f"it was applied at indexes {found[0]} and {found[1]}",
+                      f"the command was applied at indexes {found[0]} and "
+                      f"{found[1]}",
                       rule=_ONCE)
     if found and made.outcome in _NOT_TAKEN:
         raise Failure(
             f"command {made.shown} is never applied, because node "
             f"{made.node} rejected it with {made.outcome}",
-            f"it was applied at index {found[0]}",
+            f"the command was applied at index {found[0]}",
             rule=_ANSWERS)
     if made.ok and made.index in book:
         _, act = book[made.index]

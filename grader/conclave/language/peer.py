@@ -70,7 +70,7 @@ class PeerStream:
         except EOFError:
             raise Failure(
                 f"node {self.other} keeps its connection to node {self.seat} "
-                "open and sends a frame", "it closed the connection",
+                "open and sends a frame", "the node closed the connection",
                 rule=_PROTOCOL, node=self.other) from None
         except frames.BadBytes as error:
             raise Failure(
@@ -118,7 +118,7 @@ class PeerStream:
             return
         except asyncio.TimeoutError:
             raise Failure(f"node {self.other} closes the connection",
-                          "it left the connection open", rule=_PROTOCOL,
+                          "the node left the connection open", rule=_PROTOCOL,
                           node=self.other) from None
 
     @property
@@ -156,7 +156,7 @@ class Peer:
                                 self._next_live(frm))
         except asyncio.TimeoutError:
             raise Failure(f"node {frm} connects to node {self.id}",
-                          "it did not connect", node=frm,
+                          "the node did not connect", node=frm,
                           rule="labs/1-rpc/rpc.h, rpc_start") from None
 
     async def _next_live(self, frm: int) -> PeerStream:

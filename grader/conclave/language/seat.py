@@ -62,8 +62,9 @@ class Seat:
                           "request with outcome 0",
                           f"outcome {msg['outcome']}: {msg.get('text', '')}",
                           node=self.node,
-                          hint="Check that the handler is registered, and that it "
-                               "returns OK even when it rejects the request.")
+                          hint="Check that the handler is registered, and "
+                               "that the handler returns OK even when it "
+                               "rejects the request.")
         return msg
 
     async def outcome_of(self, call: int) -> Dict[str, Any]:
@@ -138,7 +139,8 @@ class Seat:
                     f"{prev} of term {prev_term}, and replies with success and "
                     f"match_index {prev + len(left)}",
                     f"match_index {match}" if msg["success"] else
-                    f"it rejected them, with term {msg['term']} in the reply",
+                    f"the node rejected the entries, with term {msg['term']} "
+                    "in the reply",
                     node=self.node, rule="Raft paper, Figure 2, AppendEntries RPC, Receiver")
             done, left = left[:match - prev], left[match - prev:]
             if not left:
@@ -330,8 +332,9 @@ async def leads(c: Any, *seats: Follower, above_term: int = 0,
     term = await c.until(found, limit_s=limit_s, rule=_RULES,
                          what=f"node {node}, which has the votes it needs, "
                               "sends AppendEntries to every peer",
-                         hint="Your election code must call replication_lead once "
-                              "for each term that it wins.")
+                         hint="Your election code must call replication_lead "
+                              "once for each term in which the node wins the "
+                              "election.")
     if c.spec.first_entries:
         await (await c.client(node)).send(encode_command("PROPOSE", "first"))
     return int(term)

@@ -76,5 +76,5 @@ async def _leads_or_ends(c: "Cluster", node: int) -> None:
     if c.alive(node):
         raise Failure("the only node of a cluster either becomes leader or exits "
                       "with an error message",
-                      f"node {node} did neither within "
+                      f"node {node} neither became leader nor exited within "
                       f"{patience.limit_s:g} s", rule=_OPENS, node=node)

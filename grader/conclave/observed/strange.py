@@ -57,17 +57,18 @@ def fault(one: Garbage) -> str:
     head, size = one.head, one.size
     length = int.from_bytes(head[:4], "little")
     if len(head) > 1 and head[0] == MAGIC and head[1] in TYPES:
-        return ("they begin with a magic byte, so the previous frame's length was "
-                "four bytes too large. The length field must not count its own "
-                "four bytes")
+        return ("the bytes begin with a magic byte, so the previous frame's "
+                "length was four bytes too large. The length field must not "
+                "count its own four bytes")
     rest = HEAD_BYTES - LENGTH_BYTES
     if size == rest or (head[HEAD_BYTES:HEAD_BYTES + 1] == bytes([MAGIC])
                         and head[LENGTH_BYTES] != MAGIC):
         return (f"the previous frame's length was {rest} bytes too small: "
                 + _PAYLOAD_ALONE)
     if size < HEAD_BYTES:
-        return (f"a frame has at least {HEAD_BYTES} bytes. These may be the end "
-                "of the previous frame, if its length was too small")
+        return (f"a frame has at least {HEAD_BYTES} bytes. These bytes may be "
+                "the end of the previous frame, if the length of that frame "
+                "was too small")
     turned = int.from_bytes(head[:4], "big")
     if head[5] == MAGIC and head[4] in TYPES:
         return "the magic byte 0xC5 must come before the type, not after it"
@@ -84,6 +85,6 @@ def fault(one: Garbage) -> str:
     if length + HEAD_BYTES == size:
         return f"the length is {length}: " + _PAYLOAD_ALONE
     if length < MIN_LENGTH:
-        return (f"the length is {length}, but it must count all bytes after the "
-                f"length field, which are at least {MIN_LENGTH}")
+        return (f"the length is {length}, but it must count all bytes after "
+                f"the length field, so it must be at least {MIN_LENGTH}")
     return f"the length field says {length} bytes, but {size - 4} follow it"

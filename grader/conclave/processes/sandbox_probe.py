@@ -43,8 +43,8 @@ _MEANS = {
         "{root}",
     14: "a test program could write to a read-only directory",
     15: "a test program could read a hidden file",
-    16: "the reference solution is readable inside it; run chmod go-rwx "
-        "{root}/solution",
+    16: "the reference solution is readable inside the sandbox; run chmod "
+        "go-rwx {root}/solution",
 }
 
 

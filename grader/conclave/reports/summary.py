@@ -15,7 +15,7 @@ from .explanation import failed_seeds, notes_of, printable, wrap
 MAX_ADVICE = 4  # remarks of the simulator
 MAX_LINES = 4   # of the expected or actual value of a summarized failure
 STACK_NAMES = {OWN: "with your earlier labs",
-               ON_REFERENCE: "with the reference's earlier labs"}
+               ON_REFERENCE: "with the reference solution's earlier labs"}
 _NEEDS = re.compile(r"not run: it needs (\S+), which failed")
 
 Row = Tuple[str, str, str]  # title, points, time
@@ -84,7 +84,7 @@ def remarks(grade: Grade) -> List[str]:
                      "test")
     if grade.interrupted:
         found.append(f"Interrupted: {waiting} did not run. The score leaves "
-                     "them out.")
+                     "those tests out.")
     elif grade.stopped:
         found.append(
             f"Stopped at the first failure (-x): {waiting} did not run.")

@@ -17,14 +17,16 @@ _STUDENTS = re.compile(r"\b\d+-\w+/(?!kits_)[^/ ]+:\d+ \(")
 # The first pattern that matches a node's end, or a kind of bug, selects the hint.
 _HINTS = (
     ("called outside of any coroutine",
-     "Callbacks such as timers and stream handlers do not run in a coroutine. "
-     "Start one with co_spawn, and wait there."),
+     "Callbacks such as timers and stream handlers do not run in a "
+     "coroutine. Start a coroutine with co_spawn, and wait in that "
+     "coroutine."),
     (r"\w+\(\) was called: ",
      "Replace this call. docs/runtime.md lists the libc functions that a node may "
      "call."),
     ("failed (an )?assertion",
-     "The condition of the assertion is false. Check where its values come from. "
-     "If the assertion is in the kit, check the arguments of your call."),
+     "The condition of the assertion is false. Check where the values in the "
+     "condition come from. If the assertion is in the kit, check the "
+     "arguments of your call."),
     ("endless loop",
      "Every loop must reach an await_ call that really waits; nothing else runs "
      "until then. An await_ call returns at once after its token is cancelled."),
@@ -41,27 +43,29 @@ _HINTS = (
      "A coroutine has 256 KiB of stack. Allocate large arrays with malloc, and "
      "check for unbounded recursion."),
     ("heap.buffer.overflow|bounds of a heap block",
-     "Compare the allocated size with the access. Check for sizeof p instead of "
-     "sizeof *p, and for a string without a terminating zero."),
+     "Compare the allocated size with the offset and size of the access. "
+     "Check for sizeof p instead of sizeof *p, and for a string without a "
+     "terminating zero."),
     ("buffer.(over|under)flow|out of bounds",
      "Check the index and the length against the size of the array. NO_NODE is "
      "-1, and a node's id can be as large as MAX_NODES - 1."),
     ("local variable after|stack-use-after|stack of a coroutine",
      "A local variable disappears when its block ends. Use malloc for the "
-     "argument of co_spawn, and stop timers and release tokens before returning."),
+     "argument of co_spawn. Stop timers and release cancel tokens before the "
+     "function returns."),
     ("memory leak",
      "Free the block on every path, including errors and cancellation. Every "
      "struct buf needs buf_free."),
     ("uninitialized",
-     "malloc and local variables do not start at zero. Use calloc or = {0}, and "
-     "set every field before reading it."),
+     "Memory from malloc and local variables are not initialized to zero. "
+     "Use calloc or = {0}, and set every field before reading it."),
     ("NULL pointer",
      "Check lookups that can return NULL, and call the _init function of every "
      "event, condition, list and token before using it."),
     ("division by zero", "Check the divisor of every / and % on this line."),
     ("crashed|invalid pointer",
-     "Look for a pointer that is uninitialized, was freed, or was kept across an "
-     "await_ call while its target moved."),
+     "Look for a pointer that is uninitialized, was freed, or was kept "
+     "across an await_ call during which the object moved in memory."),
     (r"called abort\(", "Check the condition that leads to this call of abort()."),
     (r"called \w*[eE]xit\(",
      "Lab code must not end the process. Return an error, or call node_fatal if "

@@ -232,7 +232,7 @@ def _setting(word: str) -> str:
                         "unsynced writes",
                 "fail": "{} of syncs fail"}[name]
         return told.format(f"{float(first):.0%}")
-    return {"room": f"{value} more bytes fit"}.get(name, word)
+    return {"room": f"{value} more bytes fit on the disk"}.get(name, word)
 
 
 _TELLS = {
