@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import pathlib
 import re
-from typing import Tuple
+from typing import Iterator, Tuple
 
 from conclave.common.cpus import usable_cpus
 
@@ -184,8 +184,9 @@ def _add_people(parser: argparse.ArgumentParser) -> None:
         help="with --term: drop each student's N worst labs")
 
 
-def check(options: argparse.Namespace) -> None:
-    """Trouble if an option would be ignored."""
+def unused_arguments(options: argparse.Namespace) -> Iterator[str]:
+    """A warning for each argument that has no effect. Older kits accepted
+    them, so only a conflict between modes raises Trouble."""
     modes = [name for name in _MODES
              if getattr(options, name) not in (None, False)]
     if len(modes) > 1:
@@ -193,14 +194,13 @@ def check(options: argparse.Namespace) -> None:
     mode = "".join(modes)
     for name, applies in _APPLIES.items():
         if getattr(options, name) and mode not in applies:
-            raise Trouble(
+            yield (
                 f"--{name.replace('_', '-')} has no effect "
                 + (f"with --{mode}" if mode else "here") + "; use it "
                 + ("with --term" if name == "drop" else "when you grade"
                    if name == "fresh" else "with --report RESULTS"))
     if options.submissions and mode in ("report", "term", "one", "loads"):
-        raise Trouble(f"unexpected argument with --{mode}: "
-                      f"{options.submissions}")
+        yield f"{options.submissions} has no effect with --{mode}"
     if options.column and not options.canvas:
         raise Trouble("--column needs --canvas")
     for name in ("missing", "scale"):

@@ -1,11 +1,11 @@
 """grader/bake-off: everybody's nodes in one cluster, pair by pair.
 
-    1  each author's node is built (bake_off_authors.py)
+    1  each author's node is built (authors.py)
     2  each is tried alone, and beside the reference
-    3  every pair meets in a number of seeds (bake_off_meet.py)
-    4  whose fault each failure is (bake_off_blame.py), and why
-       (bake_off_quarrels.py)
-    5  the matrix (bake_off_matrix.py)
+    3  every pair meets in a number of seeds (meet.py)
+    4  whose fault each failure is (blame.py), and why
+       (quarrels.py)
+    5  the matrix (matrix.py)
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
     top, notes = gather(folder, stages, labs, kit)
 
 People hand in more than they are asked for, and in other folders. Each C file is
-looked at for itself (pieces.py), and of several versions one is chosen or asked
+looked at for itself (lab_of_file.py), and of several versions one is chosen or asked
 for (versions.py). So neither the order nor the company of the pieces matters. The
 notes say what was taken for what, and what was left out.
 """

@@ -3,7 +3,7 @@
     found = find(folder, kits)
     found.pieces    every file of a lab, with the lab that it is of
     found.loose     C files of which only those beside them, or those that
-                    need them, can tell (needs.py)
+                    need them, can tell
 
 A folder says it: "1-rpc/", "Lab 1/", "rpc (2)/", with all that lies in it.
 Where none does, a file that is called like one of the kit's is that file, and

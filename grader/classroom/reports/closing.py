@@ -133,7 +133,7 @@ def _summary(results: pathlib.Path, told: Class, extras: page.Extras
 
 
 def _collect_answers(results: pathlib.Path, told: Class) -> List[str]:
-    """Copies the written answers to answers/LAB/NAME.md, for reading."""
+    """Copies the written answers to one directory per lab, for reading."""
     top = results / store.ANSWERS
     files: Dict[pathlib.Path, pathlib.Path] = {
         top / path.stem / f"{one.source.name}.md": path

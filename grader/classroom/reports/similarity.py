@@ -1,6 +1,6 @@
 """Files that two students have in common: equal but for blanks and comments.
 
-A search for copies (export.py) finds much more; this costs nothing, and what it
+A plagiarism detector finds much more; this costs nothing, and what it
 finds needs no interpretation. What was handed out, and what partners share, is
 no twin.
 

@@ -390,8 +390,12 @@ class Intake(Results):
             self.assertEqual(os.fstat(file.fileno()).st_nlink, 1)
         self.assertEqual((second / "ada/rpc.c").read_text(), "int b;")
 
-    def test_an_option_without_effect_is_an_error(self):
-        for words in (("--term", ROOT, "--late", "x"), ("--drop", 1),
-                      (ROOT, "--part", "1/2", "--canvas", "x"),
-                      ("--report", ROOT, "--fresh")):
-            self.assertIn("has no effect", self.command(*words, status=2))
+    def test_an_option_without_effect_gets_a_warning(self):
+        missing = self.folder / "missing"
+        for words in (("--term", missing, "--late", "x"), ("--drop", 1),
+                      (missing, "--part", "1/2", "--canvas", "x"),
+                      ("--report", missing, "--fresh")):
+            self.assertRegex(self.command(*words, status=2),
+                             "warning: .* has no effect")
+        self.put("ada", [], refused="no C file")
+        self.assertIn("--fresh has no effect", self.report("--fresh"))
