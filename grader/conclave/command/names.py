@@ -112,12 +112,14 @@ def suggestion(name: str, courses: Sequence[Course], labs: bool = True) -> str:
             spellings.setdefault(test.name, test_id(lab, test))
             spellings[test_id(lab, test)] = test_id(lab, test)
     alike = [one for one in spellings if ("/" in one) == ("/" in name)]
-    near = (difflib.get_close_matches(name.lower(), alike, 1, 0.65)
-            or [one for one in alike if len(name) > 2 and name.lower() in one])
+    typed = name.lower()
+    near = difflib.get_close_matches(typed, alike, 1, 0.8)
     if not near and len(name) > 4:  # a typo in the start of a long name
         starts = {one[:len(name)]: one for one in reversed(alike)}
         near = [starts[one] for one in
-                difflib.get_close_matches(name.lower(), starts, 1, 0.8)]
+                difflib.get_close_matches(typed, starts, 1, 0.8)]
+    near = (near or difflib.get_close_matches(typed, alike, 1, 0.65)
+            or [one for one in alike if len(name) > 2 and typed in one])
     return f"did you mean {spellings[near[0]]}? " if near else ""
 
 

@@ -109,7 +109,7 @@ class Header(unittest.TestCase):
             GOOD.replace("Breaks: LIVE\n", "")))
         self.assertIn("not a valid header line", self.refused("Hue: red\n" + GOOD))
         self.assertIn("twice", self.refused("Stage: rpc\n" + GOOD))
-        self.assertIn("Bug is a number", self.refused(
+        self.assertIn("Bug must be a number", self.refused(
             GOOD.replace("Bug: 7", "Bug: seven")))
         self.assertIn("needs either a diff", self.refused(
             GOOD.replace("Caught by: rpc/one, rpc/two\n", "")))

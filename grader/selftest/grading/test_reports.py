@@ -16,7 +16,7 @@ from conclave.course import discover, results
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
 from conclave.engine.verdict import exit_status, judge, settle
 from conclave.reports.report import Report
-from conclave.submissions.build import Builder, NotBuilt
+from conclave.submissions.make_output import NotBuilt, blame
 from conclave.submissions.submission import (BadSubmission, Submission)
 
 GOOD = '''
@@ -271,18 +271,17 @@ class Stages(Folder):
         self.assertIsNone(one.stage(self.LABS[0]))
 
     def test_blame_goes_to_the_right_place(self):
-        builder = Builder(self.folder, self.folder)
         paths = {"ours/1-rpc": "mine/1-rpc"}
-        theirs = builder._blame("status 2", "mine/1-rpc/rpc.c:7:3: error: "
-                                "expected ';'\n", paths)
+        theirs = blame("status 2", "mine/1-rpc/rpc.c:7:3: error: "
+                       "expected ';'\n", self.folder, paths)
         self.assertIsInstance(theirs, NotBuilt)
         self.assertEqual(theirs.sentence,
                          "mine/1-rpc/rpc.c:7: expected ';'")
-        ours = builder._blame("status 2", "handout/runtime/co.c:7:3: error: x\n",
-                              paths)
+        ours = blame("status 2", "handout/runtime/co.c:7:3: error: x\n",
+                     self.folder, paths)
         self.assertIsInstance(ours, GraderError)
-        linked = builder._blame("status 2", "ld: rpc.c:(.text+0x1): undefined "
-                                "reference to `foo'\n", paths)
+        linked = blame("status 2", "ld: rpc.c:(.text+0x1): undefined "
+                       "reference to `foo'\n", self.folder, paths)
         self.assertIn("undefined reference to `foo'", linked.sentence)
 
 

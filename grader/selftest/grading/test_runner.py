@@ -304,7 +304,7 @@ class Troubles(Harness):
                           result.observed)
         skipped = [one for one in results.values() if not one.was_run]
         self.assertGreaterEqual(len(skipped), 3)
-        self.assertIn("not run: 3 tests before", skipped[-1].observed)
+        self.assertIn("not run: 3 earlier tests", skipped[-1].observed)
 
 
 class Interrupts(Harness):

@@ -85,6 +85,6 @@ class Scripts(RealCluster):
         self.assertEqual(self.store("EXISTS", "hacked"), 0)
 
     def test_limits_are_named(self):
-        self.assertIn("1024 words", self.store("MGET", *["a"] * 1024))
+        self.assertIn("1024 arguments", self.store("MGET", *["a"] * 1024))
         self.assertIn("1 MB", Store(self.port)("SET", "a", "x" * 2_000_000))
         self.assertIn("524288", Store(self.port)("SET", "a", "x" * 600_000))

@@ -129,7 +129,8 @@ class Disk(Base):
                 world.ask(1, "D.SYNCDIR")
                 world("crash", 1, point, 1)
                 self.assertEqual(world.ask(1, command), "closed")
-                self.assertIn("killed crashed when", world.ended())
+                self.assertRegex(world.ended(),
+                                 f"killed crashed .*{point[:4]}")
                 world("start", 1)
                 self.assertEqual(world.ask(1, "D.READ", "f"), durable)
 

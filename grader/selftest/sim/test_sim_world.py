@@ -218,7 +218,7 @@ class Sabotage(Built):
             "0xfffff; at > 0; at--) node_random();", "wanders")
         self.assertEqual(result.status, "passed", result.observed)
         self.assertRegex(result.advice[-1], "two runs differed: the first "
-                         r"difference: node \d does ")
+                         r"difference: node \d performs ")
 
     def test_chance_of_its_own(self):
         result = self.spoilt("srand(rand());", "chances")

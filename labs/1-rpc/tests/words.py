@@ -53,7 +53,8 @@ def check_steps(c: Any, reply: Any, holds: Callable[[List[str]], bool],
         good = holds(steps)
     except (ValueError, IndexError):  # a step is missing
         good = False
-    c.check(good, expected=expected, observed="; ".join(steps))
+    c.check(good, expected=expected,
+            observed="the test recorded these events: " + "; ".join(steps))
 
 
 def check_answer(c: Any, reply: Any, wanted: Any, what: str,
