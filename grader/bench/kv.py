@@ -218,8 +218,8 @@ def print_floor(bench: Bench) -> None:
               in zip(medians, floors) if median]
     if ratios:
         print(f"  {'one client, SET':30} {cell(medians)} us")
-        print(f"\none client's SET takes {spread(ratios, '.2f')} times the lower bound, "
-              "a sync of three and two round trips; bar 1.5")
+        print(f"\none client's SET takes {spread(ratios, '.2f')} times the lower "
+              "bound (one sync and two round trips); the target is 1.5")
 
 
 def print_work(bench: Bench) -> None:

@@ -35,10 +35,16 @@ def _shoot(address: str, name: str, height: int,
 
 def _demo(scratch: pathlib.Path) -> None:
     demo = Demo(scratch / "data")
+
+    def fail_over() -> None:
+        for commands in (["set color blue", "set shape round"],
+                         ["kill leader", "set size 3"], ["get size"]):
+            time.sleep(SETTLE_S)
+            demo.type(*commands)
+
     try:
         address = demo.until(r"(http://127\.0\.0\.1:\S+)")[1]
-        _shoot(address, "demo", 760, lambda: demo.type(
-            "set color blue", "set shape round", "kill leader", "set size 3"))
+        _shoot(address, "demo", 760, fail_over)
     finally:
         demo.kill()
 

@@ -54,7 +54,7 @@ async def answers_in_vain(c: Any, two: Follower, three: Follower) -> Any:
     return read
 
 
-@test("A lease ends before the promises do", part="B", points=3, peers=[2, 3],
+@test("A lease ends before the voters' promises expire", part="B", points=3, peers=[2, 3],
       config=LED, worlds=("sim",), needs="no_round", rule=LEASE)
 async def lease_ends(c):
     """The voters stop replying. The lease may last at most 1636 ms from the
