@@ -70,8 +70,9 @@ def _chosen(wanted: Assignment, course: Course, hidden: bool) -> List[Test]:
         if part not in parts:
             raise ValueError(f"parts: unknown part '{part}'; "
                              f"{suggest(part, parts)}")
-    dropped = {test.name for test in public
-               if wanted.parts and test.part not in wanted.parts}
+    # `parts` chooses among the kit's parts; the course's own part stays.
+    dropped = {test.name for test in public if wanted.parts
+               and test.part not in (*wanted.parts, discover.COURSE_PART)}
     for pattern in wanted.drop:
         dropped.update(test.name for test
                        in _matching("drop", pattern, wanted.name, public))

@@ -174,6 +174,15 @@ class Applying(WithCourse):
         listed = self.run_python("grader/grade", "election", "--list")
         self.assertIn("election/nine", listed.stdout)
 
+    def test_parts_keep_an_added_test_and_drop_removes_it(self) -> None:
+        self.write("mine/2-election/tests.py", ADDED.format(name="nine"))
+        text = "[course]\ntests = mine\n[lab election]\nparts = A\n"
+        self.assertEqual(list(self.labs(text)["election"].points()),
+                         ["A", "course"])
+        self.assertEqual(
+            list(self.labs(text + "drop = course")["election"].points()),
+            ["A"])
+
     def test_a_test_file_that_would_not_be_loaded_is_an_error(self):
         self.write("mine/2-election/tests.py", ADDED.format(name="nine"))
         for name in ("2-election/more_tests.py", "3-replication/test.py",
