@@ -44,6 +44,8 @@ def read_files(options: argparse.Namespace, results: pathlib.Path,
     files = Files(Inputs.kept(results, plan))
     inputs = files.inputs
     inputs.add_policies(options.late, options.overrides)
+    inputs.warnings += _same_names(options.roster) + \
+        _same_names(options.manual)
     how = options.encoding, options.dates
     inputs.read_rosters(options.roster, *how, dict(options.roster_column))
     if options.moodle is not None:
@@ -57,6 +59,14 @@ def read_files(options: argparse.Namespace, results: pathlib.Path,
     for path in options.manual:
         inputs.add_manual(path, options.encoding)
     return files
+
+
+def _same_names(paths: Sequence[pathlib.Path]) -> List[str]:
+    """Files are kept by name, so only the last of one name counts."""
+    last = {path.name: path for path in paths}
+    return [f"{last[path.name]} replaced {path}, which has the same name; to "
+            "use both, rename one" for path in paths
+            if path.resolve() != last[path.name].resolve()]
 
 
 def run(options: argparse.Namespace, results: pathlib.Path, files: Files,

@@ -239,12 +239,21 @@ def _deadline(one: Graded, late: Late) -> Tuple[datetime.datetime, List[str]]:
         return late.due, []
     due = times.latest(own or times.from_iso(str(listed)), late.zone)
     due = due.astimezone(late.zone)
+    warnings = []
+    if own is not None and listed:
+        other = times.latest(times.from_iso(str(listed)), late.zone)
+        if abs(other - due) >= MINUTE:
+            warnings.append(
+                f"the extension is {due:%Y-%m-%d %H:%M} in {late.where} but "
+                f"{other.astimezone(late.zone):%Y-%m-%d %H:%M} in "
+                f"{one.meta.get('until_from', 'a roster')}; the first was "
+                "used")
     if due - late.due > _IMPLAUSIBLE or due < late.due - MINUTE:
-        return max(due, late.due), [
+        warnings.append(
             f"the extension to {due:%Y-%m-%d %H:%M} is "
             + ("before the deadline and was not used" if due < late.due
-               else "far from the deadline") + "; check the date"]
-    return max(due, late.due), []
+               else "far from the deadline") + "; check the date")
+    return max(due, late.due), warnings
 
 
 def _penalty(one: Graded, when: datetime.datetime, due: datetime.datetime,

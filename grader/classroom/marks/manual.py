@@ -23,6 +23,7 @@ from ..roster import columns, people
 from ..roster.identity import Directory
 from ..roster.people import Person
 
+TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 _NUMBER = r"\d{1,6}(?:[.,]\d+)?"
 _WITH_MAXIMUM = re.compile(
     rf"(?P<name>.+?)[\s,]*(?:[(\[]\s*(?:max\.?|out of|of|/)?|/|\bout of|"
@@ -76,6 +77,9 @@ def read(path: pathlib.Path, encoding: str = ""
                           "and a maximum; write its heading like "
                           f"'{name or 'Questions'} (20)', or delete the "
                           "column")
+        if at + 1 in comments and roster.sheet and \
+                roster.sheet.comma == "," and path.suffix.lower() != ".xlsx":
+            _check_decimal_commas(rows, at, path)
         roster.uses[at] = f"points out of {most:g}"
         found.append(Column(name, most, path.name, [
             {"line": one.line, "name": one.name, "ids": one.ids,
@@ -90,6 +94,17 @@ def read(path: pathlib.Path, encoding: str = ""
                         if one in _MAXIMUM})
     roster.people = [Person(one.name) for one in rows]
     return found, roster.description()
+
+
+def _check_decimal_commas(rows: Sequence[Person], at: int, path: pathlib.Path
+                          ) -> None:
+    """Between commas, 17,5 would be 17 points with the comment "5"."""
+    for one in rows:
+        whole, comment = one.row.value(at), one.row.value(at + 1)
+        if whole.isdigit() and re.fullmatch(r"\d\d?", comment):
+            raise Trouble(f"{path}, line {one.line}: '{whole},{comment}' may "
+                          "be one number, or points and a comment; write "
+                          f"{whole}.{comment}, or add a word to the comment")
 
 
 def _number(text: str) -> Optional[float]:
@@ -145,6 +160,27 @@ def added(kept: Sequence[Column], new: Sequence[Column]) -> List[Column]:
 def save(results: pathlib.Path, kept: Sequence[Column]) -> None:
     store.write_json(results / store.MANUAL,
                      [dataclasses.asdict(one) for one in kept])
+
+
+def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
+    """A warning if the results' own table has points that do not count."""
+
+    def points(some: Sequence[Column]) -> List[Tuple[str, float, Any, float]]:
+        return [(one.name, one.most, row["ids"], row["points"]) for one in some
+                for row in one.rows if row["points"] is not None]
+
+    path = results / store.ANSWERS / TEMPLATE
+    imported = [one for one in kept if one.source == TEMPLATE]
+    if not path.is_file() or kept and not imported:
+        return []
+    try:
+        entered = points(read(path)[0])
+    except Trouble as error:
+        return [f"{error} (the file was not imported)"]
+    if not entered or sorted(entered) == sorted(points(imported)):
+        return []
+    return [f"{path} has points that were not imported; run --report "
+            f"{results} --manual {path}"]
 
 
 def resolved(kept: Sequence[Column], directory: Directory

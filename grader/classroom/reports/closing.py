@@ -23,6 +23,7 @@ from adapters import shown
 
 from ..common import sheet
 from ..grading import flakiness, grading
+from ..marks import manual
 from ..marks.marks import Mark
 from ..results import for_student, lost, store
 from ..results.store import Graded
@@ -31,7 +32,6 @@ from ..roster.identity import label
 from . import feedback, grade_changes, items, page, similarity
 from .standing import Class
 
-POINTS_TEMPLATE = "points.csv"
 BAKE_OFF = "bake-off"  # the directory for its page among class results
 
 
@@ -147,8 +147,8 @@ def _collect_answers(results: pathlib.Path, told: Class) -> List[str]:
     if not files:
         return []
     # The instructor may fill in this file, so it is written only once.
-    if not (top / POINTS_TEMPLATE).exists():
-        store.write_text(top / POINTS_TEMPLATE, sheet.table([
+    if not (top / manual.TEMPLATE).exists():
+        store.write_text(top / manual.TEMPLATE, sheet.table([
             ["name", "id", "Questions (20)", "comment"],
             *([identity.real_name(one), one.student, "", ""]
               for one in told.rows if not one.meta.get("absent"))],

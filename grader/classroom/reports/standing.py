@@ -12,9 +12,11 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import re
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Mapping, Optional, Sequence
 
+from conclave.course import syllabus
 from conclave.course.course_file import CourseFile
 
 from ..common.decoded import decode
@@ -213,7 +215,8 @@ def read(results: pathlib.Path, inputs: Optional[Inputs] = None) -> Class:
     told.warnings = [
         *(f"not graded yet: {line}" for line in told.pending_lines()),
         *inputs.warnings, *warnings, *more, *_about_results(results, own),
-        *_about_marks(told)]
+        *_about_course(own, inputs.plan), *_about_marks(told),
+        *manual.not_imported(results, inputs.columns)]
     return told
 
 
@@ -261,6 +264,23 @@ def _about_results(results: pathlib.Path, own: Sequence[Graded]) -> List[str]:
                      "latest run had no such submission; to remove them, "
                      f"delete the directories in {results / store.STUDENTS}")
     return found + [str(one) for one in listed.get("refused", [])]
+
+
+def _about_course(own: Sequence[Graded], plan: CourseFile) -> List[str]:
+    """A report applies new deadlines, but new tests or points need a run."""
+    if plan.path is None:
+        return []
+    for options in {str(one.meta.get("options")) for one in own
+                    if not one.meta.get("pending")}:
+        # As Options.told() writes them.
+        found = re.fullmatch(r"(?:all labs|([^,]+)), .*course file (\w+)",
+                             options)
+        if found and not syllabus.digest(
+                plan, (found[1] or "").split()).startswith(found[2]):
+            return [f"the tests or points of {plan.path.name} have changed "
+                    "since grading, and these grades still use the old ones; "
+                    "grade the class again"]
+    return []
 
 
 def _about_marks(told: Class) -> List[str]:

@@ -18,7 +18,8 @@ from ..common.trouble import Trouble
 from ..intake import entries
 from ..results import store
 from ..results.store import Graded
-from .identity import label, number_of
+from .identity import (Index, bare_name, label, name_keys, names_of, number_of,
+                       platform_of, words_of)
 from .matching import match
 from .people import CANVAS, PLAIN, Person, Roster
 
@@ -104,6 +105,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                 _identify(one, people[one.student], roster)
     warnings: List[str] = []
     listed: Set[str] = set()
+    matched: List[Tuple[Graded, Person, Roster]] = []
     taken = {one.student.lower() for one in rows}
     # Lists with the most ids come first, so that the others find their rows.
     for roster in sorted(rosters, key=lambda one: one.kind == PLAIN):
@@ -120,12 +122,40 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
             if one.student in found.people:
                 _identify(one, found.people[one.student], roster)
                 warnings += _take_times(one, found.people[one.student], roster)
+                matched.append((one, found.people[one.student], roster))
+    warnings += _mixed_up(rows, matched)
     unlisted = [label(one) for one in rows if one.student not in listed]
     if rosters and unlisted:
         warnings.append(
             f"not listed in {' or '.join(one.name for one in rosters)}: "
             f"{'; '.join(unlisted)}")
     return sorted(rows, key=lambda one: one.student), warnings
+
+
+def _mixed_up(rows: Sequence[Graded],
+              matched: Sequence[Tuple[Graded, Person, Roster]]) -> List[str]:
+    """A warning for each row with one student's id and another's name."""
+    index = Index()
+    for at, one in enumerate(rows):
+        index.add(at, names_of(one), ())
+    warnings = []
+    for one, person, roster in matched:
+        if person.name in (*person.ids, person.label) or \
+                all(rows[at] is one for at in index.by_name(person.name)):
+            continue
+        # Without a platform, the directory's name may be a login.
+        known = [*sorted(one.meta.get("names", ())),
+                 *[bare_name(one)] * bool(platform_of(one))]
+        other = [name for name in known
+                 if not name_keys(name) & name_keys(person.name)
+                 and not all(word in "".join(words_of(name))
+                             for word in words_of(person.name))]
+        if other:
+            warnings.append(
+                f"{roster.name}: a row has the name {person.name} but the id "
+                f"of {other[0]}, and was used for {one.student}; correct the "
+                "name or the id")
+    return warnings
 
 
 def _with_members(results: pathlib.Path, rows: List[Graded], roster: Roster

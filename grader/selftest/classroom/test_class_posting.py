@@ -11,7 +11,9 @@ from unittest import mock
 
 from class_results import Results, one_lab, one_test
 from classroom.bake_off.cli import page_directory
+from classroom.grading.cache import Options
 from classroom.intake import answers, download, entries, unpack
+from conclave.course import course_file, syllabus
 from paths import ROOT
 
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
@@ -167,11 +169,31 @@ class Manual(Class):
                 ("id,comment\n1,good\n", "no column of points"),
                 ("id,Q (20)\n1,21\n", "line 2: '21' must be a number"),
                 ("id,Q (20)\n1,B+\n", "line 2: 'B+' must be a number"),
+                ("id,Q (20),comment\n1,17,5,\n", "write 17.5"),
                 ("id,Q (20)\n9,1\n", "line 2: no student"),
                 ("id,Q (20)\n1,1\nAda Alder,2\n", "already has points"),
                 ("name,id,Q (20)\nAda Alder,2,1\n", "mixes up")):
             self.assertIn(cause, self.manual(text, status=2))
             self.assertFalse((self.folder / "manual.json").exists())
+
+    def test_points_that_were_not_imported_are_a_warning(self) -> None:
+        (self.folder / "answers").mkdir()
+        name, text = "answers/points.csv", "id,Q (20)\n1,{0}\n2,{0}\n"
+        self.write(name, text.format(""))
+        self.report(status=0)
+        for points in (12, 13):
+            self.write(name, text.format(points))
+            self.assertIn("were not imported", self.report(status=1))
+            self.manual(text.format(points), name=name, status=0)
+            self.report(status=0)
+
+    def test_two_files_of_one_name_are_a_warning(self) -> None:
+        (self.folder / "b").mkdir()
+        paths = [self.write(name, "id,Q (20)\n1,5\n2,5\n")
+                 for name in ("q.csv", "b/q.csv")]
+        for option in ("--manual", "--roster"):
+            self.assertIn("has the same name", self.report(
+                option, paths[0], option, paths[1], status=1))
 
     def test_answers_are_found_wherever_the_lab_is(self):
         kit, top = self.folder / "kit", self.folder / "handed"
@@ -302,6 +324,36 @@ class CourseFile(Class):
         self.report("--roster", self.write("more.csv", "id,NetID\n1,aa1\n"),
                     status=0)
         self.assertEqual(self.finals(), ["8", "4"])
+
+    def test_two_different_extensions_are_a_warning(self) -> None:
+        self.course("extensions = Bob Birch: 2026-10-02")
+        text = "id,extension\n2,{}\n"
+        self.report("--roster", self.write(
+            "more.csv", text.format("2026-10-02 23:59")), status=0)
+        self.assertIn("but 2026-10-09 23:59 in more.csv", self.report(
+            "--roster", self.write("more.csv", text.format("2026-10-09")),
+            status=1))
+
+    def test_a_row_that_mixes_up_two_students_is_a_warning(self) -> None:
+        self.course()
+        self.assertIn(
+            "more.csv: a row has the name Ada Alder but the id of Bob Birch",
+            self.report("--roster", self.write(
+                "more.csv", "name,id,extension\nAda Alder,2,2026-10-09\n"),
+                status=1))
+
+    def test_points_that_changed_since_grading_are_a_warning(self) -> None:
+        self.course()
+        options = Options(labs=("rpc",), course=syllabus.digest(
+            course_file.find(ROOT), ["rpc"])).told()
+        self.submit("alderada", 1, 8, options=options)
+        self.submit("birchbob", 2, 4, options=options)
+        self.course("extensions = Bob Birch: 2026-10-02")
+        self.report(status=0)
+        self.course("points = A: 50")
+        self.assertIn("changed since grading", self.report(status=1))
+        self.assertIn("changed since grading", self.command(
+            "--term", "--out", self.folder / "term.csv"))
 
     def test_late_json_wins_with_a_warning(self):
         self.course()
