@@ -92,7 +92,10 @@ void history_load(void)
     struct wire_in in = wire_in(bytes_of(note, len));
     struct bytes list = get_bytes(&in, len < 8 ? 0 : len - 8);
 
-    if (get_u64(&in) == bytes_hash(0, list) && wire_end(&in) == OK)
+    /* The note is a hidden file, so it may outlive a deleted log: reset it. */
+    if (len > 0 && store_term() == 0 && store_last_index() == 0)
+        save();
+    else if (get_u64(&in) == bytes_hash(0, list) && wire_end(&in) == OK)
         add_leaderships(list);
 }
 

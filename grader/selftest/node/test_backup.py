@@ -49,6 +49,29 @@ class Backup(BackupCluster):
         self.restore("store.backup")
         self.fails("belongs to cluster 999", "--id", 1, "--data", "old/1")
 
+    def test_an_emptied_directory_forgets_another_history(self):
+        """`rm DIR/*` leaves the files whose names start with a dot."""
+        with self.cluster as cluster:
+            self.ask("SET", "key", "first")
+            other = self.where / str(cluster.leader()) / ".history"
+            history = other.read_bytes()
+        for node in cluster.clients:
+            shutil.rmtree(self.where / str(node))
+        with self.cluster as cluster:
+            self.ask("SET", "key", "second")
+            node = cluster.leader() % 3 + 1
+            cluster.stop(node)
+            for path in (self.where / str(node)).glob("[!.]*"):
+                path.unlink()
+            (self.where / str(node) / ".history").write_bytes(history)
+            for _ in range(2):
+                cluster.start(node)
+                with Store(cluster.clients[node]) as store:
+                    store("READONLY")
+                    wait_until(lambda: store("GET", "key") == "second",
+                               "the node has caught up")
+                cluster.stop(node)
+
 
 class OneNode(BackupCluster):
     nodes = 1
