@@ -14,6 +14,7 @@ WIDTH = 86
 MAX_CALLERS = 2
 LEAK = "memory leak"
 UNINITIALIZED = "use of uninitialized memory"
+RECURSION = "recursion"
 
 # What the simulator and the sanitizer say, and what a report calls it.
 _KINDS = (
@@ -53,6 +54,7 @@ class Bug:
     history: Dict[str, Place] = field(default_factory=dict)  # "freed": ...
     detail: str = ""     # "at offset 8 of a block of 8 bytes"
     test: str = ""       # in which it was found
+    origin: Optional[Place] = None  # a better place to start than the stack
 
     @classmethod
     def parse(cls, text: str, sources: Sources) -> "Bug":
@@ -78,9 +80,13 @@ class Bug:
 
     def _explain_overflow(self, frames: List[Place], sources: Sources) -> None:
         """Looks for the cause: recursion, or a large array."""
-        repeated = max(frames, key=frames.count)
-        if frames.count(repeated) >= _RECURSION_FRAMES:
-            self.detail, self.stack = "recursion", [repeated]
+        repeated = [one for one in frames
+                    if frames.count(one) >= _RECURSION_FRAMES]
+        if repeated:
+            # A split function adds frames at lines that call nothing.
+            calls = [one for one in repeated if any(
+                f"{other.function}(" in one.code for other in repeated)]
+            self.detail, self.stack = RECURSION, (calls or repeated)[:1]
             return
         array = sources.local_array(self.stack[0])
         if array is not None:
@@ -89,7 +95,8 @@ class Bug:
     @property
     def place(self) -> Optional[Place]:
         """The line to look at first."""
-        return next(iter([*self.stack, *self.history.values()]), None)
+        return self.origin or next(
+            iter([*self.stack, *self.history.values()]), None)
 
     @property
     def title(self) -> str:

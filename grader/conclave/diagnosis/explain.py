@@ -12,7 +12,7 @@ from ..course.results import TestResult
 from ..course.spec import REAL
 from ..worlds import sim_end
 from . import compiler
-from .bug import LEAK, UNINITIALIZED, WIDTH, Bug, show
+from .bug import LEAK, RECURSION, UNINITIALIZED, WIDTH, Bug, show
 from .sources import Place, Sources
 
 MAX_DIAGNOSIS_ROWS = 9
@@ -38,10 +38,12 @@ def explain(test: TestResult, sources: Sources) -> None:
     frames = [line for lines in test.logs.values() for line in lines
               if _IS_FRAME.match(line)]
     bug = Bug.parse(" /".join([test.observed, *frames]), sources)
-    if observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
+    recurses = bug.detail == RECURSION  # then any line may be the innermost
+    if not recurses and \
+            observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
         bug.stack = observed[:1]
     test.location = str(bug.stack[0])
-    test.diagnosis = bug.lines(MAX_DIAGNOSIS_ROWS)
+    test.diagnosis = [bug.title] * recurses + bug.lines(MAX_DIAGNOSIS_ROWS)
     if test.world == REAL:  # the simulator has chosen its hint already
         test.hint = bug.hint or test.hint
 

@@ -14,6 +14,10 @@ _PLACE = re.compile(
     r"(?P<file>[^/\s:]+):(?P<line>\d+)(?: \((?P<after>[\w.]+)\))?")
 _ARRAY = re.compile(r"\s+(?!static\b|return\b|else\b)(?:\w+[ \t*]+)+\w+"
                     r"\[(?P<size>[^\]]+)\]")
+# A declaration of one variable, without an initializer.
+_UNSET = re.compile(
+    r"\s+(?!(?:static|extern|return|else|goto|do)\b)(?:\w+[ \t*]+)+"
+    r"(?P<name>[A-Za-z_]\w*)(?:\[[^\]]*\])*;")
 
 
 class Place(NamedTuple):
@@ -54,6 +58,18 @@ class Sources:
 
     def local_array(self, place: Place) -> Optional[Place]:
         """The array that looks largest in the function around a line."""
+        arrays = self._in_function(place, _ARRAY)
+        return max(arrays, key=lambda one: _size_rank(arrays[one]["size"]),
+                   default=None)
+
+    def unset_locals(self, place: Place) -> Dict[Place, str]:
+        """The variables of a line's function that have no initializer."""
+        return {one: found["name"]
+                for one, found in self._in_function(place, _UNSET).items()}
+
+    def _in_function(self, place: Place, pattern: re.Pattern[str]
+                     ) -> Dict[Place, re.Match[str]]:
+        """The lines that match a pattern in the function around a line."""
         content = next(content for path, content in self._files.values()
                        if path == place.path)
         lines = content.decode(errors="replace").split("\n")
@@ -62,13 +78,9 @@ class Sources:
         first = max((one for one in ends if one < place.line), default=0)
         last = min((one for one in ends if one >= place.line),
                    default=len(lines))
-        sizes = {number: _size_rank(found["size"])
-                 for number in range(first + 1, last + 1)
-                 for found in [_ARRAY.match(lines[number - 1])] if found}
-        if not sizes:
-            return None
-        number = max(sizes, key=sizes.__getitem__)
-        return place._replace(line=number, code=_line(content, number))
+        return {place._replace(line=number, code=_line(content, number)): found
+                for number in range(first + 1, last + 1)
+                for found in [pattern.match(lines[number - 1])] if found}
 
 
 def _line(content: bytes, number: int) -> str:

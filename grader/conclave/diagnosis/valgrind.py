@@ -14,6 +14,8 @@ from .bug import UNINITIALIZED, Bug
 from .rerun import Rerun
 from .sources import Place, Sources
 
+MAX_UNSET = 3  # variables that a report offers as the uninitialized one
+
 # A jump of more than half a coroutine's stack is a switch to another one.
 _COMMAND = ("valgrind", "-q", "--command-line-only=yes", "--vgdb=no",
             "--leak-check=no", "--max-stackframe=131072", "--xml=yes",
@@ -76,6 +78,14 @@ def bug_of(error: ElementTree.Element, sources: Sources) -> Bug:
         bug.history["allocated"] = origin[0]
     elif origin:
         bug.detail = f"a local variable of {origin[0].function}()"
+        # Valgrind knows only the function, so list the likely variables.
+        unset = sources.unset_locals(origin[0])
+        if len(unset) <= MAX_UNSET:
+            bug.history = {f"perhaps '{name}', declared": place
+                           for place, name in unset.items()}
+        # A value that the function has passed on is used at an innocent line.
+        if all(one.function != origin[0].function for one in used):
+            bug.origin = next(iter(unset)) if len(unset) == 1 else origin[0]
     return bug
 
 

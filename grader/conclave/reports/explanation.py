@@ -19,6 +19,7 @@ from typing import Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
 from ..course import tasks
 from ..course.results import ON_REFERENCE, LabResult, TestResult
 from ..course.spec import HUNTING, SIM, Lab
+from .hints import hint_of
 from .telling import ROOT, assignment
 
 LABEL_WIDTH = 12  # columns before the text of a field
@@ -121,7 +122,7 @@ def fields(test: TestResult, lab: Optional[LabResult], workspace: Workspace,
         "seeds": wrap(failed_seeds(test), width) if test.failed_seeds else [],
         "note": wrap("\n".join(notes), width),
         "steps": [] if test.trace else _steps(test, width),
-        "hint": wrap(test.hint, width),
+        "hint": wrap(hint_of(test), width),
         "task": wrap(task, width),
         "start at": [] if test.location else code,
         "replay": [test.replay] if test.replay else [],

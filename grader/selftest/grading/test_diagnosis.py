@@ -12,6 +12,7 @@ from conclave.diagnosis import compiler, explain, memory, valgrind
 from conclave.diagnosis.bug import Bug
 from conclave.diagnosis.sources import Sources
 from conclave.engine.evidence import in_short
+from conclave.reports.hints import hint_of
 from conclave.submissions.build import Recipe
 from conclave.submissions.memcheck import MemcheckBuild
 from conclave.worlds import sim_end, sim_script
@@ -44,6 +45,30 @@ VALGRIND = """<error><kind>UninitCondition</kind><stack>
 </frame></stack><auxwhat>Uninitialised value was created by a %s allocation
 </auxwhat><stack><frame><fn>make</fn><dir>/b/labs/1-rpc</dir><file>rpc.c</file>
 <line>4</line></frame></stack></error>"""
+OWN_CODE = Sources({"1-rpc": (pathlib.Path("mine/1-rpc"), {"rpc.c": b"""\
+struct other { int field;
+};
+void make(int n)
+{
+    struct reply answer;
+    if (n == 0)
+        return;
+    make(n);
+    send(&answer);
+    strcpy(name, text);
+    all = realloc(all, n);
+    LOG("t", "%s", n);
+}
+"""})})
+
+
+def failure(observed: str, *lines: int) -> mock.Mock:
+    """An explained failure whose backtrace has these lines of OWN_CODE."""
+    frames = [f"    at labs/1-rpc/rpc.c:{line} (make)" for line in lines]
+    test = mock.Mock(observed=f"{observed} ({frames[0].strip()})",
+                     logs={"1": frames[-16:]}, hint="general")
+    explain.explain(test, OWN_CODE)
+    return test
 
 
 class Parsers(unittest.TestCase):
@@ -81,6 +106,17 @@ class Parsers(unittest.TestCase):
                          (9, 4))
         self.assertEqual(stack.detail, "a local variable of make()")
 
+    def test_an_unset_local_is_blamed_instead_of_a_distant_use(self) -> None:
+        error = ElementTree.fromstring(VALGRIND % "stack")
+        bug = valgrind.bug_of(error, OWN_CODE)
+        self.assertEqual(str(bug.place), "mine/1-rpc/rpc.c:5")
+        self.assertIn("perhaps 'answer', declared at mine/1-rpc/rpc.c:5 in "
+                      "make()", bug.lines(9))
+        error = ElementTree.fromstring(
+            VALGRIND.replace("call", "make") % "stack")
+        self.assertEqual(str(valgrind.bug_of(error, OWN_CODE).place),
+                         "mine/1-rpc/rpc.c:9")
+
     def test_damaged_text_raises_nothing(self):
         rng = random.Random(1)
         texts = [AFTER_FREE, GCC, AFTER_FREE.replace("heap-use-after-free",
@@ -107,6 +143,30 @@ class Reports(unittest.TestCase):
                 ("gave up: usleep() was called: it stops", "Replace this")):
             self.assertIn(hint, sim_end.hint_for(how))
         self.assertEqual(sim_end.hint_for("gave up: the disk crashed"), "")
+
+    def test_recursion_shows_the_call_wherever_the_stack_ends(self) -> None:
+        test = failure("crashed: SIGSEGV: stack overflow", 4, *[6, 8] * 10)
+        self.assertEqual(test.location, "mine/1-rpc/rpc.c:8")
+        self.assertEqual(test.diagnosis[0], "stack overflow (recursion)")
+
+    def test_the_quoted_code_selects_a_better_hint(self) -> None:
+        for observed, line, hint in (
+                ("gave up: f() was called, but no file that compiles defines "
+                 "it", 9, "spelling"),
+                ("crashed: SIGSEGV: NULL pointer dereference", 12, "format"),
+                ("crashed: SIGSEGV: NULL pointer dereference", 9, "general")):
+            test = failure(observed, line)
+            self.assertIn(hint, hint_of(test))
+            self.assertEqual(test.hint, "general")  # as the JSON has it
+        freed = "heap-use-after-free / at 1-rpc/rpc.c:9 / freed at "
+        for finding, hint in (
+                ("stack-buffer-overflow / at 1-rpc/rpc.c:10", "snprintf"),
+                ("stack-buffer-overflow / at 1-rpc/rpc.c:9", "the index"),
+                (freed + "1-rpc/rpc.c:11", "realloc"),
+                (freed + "1-rpc/rpc.c:9", "still points")):
+            test = failure("crashed", 9)
+            explain.blame(test, Bug.parse(finding, OWN_CODE))
+            self.assertIn(hint, hint_of(test))
 
     def test_warnings_fit_and_show_both_kinds(self):
         bugs = [Bug.parse(AFTER_FREE.replace(":7 ", f":{n} "), SOURCES)
