@@ -26,7 +26,7 @@ PASSED, NOT_RUN, NOT_BUILT, OURS = \
     "passed", "not_run", "not_built", "grader_error"
 WITHHELD = ("this is a hidden test; the details will be available when the "
             "course publishes the test")
-SECRET = "(available when the course publishes the tests seeds)"
+SECRET = "(available when the course publishes the seeds)"
 ON_REFERENCE = "reference"  # the stack of a test
 UNSEEN = ("not shown, because your code ran with the reference solution of "
           "earlier labs and could have read that solution")

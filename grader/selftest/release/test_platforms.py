@@ -121,7 +121,8 @@ class Platforms(standin.Folder):
         self.submission(home)
         self.give(home)
         _, said = self.run_it(["make"], home)
-        self.assertIn("Sandbox inside Autolab's container: limits", said)
+        self.assertIn("Sandbox inside Autolab's container: resource limits",
+                      said)
         self.assertIn("bubblewrap", said)
         self.assertEqual(
             json.loads(said.rstrip().splitlines()[-1])["scores"],
