@@ -110,7 +110,8 @@ class Alone(unittest.TestCase):
             names = tar.getnames()
         self.assertIn("1-rpc/rpc.c", names)
         self.assertEqual([name for name in names
-                          if not name.endswith((".c", ".h"))], ["KIT"])
+                          if not name.endswith((".c", ".h"))],
+                         ["KIT", "1-rpc/answers.md", "2-election/answers.md"])
 
     def test_gradescopes_zip_grades(self):
         made = autograders.gradescope(ROOT, autograders.Asked(
