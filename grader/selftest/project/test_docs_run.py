@@ -36,6 +36,12 @@ NOT_RUN = (
      "test_node_command.py grades ours"),
     (r"^make bench", "takes minutes and needs an idle machine"),
     (r"^git clone \.\.\.", "the URL depends on the course"),
+    (r"^git (pull|add)$|^redis-cli -c$", "is only mentioned by name"),
+    (r"^make (docs|pictures)$", "needs all tests and seeded bugs, but this "
+     "copy has only a few; test_manual.py generates the pages"),
+    (r"released/keep\.py", "would record this copy as a release"),
+    (r"^grader/grade-class --term$", "needs the results of a course; "
+     "test_class_posting.py has them"),
     (r"^ssh |--sshlogin", "needs other machines"),
     (r"^ls .*\| parallel|^sbatch|SLURM|^mapfile|^job=|^count=",
      "needs GNU parallel, or Slurm"),
@@ -67,12 +73,13 @@ FILLED = (
     (r"rpc/NAME:SEED", "rpc/echo:1"),
     (r" \[options as for a class\]", " --lab rpc"),
     (r"ada:bob", "solution"),
-    (r"KIT=\S+", "KIT=$(ls ../kits/*.tar.gz)"),
+    (r"update KIT=\S+", "update KIT=$(ls ../kits/*.tar.gz)"),
+    (r"\bLAB\b(?!=)", "election"),
     (r"/some/1-rpc/", "../solution/1-rpc/"),
     (r"-p PORT", "-p {port}"),
     (r"SECRET=FILE", "SECRET=course-secret"),
     (r"FORM=source\|objects", "FORM=source"),
-    (r"seeds-1\.0\.json", "$(ls seeds-*.json)"),
+    (r"seeds-1\.\d+\.json", "$(ls seeds-*.json)"),
     (r"--seeds \d+", "--seeds 20"),  # as many as show that it works
 )
 # Points are lost, or there is something to look at: no failure of the command.
@@ -115,7 +122,13 @@ class Run(unittest.TestCase):
         cls.scratch.furnish()
 
     def tearDown(self):
+        self.reset()
+
+    def reset(self):
+        """Stops a page's nodes, and removes their data and its course file."""
         self.scratch.end()
+        shutil.rmtree(self.top / "data", ignore_errors=True)
+        (self.scratch.kit / "course.ini").unlink(missing_ok=True)
 
     def package(self):
         """The students' package, unpacked as they do, and one to update to."""
@@ -166,6 +179,7 @@ class Run(unittest.TestCase):
     def page(self, name, cwd=None):
         if not is_wanted(name):
             return
+        self.reset()
         cwd = cwd or self.scratch.kit
         self.node = f"node-{name.split('/')[1].partition('-')[2]}" \
             if name.startswith("labs/") else "node-rpc"
@@ -235,7 +249,7 @@ class Run(unittest.TestCase):
             command = " ".join(["make", target, *(
                 one for one in values if not one.endswith(("=DIR", "=LAB")))])
             if reason_not_to_run(command) or target in (
-                    "update", "debug", "clean"):  # docs/student.md has them
+                    "update", "debug", "clean", "course"):  # pages run these
                 continue
             with self.subTest(command):
                 self.assertEqual(self.one(command, self.scratch.kit), "",

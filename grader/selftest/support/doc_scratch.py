@@ -23,7 +23,7 @@ from paths import ROOT
 LIMIT_S = 1500  # without an end: for the slowest command on a busy machine
 READY_S = 120
 _FORGET = ("BUILD", "FLAVOUR", "MAKEFLAGS", "MAKELEVEL", "PYTHONPATH", "OUT",
-           "CONCLAVE_PROXY", "STAGES")
+           "CONCLAVE_PROXY", "CONCLAVE_COURSE", "STAGES")
 # Appended to each lab's tests: of each part the first, and what pages name.
 _FEW = '''
 
