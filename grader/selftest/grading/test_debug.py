@@ -124,7 +124,8 @@ class Stops(unittest.TestCase):
                           "BUG=half-is-majority", gdb=("co list", "happen",
                                                        "co 1"))
         status, at_s, node = self.report(text)
-        said = re.search(r"expected +node (\d+) leads term (\d+)", text)
+        said = re.search(r"expected +node (\d+) becomes the leader of term "
+                         r"(\d+)", text)
         self.assertEqual((status, node), ("failed", int(said[1])))
         self.assertIn(f"(at {at_s:.6f} s)", text)
         before, _, after = text.partition("host_upcall")

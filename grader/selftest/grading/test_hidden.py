@@ -95,8 +95,9 @@ class Seeds(Folder):
     def test_bad_files_are_told(self):
         path = self.folder / "seeds.json"
         path.write_text(json.dumps({"kit": "0.9", "seeds": {"rpc/echo": 1}}))
-        for text, words in ((path.read_text(), "kit 0.9"), ("[]", "no file of"),
-                            ("{", "no file of"), ('{"kit": "1"}', "no file")):
+        for text, words in ((path.read_text(), "kit 0.9"), ("[]", "not a file of"),
+                            ("{", "not a file of"),
+                            ('{"kit": "1"}', "not a file of")):
             path.write_text(text)
             with self.assertRaises(BadOfficial) as caught:
                 PublishedSeeds(path, NUMBER)

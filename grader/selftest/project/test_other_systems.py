@@ -49,7 +49,7 @@ class NeedsLinux(Scratch):
     def test_the_check_precedes_everything_that_make_3_81_cannot_parse(self):
         statements = [line for line in (ROOT / "Makefile").read_text()
                       .splitlines() if line and not line.startswith("#")]
-        self.assertEqual(statements[0], "ifneq ($(shell uname -s),Linux)")
+        self.assertRegex(statements[0], r"^ifneq .*uname -s.*,Linux\)$")
         self.assertTrue(statements[1].startswith("$(error Conclave needs"))
 
     def test_every_command_stops_before_it_imports_the_grader(self):

@@ -70,7 +70,8 @@ class Sanitized(Built):
         for nodes, told in enumerate((
                 r"heap-use-after-free in .*at \S*election\.c:\d+ \(err\); "
                 r"freed at \S*election\.c:\d+ \(err\)",
-                r"heap-buffer-overflow in .*at \S*election\.c:\d+ \(err\); "
+                r"heap-buffer-overflow at offset 10 of a block of 10 bytes "
+                r"in .*at \S*election\.c:\d+ \(err\); "
                 r"allocated at \S*election\.c:\d+ \(err\)",
                 r"found signed integer overflow: .*"
                 r"at \S*election\.c:\d+ \(err\)",
