@@ -33,7 +33,7 @@ COMMANDS = {
     "lab": ["election"],
 }
 # A compiler cache would hide the build. A student sets none of these.
-_UNSET = ("MAKEFLAGS", "MAKELEVEL", "BUILD", "FLAVOUR",
+_UNSET = ("MAKEFLAGS", "MAKELEVEL", "ARGS", "BUILD", "FLAVOUR",
           "CONCLAVE_MEMORY_CHECKS", "PYTHONDONTWRITEBYTECODE")
 ENVIRONMENT = {**{name: value for name, value in os.environ.items()
                   if name not in _UNSET}, "CCACHE_DISABLE": "1"}
