@@ -59,8 +59,9 @@ class Sources:
     def local_array(self, place: Place) -> Optional[Place]:
         """The array that looks largest in the function around a line."""
         arrays = self._in_function(place, _ARRAY)
-        return max(arrays, key=lambda one: _size_rank(arrays[one]["size"]),
-                   default=None)
+        if not arrays:
+            return None
+        return max(arrays, key=lambda one: _size_rank(arrays[one]["size"]))
 
     def unset_locals(self, place: Place) -> Dict[Place, str]:
         """The variables of a line's function that have no initializer."""

@@ -19,8 +19,8 @@ _HINTS = (
      "realloc may move the block, which invalidates every pointer into it. "
      "Keep an index instead, or compute the pointer again after realloc."),
     (r"buffer overflow.*\nat .*\n .*\b(strcpy|strcat|sprintf)\(",
-     "The destination must have room for the whole string and its terminating "
-     "zero. Use snprintf with the size of the destination."),
+     "The destination must be large enough for the whole string and its "
+     "terminating zero. Use snprintf with the size of the destination."),
     (r"SIGSEGV.*\n(access through .*\n)?at .*\n .*\b(LOG|\w*printf)\(.*%s",
      "Check that each argument matches its conversion in the format, and that "
      "every pointer on this line is valid. %s needs a pointer to a string."),

@@ -7,4 +7,6 @@ from graded import complaints
 
 class Reference(unittest.TestCase):
     def test_has_full_marks(self):
-        self.assertEqual(complaints("--solution", "--world", "sim"), [])
+        """With a quarter of the seeds; test_reference_real.py runs all."""
+        self.assertEqual(complaints("--solution", "--world", "sim", "--seeds",
+                                    "25%"), [])

@@ -13,6 +13,9 @@ SLOW = "handout/", "labs/", "solution/", "grader/", "Makefile"
 
 
 class Thorough(unittest.TestCase):
+    def test_reference_with_all_seeds(self):
+        self.assertEqual(complaints("--solution", "--world", "sim"), [])
+
     def test_reference_against_real_processes(self):
         self.assertEqual(complaints("--solution", "--world", "real"), [])
 

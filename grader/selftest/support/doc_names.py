@@ -56,6 +56,9 @@ class Names:
         self._sources = sources
         self._code = "\n".join(text for name, text in sources.items()
                                if not name.endswith("test_docs.py"))
+        self._variables = {"".join(found) for found in re.findall(
+            r"\$[({](\w+)|\bifn?def (\w+)|[\"']([\w-]+)(?=[\"'])",
+            self._code)}
         self._make = "\n".join(text for name, text in sources.items()
                                if name.endswith((".mk", "Makefile")))
         self.courses = discover.load_all(root / "labs") + \
@@ -98,8 +101,7 @@ class Names:
         Of the stages, those of labs."""
         if name.startswith("STAGE_"):
             return name[len("STAGE_"):] in self._labs
-        return re.search(rf"\$[({{]{name}\b|\b(?:ifdef|ifndef) {name}\b"
-                         rf"|[\"']{name}[\"']", self._code) is not None
+        return name in self._variables
 
     # What a text names
 
