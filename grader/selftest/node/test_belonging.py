@@ -88,8 +88,10 @@ class Belonging(RealCluster):
         folder. It refuses the others, who go on, restarted or not."""
         with self.cluster:
             self.set(1)
-            while "settled" not in (self.where / "1/.voters").read_text():
-                time.sleep(0.1)
+            for node in "1", "2":  # each settles on its own timer
+                while "settled" not in (self.where / node / ".voters"
+                                        ).read_text():
+                    time.sleep(0.1)
             self.cluster.stop(3)
             other = self.other_config("other.conf", (3,), (4, 5))
             with started(self.node, "--config", other, "--id", 3, "--data",
