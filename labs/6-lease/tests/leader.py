@@ -15,7 +15,7 @@ from conclave import Follower, follow, leads, test
 from conclave_lab_5_kv.words import says, word_of
 
 from .words import (LEASE, LEASE_MS, LED, LONG_MS, NEAR_MS, NO_ROUND,
-                    PROMISE, PROMISE_MS, READS, check_held,
+                    PROMISE, PROMISE_MS, READS, Read, check_held,
                     check_no_round, check_over, lease_ms, led, silence,
                     until_ms)
 
@@ -143,7 +143,12 @@ async def from_sending(c):
                           "flight (append_window)",
                           limit_s=10, rule=LEASE)
             sent.append((two.appends[count], c.now_ms()))
+            if key == "a":
+                probe = Read(c)
+                tasks.append(probe.task)
             await c.sleep(600 if key == "a" else NEAR_MS)
+        # Lab 5 allows a read to wait for the writes that arrived before it.
+        can_read = probe.done or 1 in order
         fits = 0 in order
         if fits:
             for frame, _ in sent:   # it has stored both before it answers any
@@ -154,7 +159,7 @@ async def from_sending(c):
             two.held.remove(sent[one][0])
             await two.answer(sent[one][0])
         latest_ms = max(sent[one][1] for one in order)
-        if fits:   # a leader may count on successes alone
+        if fits and can_read:   # a leader may count on successes alone
             await until_ms(c, latest_ms + LEAST_MS)
             await check_held(c,
                              f"a request sent {LEAST_MS:.0f} ms ago got a "
@@ -290,8 +295,8 @@ async def new_lease(c):
     two, three = await led(c, 2, 3)
     term = max(one.msg["term"] for one in two.appends)
     two.term = three.term = term + 3
-    count = len(two.appends)
-    await c.until(lambda: len(two.appends) > count, rule=READS,
+    count = len(two.appends + three.appends)
+    await c.until(lambda: len(two.appends + three.appends) > count, rule=READS,
                   what="node 1 sends a heartbeat, whose reply carries a "
                        "higher term")
     await c.sleep(NEAR_MS)

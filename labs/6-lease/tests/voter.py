@@ -112,19 +112,19 @@ async def starts_promised(c):
     that leader. The third time, no request arrives for a long time after the
     restart."""
     two, three = await sit(c, 2, 3)
-    for term in (3, 4, 5):
+    for term in (3, 13, 23):
         await (two if term == 3 else three).append(term)
         await c.kill(1)
         began_ms = c.now_ms()
         await c.start(1)
         two, three = await sit(c, 2, 3)
-        for after_ms in (0, PROMISE_MS - NEAR_MS) if term < 5 else ():
+        for after_ms in (0, PROMISE_MS - NEAR_MS) if term < 23 else ():
             await until_ms(c, began_ms + after_ms)
             await refused_in(c, three, term, 1,
                              "the node has been running for less than "
                              "election_min_ms")
         await c.sleep(LONG_MS)
-        await granted(c, three, term + 1,
+        await granted(c, three, term + 10,
                       "the node started long ago and has not heard from a "
                       "leader since")
 
@@ -142,8 +142,7 @@ LAST = "the last chunk of a snapshot"
 KNOWN = "a chunk of a snapshot that node 1 does not need"
 APPENDS = ("a heartbeat", "an entry",
            "an AppendEntries that does not match node 1's log")
-# From one voice to the next: the promise is over, or stands. No longer: the
-# voter might campaign.
+# Times between two requests of a leader: the promise has ended, or it holds.
 GAPS_MS = (PROMISE_MS + NEAR_MS, 3 * NEAR_MS)
 
 
@@ -167,7 +166,8 @@ async def hears(c, two, three, what, term, ahead=0):
     for term, gap_ms in zip((term, term + 10), GAPS_MS):
         await two.append(term)
         await c.sleep(gap_ms)
-        term += ahead
+        # The voter may have started an election; an old request shows its term.
+        term = max(term, (await three.ask_vote(1, 0, 0))["term"]) + ahead
         sent_ms = c.now_ms()
         call = await speaks(two, what, term, 9 * ahead)
         await c.sleep(5)
@@ -391,5 +391,5 @@ async def own_clock(c):
                   "by the node's slow clock, the promise has not expired")
     await c.jump_wall(1, -3 * HOUR_MS)
     await until_ms(c, heard_ms + PROMISE_MS / 0.9 + NEAR_MS)
-    await granted(c, three, 4,
+    await granted(c, three, 9,
                   "the promise has expired, whatever the wall clock shows")

@@ -21,7 +21,8 @@ from conclave_lab_5_kv.words import says
 CALM = {"heartbeat_ms": 50, "election_min_ms": 60000,
         "election_max_ms": 120000, "rpc_timeout_ms": 40,
         "snapshot_log_bytes": 0}
-# A voter whose promises end; it hardly ever campaigns.
+# A voter whose promises end. It rarely starts an election, but it may do so
+# whenever a promise has ended, so the tests leave gaps between their terms.
 WATCH = {"heartbeat_ms": 500, "election_min_ms": 2000,
          "election_max_ms": 3600000, "rpc_timeout_ms": 400,
          "snapshot_log_bytes": 0}
