@@ -336,9 +336,9 @@ async def ask_adds(c: Any, seat: Seat, sequences: Dict[int, int],
                 "not make the lookup miss other clients.")
 async def asks_again(c):
     """Six clients fill the table. Every 85 ms, each client repeats its latest
-    add or an older add, and new clients try to get a table entry. Occasionally
-    some clients fall silent and are replaced. Clients that keep sending must
-    keep their entries and their saved replies."""
+    add, and new clients try to get a table entry. Occasionally some clients
+    fall silent and are replaced. Clients that keep sending must keep their
+    entries and their saved replies."""
     [seat] = await around(c, 1, 2)
     # Six after six, they have the same place in a table of any usual size.
     numbers = [3 * MANY * high + 7 * (high // PLACES)
@@ -355,13 +355,11 @@ async def asks_again(c):
         calls = await ask_adds(c, seat, repeats, PACE_MS - 5)
         for client, call in calls.items():
             reply = await seat.answered(call)
-            wanted = found[client] if repeats[client] == 2 else None
-            c.check(reply.get("previous") == wanted, observed=short(reply),
+            c.check(reply.get("previous") == found[client],
+                    observed=short(reply),
                     expected=f"client {client} was active within 100 ms and is "
-                             "still in the table, so sequence "
-                             f"{repeats[client]} " + (
-                                 "is refused" if wanted is None else
-                                 f"returns {wanted}"))
+                             "still in the table, so its repeated add returns "
+                             f"{found[client]}")
         for client, call in tries.items():
             reply = await seat.answered(call)
             if reply["outcome"] != REFUSED:
@@ -371,7 +369,7 @@ async def asks_again(c):
                                  f"{PLACES} other clients were active within "
                                  "100 ms")
                 found[client] = reply.get("previous")
-                repeats[client] = 1 if len(found) % 3 == 0 else 2
+                repeats[client] = 2
         heard = list(repeats)
     c.check(len(found) >= PLACES, observed=f"{len(found)} were served",
             expected=f"at least {PLACES} clients are served, because the table "

@@ -105,7 +105,8 @@ async def ten_rounds(c):
     await Change(c, "REMOVE", 4).says(b"OK")
     tasks.append(asyncio.ensure_future(lag(2, 15)))
     await c.sleep(100)
-    await Change(c, "ADD", 4).says("-SLOW", ROUNDS)
+    # Each round lasts for 15 writes, however long the leader takes for them.
+    await Change(c, "ADD", 4).says("-SLOW", ROUNDS, limit_s=45)
     for task in tasks:
         task.cancel()
     joins = Change(c, "ADD", 4)

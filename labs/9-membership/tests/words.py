@@ -171,11 +171,11 @@ class Change:
         return bool(done) and word_of(self.task.result()) == "BUSY"
 
     async def says(self, wanted: Any, rule: str = ANSWERS, why: str = "",
-                   hint: Optional[str] = None) -> None:
+                   hint: Optional[str] = None, limit_s: int = 10) -> None:
         """Its answer; "-BUSY" stands for an error of that kind, "-MOVED or -LOST"
         for one of two."""
-        done, _ = await asyncio.wait({self.task}, timeout=10)
-        reply = self.task.result() if done else "no reply for 10 s"
+        done, _ = await asyncio.wait({self.task}, timeout=limit_s)
+        reply = self.task.result() if done else f"no reply for {limit_s} s"
         holds = f"-{word_of(reply)}" in wanted.split(" or ") \
             if isinstance(wanted, str) else reply == wanted
         told = wanted if isinstance(wanted, str) else wanted.decode()
