@@ -8,7 +8,8 @@ import asyncio
 from conclave import follow, leads, test
 
 from .words import (ANSWERS, EAGER, LEAVES, NEW_ONES, NO_OP_FIRST, ROUNDS,
-                    STEPS, Change, fall_silent, hold, leads_no_more, led, proposed)
+                    STEPS, STEPS_DOWN, Change, fall_silent, hold, leads_again,
+                    leads_no_more, led, proposed)
 
 TERM_OF_ANOTHER = 1000
 
@@ -56,7 +57,8 @@ async def one_at_a_time(c):
             expected="the only proposed configuration has the voters 1, 2",
             observed=str(sorted(map(sorted, set(proposed(two, three))))),
             rule=STEPS, node=1)
-    await fall_silent(c, two, three)
+    if not await fall_silent(c, two, three):
+        return STEPS_DOWN
     joins, is_so = Change(c, "ADD", 4), Change(c, "ADD", 2)
     await asyncio.wait({joins.task, is_so.task}, timeout=0.3)
     # The assignment does not say how soon a node counts as silent, and a leader
@@ -100,7 +102,8 @@ async def new_majority(c):
     four.most = None
     await joins.says(b"OK")
     three.most = None
-    await fall_silent(c, three, four)
+    if not await fall_silent(c, three, four):
+        return STEPS_DOWN
     await Change(c, "REMOVE", 4).says(
         b"OK", why="nodes 1 and 2 are a majority of the voters 1, 2, 3",
         hint="A change must start even if no majority of the old voters is replying "
@@ -146,17 +149,21 @@ async def removes_itself(c):
     count = len(two.appends)
     await c.until(lambda: len(two.appends) > count + 1, limit_s=5, rule=LEAVES,
                   what="node 1 remains the leader until its removal is committed")
-    await fall_silent(c, three)
+    is_leader = await fall_silent(c, three)
     read = asyncio.ensure_future(c.cmd(1, "GET", "x", timeout_s=50))
     await asyncio.wait({read}, timeout=0.6)
-    c.check(not read.done(), expected="a read waits, because only node 2 confirms the "
+    c.check(not read.done() or not is_leader and read.result() != b"1",
+            expected="a read waits, because only node 2 confirms the "
             "leader, and the voters 2, 3 are both needed",
             observed="the read returned", rule=LEAVES,
             hint="await_leadership and lease_holds must also count only voters (Task "
             "1).", node=1)
     await three.release()
     three.most = None
-    await leaves.says(b"OK")
+    if is_leader:
+        await leaves.says(b"OK")
+    else:       # it must be elected again to commit its removal
+        await c.sleep(10 * c.config["election_max_ms"])
     await leads_no_more(c, two)
 
 
@@ -181,7 +188,8 @@ async def meanwhile_removed(c):
     if await leaves.is_refused():
         return "removals are refused while node 4 catches up"
     await leaves.says(b"OK")
-    await fall_silent(c, two)
+    if not await fall_silent(c, two):
+        return STEPS_DOWN
     four.most = len(two.log)
     asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
     await c.sleep(120)          # less than election_min_ms: this round will do
@@ -232,14 +240,19 @@ async def told_the_truth(c):
     await Change(c, "REMOVE", 3).is_not_done()
     two.most = three.most = None
     await first.says(b"OK")
-    await fall_silent(c, two, three)
+    is_leader = await fall_silent(c, two, three)
     again = Change(c, "REMOVE", 3)
-    await again.waits("node 1 may have been deposed, and another leader may have added "
-                      "node 3 again",
-                      ANSWERS)
+    if is_leader:
+        await again.waits("node 1 may have been deposed, and another leader may have "
+                          "added node 3 again", ANSWERS)
+    else:
+        await again.is_not_done()
     await two.release()
     await three.release()
-    await again.says(b"OK")
+    if is_leader:
+        await again.says(b"OK")
+    else:
+        await leads_again(c)
     hold(two)
     last = Change(c, "REMOVE", 2)
     await last.says(b"OK")      # node 1 alone is a majority of itself

@@ -38,6 +38,7 @@ LEAVES = ("a leader that removes itself does not count itself, and steps "
 ROUNDS = ("a new server catches up before it gets a vote (Ongaro's thesis, section "
           "4.2.1)")
 ANSWERS = "labs/9-membership/membership.h, enum changed"
+STEPS_DOWN = "the leader steps down when no majority replies"
 
 
 def entry(*voters: int) -> bytes:
@@ -134,11 +135,28 @@ def hold(*seats: Follower) -> None:
         one.most = len(one.log)
 
 
-async def fall_silent(c: Any, *seats: Follower) -> None:
-    """They answer no more, for so long that no lease is left."""
+async def fall_silent(c: Any, *seats: Follower) -> bool:
+    """Stops these peers' replies for longer than a lease lasts. Returns whether
+    node 1 is still the leader of the same term: a leader may step down if no
+    majority replies (Ongaro's thesis, section 6.2)."""
+    term = max((one.term for one in seats), default=0)
     for one in seats:
         one.holding = True
     await c.sleep(2 * c.config["election_max_ms"])
+    since = len(c.frames)
+    await c.sleep(c.config["election_min_ms"])
+    return any(one.frm == 1 and one.type == "REQUEST" and one.msg
+               and one.method == Method.APPEND_ENTRIES and one.msg["term"] == term
+               for one in c.frames[since:])
+
+
+async def leads_again(c: Any) -> None:
+    """Waits until node 1, which may have stepped down, commits a write."""
+    async def writes() -> bool:
+        return bool(await c.cmd(1, "SET", "x", "1") == b"OK")
+
+    await c.until(writes, limit_s=10, rule=NEW_ONES,
+                  what="node 1 commits a write, because the voters reply again")
 
 
 class Change:
