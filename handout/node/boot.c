@@ -80,8 +80,8 @@ static void snapshot(struct client_request *request)
  * who watch a node; no stage asks it. */
 static void tail(struct client_request *request)
 {
-    uint64_t last = store_last_index();
-    uint64_t first = store_base_index() + 1;
+    uint64_t last = app_is_begun() ? store_last_index() : 0;
+    uint64_t first = app_is_begun() ? store_base_index() + 1 : 1;
     uint64_t count;
 
     if (word_to_uint(request->argv[1], &count) != OK || count > MAX_TAIL) {

@@ -12,7 +12,9 @@
 #include <stdint.h>
 
 /* Who has a vote, by what this node knows now: never empty. It may be another
- * set after any await_, and this node need not be in it, not even as leader. */
+ * set after any await_, and this node need not be in it, not even as leader.
+ * The given code calls this only after the log is open and the snapshot is
+ * restored. */
 uint32_t members_voters(void);
 
 /* Whether this node should stand for election when it hears no leader. */

@@ -7,6 +7,7 @@
 #ifndef CONCLAVE_APP_H
 #define CONCLAVE_APP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* What STATUS and INFO show. */
@@ -27,6 +28,10 @@ void app_start(void);
  * token has fired. */
 void app_has_begun(void);
 int await_app_begun(void);
+
+/* Whether app_has_begun has been called. Until then, the log may be only partly
+ * recovered, so a client's command must not call lab code. */
+bool app_is_begun(void);
 
 /* Set by app_start if the app can do the offline tasks (enum node_task in host.h).
  * It is called once the store and the snapshot are open, in place of the stages. */

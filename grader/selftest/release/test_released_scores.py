@@ -30,13 +30,6 @@ SEED = 424242
 # Kit -> test -> the bug, and the sentence of that kit that it violates.
 EXPECTED_LOSSES = {
     "1.1": {
-        "membership/swarm": (
-            "After a restart, a node caches the voters while its snapshot is "
-            "being restored, and starts an election although the snapshot "
-            "holds its removal.",
-            "labs/9-membership/README.md, Task 3: So a node that its own log "
-            "removes stands for election as long as it does not know that to "
-            "be committed, and no longer."),
         "transactions/any_order": (
             "An End for an unknown transaction does not raise the highest "
             "ended timestamp, so the transaction's late Prepare locks keys.",
