@@ -35,11 +35,6 @@ EXPECTED_LOSSES = {
             "ended timestamp, so the transaction's late Prepare locks keys.",
             "labs/11-transactions/README.md, Task 5: A Prepare that comes "
             "after its transaction has ended must not lock anything."),
-        "transactions/any_place": (
-            "The same bug makes VOTE_OLD return a timestamp below the highest "
-            "one that has ended.",
-            "labs/11-transactions/README.md, Task 5: It remembers the highest "
-            "stamp that has ended there."),
     },
 }
 

@@ -51,6 +51,7 @@ class Shard(Keys):
         self.committed = set()  # of those whose home it is
         self.base = c.rng.choice((2**32 - 3, 2**61))    # of its counters
         self.floor = (0, 0)     # the highest stamp that has ended
+        self.abandoned = set()  # stamps that get no further step
 
     def locked(self):
         return {key for _, were in self.held.values() for key in were}
@@ -123,6 +124,8 @@ class Shard(Keys):
 
     async def prepares(self, stamp):
         """For the first time, or once more."""
+        if stamp in self.abandoned:
+            return
         if stamp not in self.known:
             names = self.rng.sample(self.names, self.rng.randint(1, 2))
             self.known[stamp] = self.rng.choice((2, self.number)), [
@@ -144,6 +147,10 @@ class Shard(Keys):
 
     async def ends(self, stamp, commits=False):
         """Home may be asked for both; the others are told what it has said."""
+        if self.moves and stamp not in self.held and stamp > self.floor:
+            # Only any_order charges for the End of an unknown transaction.
+            self.abandoned.add(stamp)
+            return
         home = self.known[stamp][0]
         commits = commits or stamp in self.promised and (
             stamp[0] % 2 == 0 if home == 2 else self.rng.random() < 0.5)
