@@ -1,0 +1,36 @@
+"""Correct variants pass the tests of later labs.
+
+`grader/grade --bug above` runs every pair of a variant and a later lab, which
+takes too long for a self-test. Each pair here has a design that the later
+lab's tests can easily mistake for a bug.
+"""
+
+import subprocess
+import sys
+import unittest
+
+from paths import ROOT
+
+SLOW = ("labs/", "grader/sim/", "handout/", "solution/right/")
+PAIRS = (
+    "timeouts-in-steps-under-lease",
+    "the-rest-a-moment-later-under-lease",
+    "reads-the-last-entry-under-lease",
+    "applies-after-a-rest-under-membership",
+    "slow-follower-under-membership",
+    "leader-checks-its-quorum-under-membership",
+    "a-file-for-each-batch-under-membership",
+)
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
+class VariantsAbove(unittest.TestCase):
+    def test_each_pair_gets_full_points(self):
+        for pair in PAIRS:
+            with self.subTest(pair):
+                done = subprocess.run(
+                    [sys.executable, "grader/grade", "--bug", pair,
+                     "--world", "sim"], cwd=ROOT, text=True,
+                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                self.assertEqual(done.returncode, 0, done.stdout)
+                self.assertIn(f"{pair}: full points", done.stdout)
