@@ -20,6 +20,7 @@ PAIRS = (
     "slow-follower-under-membership",
     "leader-checks-its-quorum-under-membership",
     "a-file-for-each-batch-under-membership",
+    "syncs-twice-under-sharding",
 )
 
 

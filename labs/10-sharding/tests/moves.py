@@ -212,7 +212,10 @@ async def time_left(c):
     await says(c, 3, None, "GET", key, rule=CONTENTS)
     await says(c, 3, b"OK", "SET", key, "x", "PX", 400)
     await c.disk.set(3, sync_us=450_000)   # the key's time ends before the Freeze's
-    await install(c, 1, 3, 6, await freeze(c, 3, 3, 6))
+    frozen = asyncio.ensure_future(freeze(c, 3, 3, 6))
+    await c.sleep(400)
+    await c.disk.set(3, sync_us=0)         # a store may need several syncs
+    await install(c, 1, 3, 6, await frozen)
     await says(c, 1, b"x", "GET", key, rule=CONTENTS)
     await c.sleep(1_000)
     await says(c, 1, None, "GET", key, rule=CONTENTS)
