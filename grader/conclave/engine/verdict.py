@@ -62,6 +62,7 @@ def judge(spec: Test, result: TestResult, error: Optional[BaseException]
             ("" if error.status == CRASHED else spec.hint)
         result.at_start = error.at_start
         result.broken = error.broken
+        result.symptom_of = error.symptom_of
         return
     result.status = GRADER_ERROR
     result.rule = ""

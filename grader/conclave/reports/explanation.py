@@ -14,7 +14,8 @@ import re
 import shlex
 import textwrap
 from dataclasses import dataclass, field
-from typing import Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+from typing import (Collection, Dict, Iterable, List, Mapping, Optional,
+                    Sequence, Tuple)
 
 from ..course import tasks
 from ..course.results import ON_REFERENCE, LabResult, TestResult
@@ -27,6 +28,7 @@ MAX_SEEDS = 20    # listed for one test
 _NOTE = "note: "  # starts a step that must be shown even if others are not
 _SHORTENED = "... (the full text is above)"
 _LARGE_TERM = 1 << 31
+_MAX_UINT32 = (1 << 32) - 1
 
 Fields = Dict[str, List[str]]  # label -> lines
 
@@ -43,14 +45,18 @@ class Workspace:
     skeletons: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
 
-def initial_term_note(logs: Iterable[str]) -> List[str]:
+def initial_term_note(logs: Iterable[str], sent: Collection[int]) -> List[str]:
     """A first step for a test that starts its nodes in a very large term.
 
-    Each log is a list of terms, such as "1,1,2".
+    Each log is a list of terms, such as "1,1,2". `sent` has the terms in the
+    nodes' messages, which show whether a term can have been truncated.
     """
     term = max((int(one) for log in logs for one in log.split(",")), default=0)
     if term < _LARGE_TERM:
         return []
+    if sent and all(_LARGE_TERM <= one < _MAX_UINT32 for one in sent):
+        return [f"{_NOTE}The test chose to start at term {term}. Every term "
+                "in this run still fits in 32 bits."]
     return [f"{_NOTE}The test chose to start at term {term}, to check that "
             "terms have 64 bits. If things go wrong from term 4294967296 on, "
             "a term is being truncated to 32 bits: use uint64_t."]

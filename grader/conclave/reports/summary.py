@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import textwrap
 from collections import Counter
-from typing import Dict, List, Sequence, Tuple
+from typing import Collection, Dict, List, Sequence, Tuple
 
 from ..common.failure import GRADER_ERROR, NOT_RUN
 from ..course.results import (ON_REFERENCE, OWN, Grade, LabResult, TestResult,
@@ -103,11 +103,18 @@ def _repeats(grade: Grade) -> List[str]:
             for test in grade.tests() if test.failed_seeds]
 
 
-def other_failures(tests: Sequence[TestResult], columns: int) -> List[str]:
-    """The expected and actual values of each; similar ones are grouped."""
+def other_failures(tests: Sequence[TestResult], failed: Collection[str],
+                   columns: int) -> List[str]:
+    """The expected and actual values of each; similar ones are grouped.
+
+    `failed` names all failed tests of the lab. Their symptoms are only listed.
+    """
     groups: Dict[Tuple[str, str], List[TestResult]] = {}
+    symptoms: Dict[str, List[str]] = {}
     for test in tests:
-        if test.was_run:
+        if test.symptom_of in failed:
+            symptoms.setdefault(test.symptom_of, []).append(test.name)
+        elif test.was_run:
             groups.setdefault(
                 (anonymous(test.expected), anonymous(test.observed)),
                 []).append(test)
@@ -124,6 +131,10 @@ def other_failures(tests: Sequence[TestResult], columns: int) -> List[str]:
                 initial_indent=f"      {label:<10}",
                 subsequent_indent=" " * 16, max_lines=MAX_LINES,
                 placeholder=" ...", break_on_hyphens=False)
+    for cause, affected in symptoms.items():
+        text = (f"The bug that fails {cause} also fails "
+                f"{', '.join(affected)}.")
+        lines += [f"  {line}" for line in wrap(text, columns - 2)]
     skipped = Counter(test.observed for test in tests if not test.was_run)
     for cause, count in skipped.items():
         text = printable(_why_not_run(cause, count))

@@ -1,6 +1,9 @@
 """Of the tests that did not pass, the one that explains most.
 
-A crash names its line. A test of a file that nobody has begun says that alone.
+A crash names its line. A test that checks the cause of other failures comes
+before its symptoms (symptom_of).
+
+A test of a file that nobody has begun says that alone.
 One that names what went wrong says more than one that waited in vain; and an
 earlier test says it with less around it, for a lab's tests stand in the order
 of its assignment. Where that is not so, a test names those that say more
@@ -33,6 +36,7 @@ def most_telling(lab: LabResult) -> Optional[TestResult]:
     if not tests:
         return None
     failed = {one.name for one in tests}
+    causes = {one.symptom_of for one in tests}
     ranks = _task_ranks(lab)
     passed = {ranks[one.name] for one in lab.counted.tests if one.passed}
     current = min({ranks[one.name] for one in tests} - passed,
@@ -42,7 +46,7 @@ def most_telling(lab: LabResult) -> Optional[TestResult]:
              for name in task.later}
     return min(tests, key=lambda one: (
         not one.counts, one.status != CRASHED, ranks[one.name] > current,
-        one.name in later,
+        one.name not in causes, one.name in later,
         *_says_little(one, lab.untouched), not failed.isdisjoint(one.behind)))
 
 

@@ -137,14 +137,34 @@ class LastScreen(unittest.TestCase):
                          + seen.format(2))
 
     def test_a_large_initial_term_is_explained_even_in_a_summary(self):
-        self.assertEqual(explanation.initial_term_note(["1,2", "3"]), [])
-        note = explanation.initial_term_note(["1", "4294967291,4294967292"])
+        self.assertEqual(explanation.initial_term_note(["1,2", "3"], [4]), [])
+        note = explanation.initial_term_note(
+            ["1", "4294967291,4294967292"], [])
         text = self.shown(grade_of(
             result("first", story=note + ["step"] * 99),
             result("other", observed="no leader", story=note)))
         said = "The test chose to start at term 4294967292"
         self.assertEqual(text.count(said), 2)
         self.assertIn(said, last_screen(text))
+
+    def test_truncation_is_suggested_only_if_a_term_can_have_wrapped(self):
+        start = 2**32 - 4
+        for sent, is_suggested in (([start, start + 2], False), ([], True),
+                                   ([start, 2**32 - 1], True),
+                                   ([start, 0], True), ([2**32 + 1], True)):
+            (note,) = explanation.initial_term_note([str(start)], sent)
+            self.assertEqual("truncated" in note, is_suggested, sent)
+
+    def test_a_cause_is_explained_and_its_symptoms_are_only_listed(self):
+        text = self.shown(grade_of(
+            result("first", observed="a symptom", symptom_of="fake/second"),
+            result("second", observed="no progress: the cause"),
+            result("other", observed="its own", symptom_of="fake/passing")))
+        self.assertIn("FAILED fake/second (0/2)", last_screen(text))
+        self.assertIn("The bug that fails fake/second also fails fake/first.",
+                      text)
+        self.assertNotIn("a symptom", text)
+        self.assertIn("its own", text)
 
     def test_a_compile_error_replaces_the_failures(self):
         grade = grade_of(result("first"), result("second"), errors=ERROR)

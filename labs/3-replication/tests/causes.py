@@ -2,8 +2,8 @@
 
 Most tests of the leader rely on its no-op and on its heartbeats. When such a
 test fails, its own hint is about something else. The `test` decorator of this
-module replaces the hint if the frames show one of these two bugs. It never
-changes a verdict.
+module replaces the hint if the frames show one of these two bugs, and makes the
+report explain the test for that bug first. It never changes a verdict.
 """
 
 from __future__ import annotations
@@ -77,6 +77,19 @@ def _stopped_heartbeats(c: Any) -> Optional[str]:
     return None
 
 
+def _name_cause(c: Any, failure: Failure) -> None:
+    no_op = _missing_no_op(c)
+    hint = no_op or _stopped_heartbeats(c)
+    if hint is None:
+        return
+    failure.hint = hint
+    own_test = "begins_with_no_op" if no_op else "sends_heartbeats"
+    if c.spec.name != own_test:
+        failure.symptom_of = f"replication/{own_test}"
+    elif no_op and failure.observed.startswith("no progress"):
+        failure.observed = f"node {LEADER} sent heartbeats, but no new entry"
+
+
 def test(title: str, **spec: Any) -> Callable[[Any], Any]:
     """Like conclave.test, for a test in which scripted peers follow node 1."""
     def mark(function: Any) -> Any:
@@ -87,8 +100,7 @@ def test(title: str, **spec: Any) -> Callable[[Any], Any]:
             except Failure as failure:
                 if c.spec.peers and failure.status == "failed" \
                         and not failure.broken:
-                    failure.hint = (_missing_no_op(c) or _stopped_heartbeats(c)
-                                    or failure.hint)
+                    _name_cause(c, failure)
                 raise
 
         return conclave.test(title, **spec)(explained)
