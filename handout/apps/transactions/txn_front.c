@@ -29,8 +29,10 @@ static uint32_t take(const struct kv_command commands[], uint32_t count,
     for (; taken < count; taken++) {
         struct bytes answer = get_command_answer(&in);
         struct wire_in look = wire_in(answer);
-        if (are_reads ? lock_of(&commands[taken]) != NULL
-                      : get_kv_answer(&look).kind == KV_LOCKED)
+        int kind = get_kv_answer(&look).kind;
+        /* A lock on a shard that has left is no reason to ask again. */
+        if (are_reads ? kind != KV_ELSEWHERE && lock_of(&commands[taken])
+                      : kind == KV_LOCKED)
             break;
         put_bytes(answers, answer);
     }

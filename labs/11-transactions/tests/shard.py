@@ -76,7 +76,8 @@ async def done(c):
 async def forgotten(c):
     """The test compares snapshot sizes before and after a hundred transactions. A
     third of them abort, and half have this shard as their home shard. Before that,
-    fifty transactions run without a Forget in between."""
+    fifty transactions run without a Forget in between. Finally the shard moves away
+    while a transaction holds a lock in it."""
     key = key_in(3)
     for counter in range(1, 151):
         if counter == 51:
@@ -93,6 +94,17 @@ async def forgotten(c):
     c.check(after < before + 500, node=1, rule=SHARD,
             expected=f"the snapshot has about {before} bytes, as it did before the "
             "hundred transactions", observed=f"the snapshot has {after} bytes")
+    await says(c, 1, b"OK", "SET", key, "x" * 5000)
+    await votes_yes(c, 3, 151, ["SET", key, "y"])
+    await move(c, 1, 2, 3)
+    after = await state_bytes(c, 1, key_in(4))
+    c.check(after < before + 2500, node=1,
+            rule="handout/apps/sharding/shard_locks.h, locks_drop",
+            expected="the old group keeps nothing of the transaction in the shard "
+            f"that has left, so its snapshot has about {before} bytes",
+            observed=f"the snapshot has {after} bytes",
+            hint="locks_drop must free all transactions of the shard, and lab 10's "
+            "Delete must drop the shard's sessions, which calls locks_drop.")
 
 
 @test("A key's TTL keeps running while the key is locked",
@@ -136,13 +148,19 @@ async def a_promise(c):
     times as fast. Meanwhile, the shard and its snapshot must remember three
     hundred other commits."""
     mortal, other = key_in(3, "mortal"), key_in(3, "other")
-    await says(c, 1, b"OK", "SET", mortal, "x", "PX", 60_000)
+    keys = [key_in(3, f"key{number}-") for number in range(5)]
     with c.story.quiet():
-        await ask_together(c, 1, [step for writer in range(1, 301) for step in (
-            ("TXN", "PREPARE", 3, 1, writer, 3, "SET", other, "old"),
-            ("TXN", "END", 3, 1, writer, "COMMIT"))])
+        for first in range(1, 301, len(keys)):
+            # Steps that are sent together may be executed in any order.
+            batch = list(enumerate(keys, first))
+            await ask_together(c, 1, [
+                ("TXN", "PREPARE", 3, 1, writer, 3, "SET", key, "old")
+                for writer, key in batch])
+            await ask_together(c, 1, [
+                ("TXN", "END", 3, 1, writer, "COMMIT") for writer, _ in batch])
     c.note("the transactions with the IDs 1.1 to 1.300 commit at their home "
            "shard and get no Forget")
+    await says(c, 1, b"OK", "SET", mortal, "x", "PX", 60_000)
     version = (await ask(c, 1, "GETM", mortal))[1]
     await votes_yes(c, 3, 2, ["CAS", mortal, version, "kept"],
                     ["SET", other, "new"], home=2)
