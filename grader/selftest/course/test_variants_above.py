@@ -21,6 +21,10 @@ PAIRS = (
     "leader-checks-its-quorum-under-membership",
     "a-file-for-each-batch-under-membership",
     "syncs-twice-under-sharding",
+    "last-come-first-served-under-transactions",
+    "looks-before-and-after-under-transactions",
+    "applies-after-a-rest-under-transactions",
+    "slow-follower-under-transactions",
 )
 
 
