@@ -2,8 +2,8 @@
 
 Most tests of the leader rely on its no-op and on its heartbeats. When such a
 test fails, its own hint is about something else. The `test` decorator of this
-module replaces the hint if the frames show one of these two bugs, and makes the
-report explain the test for that bug first. It never changes a verdict.
+module replaces the hint if the frames show one of these two bugs, and makes
+the report explain the test for that bug first. It never changes a verdict.
 """
 
 from __future__ import annotations
