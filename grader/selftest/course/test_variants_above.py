@@ -13,6 +13,9 @@ from paths import ROOT
 
 SLOW = ("labs/", "grader/sim/", "handout/", "solution/right/")
 PAIRS = (
+    "one-append-at-a-time-under-persistence",
+    "remembers-what-the-leader-said-under-persistence",
+    "the-rest-a-moment-later-under-persistence",
     "timeouts-in-steps-under-lease",
     "the-rest-a-moment-later-under-lease",
     "reads-the-last-entry-under-lease",

@@ -220,14 +220,15 @@ async def contradicting_log(c):
     await two.give(1, 0, 0, [(1, b"wrong%d" % n) for n in range(5)])
     await two.install_all(2, 3, 2, state_of(book(3)), 100)
     await has_book(c, 1, book(3), "the snapshot's commands")
-    await matches(c, two, 2, 5, 1, False,
+    # A leader never contradicts itself within one term.
+    await matches(c, two, 3, 5, 1, False,
                   "that entry came after an entry 3 that conflicts with the "
                   "snapshot")
-    await matches(c, two, 2, 3, 2, True, "that entry is the last one in the "
+    await matches(c, two, 4, 3, 2, True, "that entry is the last one in the "
                                          "snapshot")
     two, = await sit_again(c, 2)
-    await matches(c, two, 2, 5, 1, False, "that entry was discarded", DURABLE)
-    await two.give(2, 3, 2, [(2, b"right")], commit=4)
+    await matches(c, two, 5, 5, 1, False, "that entry was discarded", DURABLE)
+    await two.give(6, 3, 2, [(6, b"right")], commit=4)
     await has_book(c, 1, book(3) + [b"right"],
                    "the snapshot's commands and one more command")
 

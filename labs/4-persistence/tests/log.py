@@ -127,16 +127,17 @@ async def truncation_survives(c):
     await c.disk.set(1, sync_us=SLOW_US)
     await three.give(2, 2, 1, [(2, b"new")])
     two, three = await sit_again(c, 2, 3)
-    msg = await three.append(2, 4, 1)
+    # Leaders with different logs must have different terms.
+    msg = await two.append(3, 4, 1)
     c.check(not msg["success"], expected="the log has no entry 4, because it "
                                          "was truncated",
             observed="entry 4 of term 1 is in the log again")
-    msg = await three.append(2, 3, 2)
+    msg = await three.append(4, 3, 2)
     c.check(msg["success"], expected="the log has entry 3 of term 2",
             observed="the entry is missing")
-    await three.give(2, 3, 2, [(2, b"newer")])
+    await three.give(4, 3, 2, [(2, b"newer")])
     two, three = await sit_again(c, 2, 3)
-    msg = await three.append(2, 5, 1)
+    msg = await two.append(5, 5, 1)
     c.check(not msg["success"], expected="the log has no entry 5",
             observed="entry 5 of term 1 is in the log again")
 

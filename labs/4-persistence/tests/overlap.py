@@ -131,15 +131,17 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
     c.note(f"node 2 sends the same chunk every {PATIENT['heartbeat_ms']} ms, "
            f"while {why}")
     part = it.state[it.offset:it.offset + it.chunk_bytes]
-    for _ in range(3 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]):
+    slow = 3 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]
+    for turn in range(slow + 8):   # the last slow disk operation ends meanwhile
+        if turn == slow:
+            await c.disk.set(1, sync_us=0, op_us=0)
         await lead.two.send(
             Method.INSTALL_SNAPSHOT, budget_ms=PATIENT["rpc_timeout_ms"],
             term=it.term, leader=2, last_included_index=it.last,
             last_included_term=ENTRY_TERM, offset=it.offset, data=part,
             done=it.offset + len(part) == len(it.state))
         await c.sleep(PATIENT["heartbeat_ms"])
-    await c.disk.set(1, sync_us=0, op_us=0)
-    for _ in range(20):   # what waited for the disk ends
+    for _ in range(12):   # what waited for the disk ends
         await lead.two.send_append(it.term)
         await c.sleep(PATIENT["heartbeat_ms"])
     term = max((frame.msg["term"] for frame in c.frames[seen:]

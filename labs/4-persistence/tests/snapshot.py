@@ -401,7 +401,7 @@ async def catches_up_under_load(c):
     """A follower has missed 60 KB of commands. During the transfer, the log
     grows by more than snapshot_log_bytes, and the log keeps growing until the
     follower has caught up. Each command is as large as one of the leader's
-    chunks."""
+    chunks. Commands arrive more slowly while no chunks are being sent."""
     lagging = await leave_behind(c)
     rest = others(c, lagging)
     await commit_all(c, commands("much ", 40, size=1500), among=rest)
@@ -414,9 +414,13 @@ async def catches_up_under_load(c):
         if turn < 50:
             size = max((len(one.msg["data"]) for one in was_sent(c, lagging)
                         if one.msg), default=0) or size
+        since = len(c.frames)
         done = await c.log.commit((b"%05d" % turn).ljust(size), among=rest)
         if any(act.index >= done.index - 5 for act in c.log.acts(lagging)):
             return f"caught up after {turn} commands"
+        if all(one.method != Method.INSTALL_SNAPSHOT
+               for one in c.frames[since:]):
+            await c.sleep(20)   # replication need not outrun the writer
     c.check(False, expected=f"node {lagging} receives a snapshot and then the "
                             "entries after the snapshot, even though new "
                             "commands keep committing",
