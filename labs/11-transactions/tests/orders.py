@@ -51,6 +51,7 @@ class Shard(Keys):
         self.committed = set()  # of those whose home it is
         self.base = c.rng.choice((2**32 - 3, 2**61))    # of its counters
         self.floor = (0, 0)     # the highest stamp that has ended
+        self.entry_ms = 0.0     # when the last Prepare or End was sent
         self.abandoned = set()  # stamps that get no further step
 
     def locked(self):
@@ -133,7 +134,7 @@ class Shard(Keys):
         elif stamp in self.held and self.rng.random() < 0.5:
             await self.c.sleep(2000)    # its keys grow old meanwhile
         home, commands = self.known[stamp]
-        self.store.now_ms = self.c.now_ms()
+        self.store.now_ms = self.entry_ms = self.c.now_ms()
         wanted, (why, hint) = self.vote(stamp, commands)
         reply = await prepare(self.c, self.number, stamp[0], *commands,
                               home=home, writer=stamp[1])
@@ -155,6 +156,7 @@ class Shard(Keys):
         commits = commits or stamp in self.promised and (
             stamp[0] % 2 == 0 if home == 2 else self.rng.random() < 0.5)
         is_first = stamp in self.held
+        self.entry_ms = self.c.now_ms()
         became, (why, hint) = self.becomes(stamp, commits)
         reply = await ask(self.c, self.at, "TXN", "END", self.number, *stamp,
                           "COMMIT" if commits else "ABORT")
@@ -215,7 +217,8 @@ class Shard(Keys):
         """A snapshot and a new start, or another group. Then all that is
         prepared is asked again, others meet its locks, and one is ended. The
         latest that has ended comes late."""
-        begun_ms = self.c.now_ms()
+        # A restarted node loses the time since its last entry (kv_clock.h).
+        begun_ms = self.entry_ms
         if self.rng.random() < 0.5:
             await ask(self.c, self.at, "SNAPSHOT")
             await self.c.restart(self.at)
