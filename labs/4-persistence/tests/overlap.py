@@ -132,7 +132,7 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
            f"while {why}")
     part = it.state[it.offset:it.offset + it.chunk_bytes]
     slow = 3 * PATIENT["election_max_ms"] // PATIENT["heartbeat_ms"]
-    for turn in range(slow + 8):   # the last slow disk operation ends meanwhile
+    for turn in range(slow + 8):   # the last slow operation ends meanwhile
         if turn == slow:
             await c.disk.set(1, sync_us=0, op_us=0)
         await lead.two.send(
