@@ -133,6 +133,10 @@ class Page(unittest.TestCase):
 
     def test_clicks_are_lines_and_lines_are_seen(self):
         first = self.leader()
+        self.assertTrue(self.browser.run(
+            "(() => { const one = document.querySelector('#acts button'); "
+            "showCluster(); return one.isConnected; })()"),
+            "an update must not replace a button that is being clicked")
         self.browser.click('[data-key="k"]')
         self.assertEqual(self.demo.until(r"^> (.*)")[1], "kill leader")
         self.demo.until(f"^node {first} is killed")
