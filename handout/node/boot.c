@@ -80,8 +80,8 @@ static void snapshot(struct client_request *request)
  * who watch a node; no stage asks it. */
 static void tail(struct client_request *request)
 {
-    uint64_t last = app_is_begun() ? store_last_index() : 0;
-    uint64_t first = app_is_begun() ? store_base_index() + 1 : 1;
+    uint64_t last = app_is_recovering() ? 0 : store_last_index();
+    uint64_t first = app_is_recovering() ? 1 : store_base_index() + 1;
     uint64_t count;
 
     if (word_to_uint(request->argv[1], &count) != OK || count > MAX_TAIL) {
@@ -110,5 +110,6 @@ void boot_start(const struct machine *machine)
     machine_start(machine);
     client_command("SNAPSHOT", 1, 1, snapshot);
     client_command("TAIL", 2, 2, tail);
+    app_will_recover();
     co_spawn("boot", boot, NULL);
 }

@@ -23,15 +23,16 @@ struct app_status {
 /* Starts the stages and registers services and client commands. */
 void app_start(void);
 
-/* The app says that its stages have begun: they have read what they keep, and may be
- * called. Clients may come earlier, and then have to wait: OK, or why the current
- * token has fired. */
+/* Called by app_start if the lab code starts later, after the node has read its
+ * disk. Until app_has_begun, peers' streams are held back, and a client's command
+ * must not call lab code: it is refused, or it waits in await_app_begun. */
+void app_will_recover(void);
+bool app_is_recovering(void);
+
+/* Says that the lab code has been started and may be called. await_app_begun
+ * returns OK then, or earlier the reason why the current token has fired. */
 void app_has_begun(void);
 int await_app_begun(void);
-
-/* Whether app_has_begun has been called. Until then, the log may be only partly
- * recovered, so a client's command must not call lab code. */
-bool app_is_begun(void);
 
 /* Set by app_start if the app can do the offline tasks (enum node_task in host.h).
  * It is called once the store and the snapshot are open, in place of the stages. */

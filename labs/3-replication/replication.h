@@ -16,7 +16,7 @@
 /*
  * Registers the AppendEntries handler and starts the applier. Called once,
  * after the store and the last snapshot have been opened, before the election
- * stage starts.
+ * stage starts, and before any call of await_propose or await_leadership.
  */
 void replication_start(void);
 

@@ -13,6 +13,12 @@ from paths import ROOT
 
 SLOW = ("labs/", "grader/sim/", "handout/", "solution/right/")
 PAIRS = (
+    "links-made-at-start-under-election",
+    "links-made-at-start-under-register",
+    "links-made-at-start-under-failover",
+    "needs-its-start-under-persistence",
+    "needs-its-start-under-sharding",
+    "needs-its-start-under-transactions",
     "one-append-at-a-time-under-persistence",
     "remembers-what-the-leader-said-under-persistence",
     "the-rest-a-moment-later-under-persistence",

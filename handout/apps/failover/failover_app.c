@@ -31,11 +31,15 @@ void app_start(void)
     answers_start();
     front_words_start();
     failover_words_start();
+    app_will_recover();
     co_spawn("boot", boot, NULL);
 }
 
 struct app_status app_status(void)
 {
+    if (app_is_recovering())
+        return (struct app_status){.role = "none", .leader = node_id()};
+
     const struct view *view = view_now();
     int place = view_place(view, member_self());
 

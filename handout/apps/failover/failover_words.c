@@ -4,6 +4,7 @@
  *     VIEW      its newest view: [number, [id, life], ...], the primary first
  *     TRUSTS    of each other node: [id, 1 or 0, life, how often suspected]
  */
+#include "app.h"
 #include "client.h"
 #include "co.h"
 #include "detector.h"
@@ -17,6 +18,7 @@ static uint64_t known[MAX_NODES]; /* the life of each, when that was told */
 
 static void await_view_command(struct client_request *request)
 {
+    await_app_begun();
     const struct view *view = view_now();
 
     resp_array(request->reply, 1 + view->count);
@@ -32,6 +34,7 @@ static void await_trusts_command(struct client_request *request)
 {
     const struct config *config = node_config();
 
+    await_app_begun();
     resp_array(request->reply, config->node_count - 1);
     for (int i = 0; i < config->node_count; i++) {
         int id = config->nodes[i].id;

@@ -139,10 +139,12 @@ static void boot(void *arg)
      * Raft's requests may safely come twice and are small, so that of lab 1
      * part A is enough. */
     rpc_start();
+    app_has_begun();
 }
 
 void app_start(void)
 {
     raft_init(0, NO_NODE);
+    app_will_recover();
     co_spawn("boot", boot, NULL);
 }

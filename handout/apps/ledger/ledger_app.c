@@ -53,7 +53,9 @@ static void propose(struct client_request *request)
     }
     if (!open_limit(request, 2, &limit))
         return;
-    enum proposed proposed = await_propose(request->argv[1], &proposal, NULL);
+    enum proposed proposed =
+        app_is_recovering() ? PROPOSED_NOT_LEADER
+                            : await_propose(request->argv[1], &proposal, NULL);
     cancel_close(&limit);
     if (proposed != PROPOSED_OK) {
         boot_answer_refusal(request->reply, proposed);
@@ -70,7 +72,8 @@ static void confirm(struct client_request *request)
 
     if (!open_limit(request, 1, &limit))
         return;
-    enum proposed proposed = await_leadership();
+    enum proposed proposed = app_is_recovering() ? PROPOSED_NOT_LEADER
+                                                 : await_leadership();
     cancel_close(&limit);
     if (proposed == PROPOSED_OK)
         resp_simple(request->reply, "OK");

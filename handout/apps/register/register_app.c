@@ -78,6 +78,7 @@ static void await_set(struct client_request *request)
 
 static void count_cells(struct client_request *request)
 {
+    await_app_begun();
     resp_int(request->reply, (int64_t)cells_count());
 }
 
@@ -106,6 +107,7 @@ void app_start(void)
                                         .is_ordered = true,
                                         .fn = await_set});
     client_command("DBSIZE", 1, 1, count_cells);
+    app_will_recover();
     co_spawn("boot", boot, NULL);
 }
 
@@ -117,7 +119,7 @@ struct app_status app_status(void)
 
 void await_app_drain(void)
 {
-    int outcome = await_service_drain();
+    int outcome = app_is_recovering() ? OK : await_service_drain();
 
     if (outcome != OK)
         LOG("drain", "ended early: %s", outcome_name(outcome));

@@ -6,6 +6,7 @@
  * It is told from the map as this node saw it last; with each such answer the
  * node looks at it again.
  */
+#include "app.h"
 #include "client_cluster.h"
 #include "client_health.h"
 #include "kv_ask.h"
@@ -111,9 +112,16 @@ static int ranges(struct client_range found[], int room)
     return count;
 }
 
+enum proposed await_own_shards(const struct kv_command commands[],
+                               uint32_t count, struct buf *answers)
+{
+    return app_is_recovering() ? PROPOSED_NOT_LEADER
+                               : await_shard_kv(commands, count, answers);
+}
+
 void shard_route_start(void)
 {
-    kv_below.await = await_shard_kv;
+    kv_below.await = await_own_shards;
     kv_below.refuse = refuse;
     kv_below.put_elsewhere = put_elsewhere;
     client_ranges = ranges;

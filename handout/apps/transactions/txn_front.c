@@ -50,7 +50,7 @@ static enum proposed await_unlocked(const struct kv_command commands[],
     while (done < count && proposed == PROPOSED_OK) {
         struct buf told = {0};
         const struct lock *lock;
-        proposed = await_shard_kv(commands + done, count - done, &told);
+        proposed = await_own_shards(commands + done, count - done, &told);
         if (proposed == PROPOSED_OK)
             done += take(commands + done, count - done, buf_span(&told),
                          answers);
