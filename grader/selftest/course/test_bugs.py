@@ -145,8 +145,8 @@ class Planted(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
 
-    def order(self, bug, **more):
-        options = argparse.Namespace(bug=bug, labs=[], seed=1, first_seeds=1,
+    def order(self, bug, labs=(), **more):
+        options = argparse.Namespace(bug=bug, labs=labs, seed=1, first_seeds=1,
                                      jobs=1, **more)
         with self.assertRaises(hunt.BadOrder) as caught:
             hunt.run(ROOT, self.courses, options, report=None)
@@ -154,6 +154,8 @@ class Planted(unittest.TestCase):
 
     def test_orders_that_make_no_sense_are_refused(self):
         self.assertIn("no bug 'no-such-bug'", self.order("no-such-bug"))
+        self.assertIn("no correct variant among the earlier labs of lab rpc",
+                      self.order("above", labs=["rpc"]))
         self.assertIn("combined with --submission",
                       self.order("all", submission=pathlib.Path("labs")))
 

@@ -103,7 +103,8 @@ class Scratch:
     def _few_bugs(self) -> Set[str]:
         """Leaves the first node of each kind to hunts, and no other bugs and
         designs. The tests that catch these bugs."""
-        wanted, tests = set(), set()
+        # `--bug above election` needs a correct variant of lab 1.
+        wanted, tests = {"links-made-at-start"}, set()
         for path in (self.kit / "solution" / "12-hunt").glob("*"):
             if path.suffix:
                 continue
