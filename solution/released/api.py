@@ -21,7 +21,8 @@ from conclave import Follower, Seat
 PARTS = ("log", "kv", "disk")  # of `c`
 # Public in Python's sense, but used only by the grader itself.
 INTERNAL = ("c.violated", "c.checker")
-# Since kit 1.1, most of Lab's fields come from lab.mk. Method is never called.
+# Kit 1.1 changed the order of Lab's fields, which labs pass by keyword. Method
+# is never called.
 WITHOUT_PARAMETERS = ("conclave.Lab", "conclave.Method")
 
 

@@ -5,7 +5,7 @@ import unittest
 
 import api
 import sim_world
-from conclave import test
+from conclave import Lab, test
 from conclave.language.cluster import Cluster
 from paths import ROOT
 
@@ -73,6 +73,13 @@ class Api(unittest.TestCase):
                                   "conclave.test title * worth"])),
             ["c.absent is gone", "c.kill took (target)",
              "conclave.test took (title * worth)"])
+
+    def test_a_lab_is_declared_as_in_kit_1_0(self):
+        lab = Lab(name="election", folder="2-election", title="Lab 2",
+                  hours="8-12", parts={"A": "the voter"},
+                  binary="node-election", stages=["rpc", "election"])
+        self.assertEqual((lab.name, lab.number, lab.binary),
+                         ("election", 2, "node-election"))
 
     def test_a_test_written_for_kit_1_0_passes(self):
         sim_world.holds(self, "persistence", old_names, [1])
