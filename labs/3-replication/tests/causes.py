@@ -14,16 +14,16 @@ from typing import Any, Callable, Dict, List, Optional
 import conclave
 from conclave import Failure, Frame, Method
 
-LEADER = 1           # the only real node in these tests
+LEADER = 1           # the only real node in tests with scripted peers
 MISSED_HEARTBEATS = 3
 
 
 def _appends_by_term(c: Any) -> Dict[int, List[Frame]]:
-    """The AppendEntries requests that the leader sent."""
+    """The AppendEntries requests that real nodes sent."""
     found: Dict[int, List[Frame]] = {}
     for frame in c.frames:
-        if (frame.type, frame.method, frame.frm) == (
-                "REQUEST", Method.APPEND_ENTRIES, LEADER) and frame.msg:
+        if (frame.type, frame.method) == ("REQUEST", Method.APPEND_ENTRIES) \
+                and frame.frm not in c.spec.peers and frame.msg:
             found.setdefault(frame.msg["term"], []).append(frame)
     return found
 
@@ -34,7 +34,7 @@ def _lacks_no_op(c: Any, requests: List[Dict[str, Any]], term: int) -> bool:
         own = [data for made_in, data in request["entries"] if made_in == term]
         if own and request["prev_log_term"] != term:
             return bool(own[0])
-    if len(requests) < MISSED_HEARTBEATS * len(c.spec.peers) or any(
+    if len(requests) < MISSED_HEARTBEATS * (len(c.spec.ids) - 1) or any(
             request["prev_log_term"] == term for request in requests):
         return False
     # A leader that is still sending older entries may send its no-op later.
@@ -49,10 +49,10 @@ def _missing_no_op(c: Any) -> Optional[str]:
     for term, frames in _appends_by_term(c).items():
         requests = [frame.msg for frame in frames if frame.msg]
         if _lacks_no_op(c, requests, term):
-            return (f"Node {LEADER} became leader in term {term}, but did not "
-                    "send a no-op as the first entry of that term. This test "
-                    "depends on that no-op. Append an empty entry in "
-                    "replication_lead (Task 5), and send it like any other "
+            return (f"Node {frames[0].frm} became leader in term {term}, but "
+                    "did not send a no-op as the first entry of that term. "
+                    "This test depends on that no-op. Append an empty entry "
+                    "in replication_lead (Task 5), and send it like any other "
                     "entry (Task 6).")
     return None
 
@@ -79,7 +79,7 @@ def _stopped_heartbeats(c: Any) -> Optional[str]:
 
 def _name_cause(c: Any, failure: Failure) -> None:
     no_op = _missing_no_op(c)
-    hint = no_op or _stopped_heartbeats(c)
+    hint = no_op or (_stopped_heartbeats(c) if c.spec.peers else None)
     if hint is None:
         return
     failure.hint = hint
@@ -91,15 +91,14 @@ def _name_cause(c: Any, failure: Failure) -> None:
 
 
 def test(title: str, **spec: Any) -> Callable[[Any], Any]:
-    """Like conclave.test, for a test in which scripted peers follow node 1."""
+    """Like conclave.test, for a test in which a real node leads."""
     def mark(function: Any) -> Any:
         @functools.wraps(function)
         async def explained(c: Any) -> Any:
             try:
                 return await function(c)
             except Failure as failure:
-                if c.spec.peers and failure.status == "failed" \
-                        and not failure.broken:
+                if failure.status == "failed" and not failure.broken:
                     _name_cause(c, failure)
                 raise
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List
 
-from conclave import test
-
+from .causes import test
 from .words import BRISK, COMPLETE, OLD_TERMS, SAME, others
 
 # Messages are late, so that calls may take as long.

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import test
-
+from .causes import test
 from .words import (BRISK, COMPLETE, LEADERS, PROPOSE, READS, SAME,
                     SOON_S, bytes_by_link, others)
 
