@@ -71,7 +71,8 @@ def _waits(test: TestResult, sources: Sources) -> List[str]:
                     int(found["ms"]), f"'{found['name']}' on node {node} is "
                     f"still waiting for {found['what']}"))
     longest = sorted(waits, key=lambda place: -waits[place][0])[:MAX_WAITS]
-    return ["perhaps a missing wake-up; these waits have lasted longest:"
+    return ["these waits have lasted longest; if one should have ended, "
+            "check its wake-up:"
             ] * bool(longest) + [line for place in longest for line
                                  in (waits[place][1], *show("at", place))]
 
