@@ -344,15 +344,15 @@ async def asks_again(c):
     numbers = [3 * MANY * high + 7 * (high // PLACES)
                for high in range(1, 7 * PLACES)]
     found: Dict[int, int] = {}    # client -> what its add, sequence 2, found
-    repeats: Dict[int, int] = {}  # client -> the sequence that it repeats
+    active: List[int] = []        # clients that repeat that add
     heard: List[int] = []         # clients with a place, of the turn before
     for turn in range(14):
         new = {numbers.pop(): 2 for _ in range(2 if turn else PLACES)}
         if turn > 2 and len(heard) == PLACES:
             for client in c.rng.sample(heard, 2):
-                del repeats[client]
+                active.remove(client)
         tries = await ask_adds(c, seat, new, 5)
-        calls = await ask_adds(c, seat, repeats, PACE_MS - 5)
+        calls = await ask_adds(c, seat, dict.fromkeys(active, 2), PACE_MS - 5)
         for client, call in calls.items():
             reply = await seat.answered(call)
             c.check(reply.get("previous") == found[client],
@@ -369,8 +369,8 @@ async def asks_again(c):
                                  f"{PLACES} other clients were active within "
                                  "100 ms")
                 found[client] = reply.get("previous")
-                repeats[client] = 2
-        heard = list(repeats)
+                active.append(client)
+        heard = list(active)
     c.check(len(found) >= PLACES, observed=f"{len(found)} were served",
             expected=f"at least {PLACES} clients are served, because the table "
                      "has that many entries")
