@@ -133,11 +133,7 @@ class Page(unittest.TestCase):
 
     def test_clicks_are_lines_and_lines_are_seen(self):
         first = self.leader()
-        self.assertTrue(self.browser.run(
-            "(() => { const one = document.querySelector('#acts button'); "
-            "showCluster(); return one.isConnected; })()"),
-            "an update must not replace a button that is being clicked")
-        self.browser.click('[data-key="k"]')
+        self.browser.click('[data-key="k"]', meanwhile="showCluster()")
         self.assertEqual(self.demo.until(r"^> (.*)")[1], "kill leader")
         self.demo.until(f"^node {first} is killed")
         second = self.leader(but=first)
@@ -149,7 +145,11 @@ class Page(unittest.TestCase):
         self.assertEqual(self.demo.until("^> (.*)")[1], "restart down")
         self.assertEqual(self.demo.until("^node .*")[0],
                          f"node {first} runs again")
-        self.browser.click(f'#ring [data-node="{first}"]')
+        for place, is_chosen in ("ring", True), ("heads", False), \
+                ("ring", True):
+            self.browser.click(f'#{place} [data-node="{first}"] small',
+                               meanwhile="showCluster()")
+            self.assertEqual(self.browser.run("chosen"), [first] * is_chosen)
         self.browser.click('[data-key="x"]')
         self.assertEqual(self.demo.until("^> (.*)")[1], f"partition {first}")
         self.demo.until("^the network is partitioned")

@@ -114,8 +114,9 @@ class Browser:
             time.sleep(0.1)
         raise AssertionError(f"timed out waiting for: {script}")
 
-    def click(self, selector):
-        """With the mouse, in the middle of an element."""
+    def click(self, selector, meanwhile="null"):
+        """With the mouse, in the middle of an element. The script `meanwhile`
+        runs while the button is down."""
         x, y = self.until(
             f"(() => {{ const one = document.querySelector({selector!r}); "
             "if (!one || one.disabled) return null; one.scrollIntoView({block: "
@@ -124,6 +125,8 @@ class Browser:
         for kind in ("mousePressed", "mouseReleased"):
             self.do("Input.dispatchMouseEvent", type=kind, x=x, y=y,
                     button="left", clickCount=1)
+            if kind == "mousePressed":
+                self.run(meanwhile)
 
     def size(self, width, height):
         self.do("Emulation.setDeviceMetricsOverride", width=width,
