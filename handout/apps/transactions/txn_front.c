@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "app.h"
 #include "kv_ask.h"
 #include "node.h"
 #include "raft.h"
@@ -107,6 +108,7 @@ static enum proposed await_together(const struct kv_command commands[],
         if (all[i].op == KV_CHECK) /* all others hang on it here */
             all[i].amount = 0;
     }
+    await_app_begun();
     enum transacted transacted = await_transaction(all, count, answers);
     free(all);
     if (transacted == TRANSACTED_OK)

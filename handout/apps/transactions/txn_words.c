@@ -17,6 +17,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "app.h"
 #include "client.h"
 #include "kv_ask.h"
 #include "sharding_app.h"
@@ -196,6 +197,7 @@ static void transfer(struct client_request *request)
         return;
     }
     both[0].amount = -both[1].amount;
+    await_app_begun();
     enum transacted transacted = await_transaction(both, 2, &answers);
     struct wire_in in = wire_in(buf_span(&answers));
     struct kv_answer first = get_kv_answer(&in);
