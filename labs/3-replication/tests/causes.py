@@ -40,7 +40,10 @@ def _lacks_no_op(c: Any, requests: List[Dict[str, Any]], term: int) -> bool:
     # A leader that is still sending older entries may send its no-op later.
     end = max(request["prev_log_index"] + len(request["entries"])
               for request in requests)
-    return not any(request["entries"] for request in requests) or any(
+    # In a cluster, a partitioned leader may send nothing but empty probes.
+    if c.spec.peers and not any(request["entries"] for request in requests):
+        return True
+    return any(
         frame.msg.get("term") == term and frame.msg.get("match_index") == end
         for frame in c.frames if frame.type == "REPLY" and frame.msg)
 
