@@ -29,9 +29,10 @@ void app_start(void);
 void app_will_recover(void);
 bool app_is_recovering(void);
 
-/* Says that the lab code has been started and may be called. await_app_begun
- * returns OK then, or earlier the reason why the current token has fired. */
+/* Says that the lab code has been started and may be called. */
 void app_has_begun(void);
+
+/* Waits for app_has_begun. Returns OK, or the reason why the wait was cancelled. */
 int await_app_begun(void);
 
 /* Set by app_start if the app can do the offline tasks (enum node_task in host.h).

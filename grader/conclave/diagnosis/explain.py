@@ -71,8 +71,8 @@ def _waits(test: TestResult, sources: Sources) -> List[str]:
                     int(found["ms"]), f"'{found['name']}' on node {node} is "
                     f"still waiting for {found['what']}"))
     longest = sorted(waits, key=lambda place: -waits[place][0])[:MAX_WAITS]
-    return ["these waits have lasted longest; if one should have ended, "
-            "check its wake-up:"
+    return ["the longest waits follow; a wake-up may be missing, or the node "
+            "may just be slow:"
             ] * bool(longest) + [line for place in longest for line
                                  in (waits[place][1], *show("at", place))]
 

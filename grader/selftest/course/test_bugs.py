@@ -154,7 +154,7 @@ class Planted(unittest.TestCase):
 
     def test_orders_that_make_no_sense_are_refused(self):
         self.assertIn("no bug 'no-such-bug'", self.order("no-such-bug"))
-        self.assertIn("no correct variant among the earlier labs of lab rpc",
+        self.assertIn("correct variants of earlier labs, and there are none",
                       self.order("above", labs=["rpc"]))
         self.assertIn("combined with --submission",
                       self.order("all", submission=pathlib.Path("labs")))
