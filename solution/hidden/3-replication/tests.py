@@ -16,18 +16,17 @@ from conclave_lab_3_replication.words import (BRISK, CALM, COMPLETE,
 async def drawn_requests(c):
     """Leaders of increasing terms send parts of their logs early, late and
     repeatedly. Each leader has every entry that was reported as committed,
-    followed by its own entries. A model of the follower predicts each reply and
-    the applied entries: the entries that the last request shows to be
-    committed, or more if earlier requests of that term matched further."""
+    followed by its own entries. A model of the follower predicts each reply. The
+    node must apply the entries that Figure 2 tells it to commit, and may apply
+    any further entry that a leader has reported as committed."""
     seats = await sit(c, 2, 3)
-    term, log, follower, told, commit, most = 0, [], [], 0, 0, 0
+    term, log, follower, told, commit = 0, [], [], 0, 0
     for turn in range(6):
         term += c.rng.randint(1, 3)
         seat = seats[turn % 2]
         log = log[:c.rng.randint(told, len(log))] + [
             (term, b"%d in %d" % (number, term))
             for number in range(c.rng.randint(1, 5))]
-        matches = 0
         for _ in range(5):
             prev = c.rng.randint(0, len(log))
             sent = log[prev:prev + c.rng.randint(0, 3)]
@@ -50,13 +49,11 @@ async def drawn_requests(c):
             for index, entry in enumerate(sent, prev):
                 if follower[index:index + 1] != [entry]:
                     follower = follower[:index] + [entry]
-            matches = max(matches, prev + len(sent))
             commit = max(commit, min(known, prev + len(sent)))
-            most = max(most, min(known, matches))
     if commit:
         await until_applied(c, 1, commit)
     applied = len(c.log.applied(1))
-    check_applied_are(c, 1, follower[:min(max(applied, commit), most)])
+    check_applied_are(c, 1, log[:min(max(applied, commit), told)])
 
 
 @exploration("Committed entries survive random faults with unpublished seeds",
