@@ -8,7 +8,7 @@ from conclave_lab_10_sharding.words import (ALONE, ONES, STEPS, ask, key_in,
 
 
 @test("Repeated steps leave one group with the shard and all of its writes",
-      points=10, groups=ONES, config=ALONE, seeds=2, rule=STEPS)
+      points=10, part="B", groups=ONES, config=ALONE, seeds=2, rule=STEPS)
 async def drawn_steps(c):
     """A shard moves fifteen times. Up to two controllers send the steps of each
     move, and random earlier steps are repeated after each one. Clients write in

@@ -13,7 +13,8 @@ from conclave_lab_2_election.words import (BRISK, CALM, LOG_CHECK,
 VOTERS_LOG = [1, 1, 3, 3, 4]  # its last entry is 5, of term 4
 
 
-@test("A voter follows Figure 2 for random RequestVote sequences", points=5,
+@test("A voter follows Figure 2 for random RequestVote sequences",
+      points=5, part="A",
       peers=[2, 3, 4], nodes=4, config=CALM, logs={1: VOTERS_LOG}, seeds=20,
       needs=("one_vote_a_term", "logs_behind_refused"), rule=VOTE_2)
 async def drawn_ballots(c):
@@ -44,7 +45,7 @@ async def drawn_ballots(c):
 
 
 @test("In a cluster of six, four nodes elect a leader but three cannot",
-      points=3,
+      points=3, part="C",
       nodes=6, config=BRISK, needs="even_halves", rule=PROGRESS)
 async def six_apart(c):
     """The cluster is split into two random halves. After it heals, the leader
@@ -66,7 +67,7 @@ async def six_apart(c):
     await agree(c, above_term=term)
 
 
-@test("Your nodes and reference nodes elect each other", points=1,
+@test("Your nodes and reference nodes elect each other", points=1, part="C",
       ids=[1, 2, 3, 4, 5], guests=[2, 4, 5], logs={1: [1], 2: [1]},
       config=BRISK, needs="leader_cut_off", rule=PROGRESS)
 async def two_authors_lead(c):
@@ -86,7 +87,7 @@ async def two_authors_lead(c):
 
 @exploration("A cluster mixed with reference nodes stays safe under random "
              "faults",
-             points=1,
+             points=1, part="C",
              seeds=100, needs="leader_cut_off", guests=True, rule=SAFETY)
 def two_authors_elect():
     """The same as swarm, but some nodes run the reference solution."""

@@ -11,7 +11,7 @@ from conclave_lab_3_replication.words import (BRISK, CALM, COMPLETE,
 
 
 @test("A follower follows Figure 2 for random AppendEntries sequences",
-      points=5, peers=[2, 3], config=CALM, seeds=20,
+      points=5, part="A", peers=[2, 3], config=CALM, seeds=20,
       needs=("conflict_replaced", "commit_capped"), rule=MATCHING)
 async def drawn_requests(c):
     """Leaders of increasing terms send parts of their logs early, late and
@@ -57,12 +57,14 @@ async def drawn_requests(c):
 
 
 @exploration("Committed entries survive random faults with unpublished seeds",
-             points=3, seeds=150, plan="log", needs="agreement", rule=COMPLETE)
+             points=3, part="D",
+             seeds=150, plan="log", needs="agreement", rule=COMPLETE)
 def untried_logs():
     """The same as swarm, with different seeds."""
 
 
-@test("Your nodes and reference nodes take turns as leader and agree", points=1,
+@test("Your nodes and reference nodes take turns as leader and agree",
+      points=1, part="C",
       ids=[1, 2, 3, 4, 5], guests=[2, 4, 5], config=BRISK, needs="agreement",
       rule=COMPLETE)
 async def two_authors_commit(c):
@@ -85,7 +87,7 @@ async def two_authors_commit(c):
 
 
 @exploration("A cluster mixed with reference nodes agrees under random faults",
-             points=1,
+             points=1, part="D",
              seeds=60, plan="log", needs="agreement", guests=True, rule=COMPLETE)
 def two_authors_keep_logs():
     """The same as swarm, but some nodes run the reference solution."""

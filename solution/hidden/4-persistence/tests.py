@@ -12,7 +12,8 @@ from conclave_lab_4_persistence.words import (BRISK, INSTALL, KEPT,
 
 
 @test("Random power failures lose no committed entry",
-      points=4, nodes=3, seeds=6, needs=("all_restart", "one_restarts"),
+      points=4, part="B",
+      nodes=3, seeds=6, needs=("all_restart", "one_restarts"),
       config=dict(BRISK, snapshot_log_bytes=2048, segment_bytes=4096),
       rule=KEPT)
 async def drawn_outages(c):
@@ -28,14 +29,15 @@ async def drawn_outages(c):
 
 
 @exploration("Committed entries survive disk faults with secret seeds",
-             points=4, seeds=120, plan="disk", needs="restart_from_snapshot",
+             points=4, part="B",
+             seeds=120, plan="disk", needs="restart_from_snapshot",
              rule=KEPT)
 def untried_disks():
     """The same as swarm, with different seeds."""
 
 
 @test("Your nodes exchange snapshots with the reference solution's nodes",
-      points=1, nodes=3,
+      points=1, part="B", nodes=3,
       guests=[2], needs="restart_from_snapshot", config=BRISK, rule=INSTALL)
 async def two_authors_install(c):
     """Node 1 falls behind, and later node 2. Each time, the third node is
@@ -57,7 +59,8 @@ async def two_authors_install(c):
 
 @exploration("A cluster mixed with the reference solution loses no committed "
              "entry",
-             points=1, seeds=60, plan="disk", needs="restart_from_snapshot",
+             points=1, part="B",
+             seeds=60, plan="disk", needs="restart_from_snapshot",
              guests=True, rule=KEPT)
 def two_authors_keep_disks():
     """The same as swarm, but some nodes run the reference solution."""

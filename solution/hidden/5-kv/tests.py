@@ -12,7 +12,8 @@ LETTERS = "abc"
 
 
 @test("Random commands affect the store as they affect a dictionary",
-      points=5, nodes=1, config=ALONE, seeds=8, needs=("counters", "appends"),
+      points=5, part="A",
+      nodes=1, config=ALONE, seeds=8, needs=("counters", "appends"),
       rule=COMMANDS)
 async def drawn_commands(c):
     """The client sends a hundred commands on three keys, and the node is
@@ -47,7 +48,8 @@ async def drawn_commands(c):
             await says(c, one, int(model[key]), "INCRBY", key, str(-step))
 
 
-@test("Requests that are repeated after random crashes execute once", points=3,
+@test("Requests that are repeated after random crashes execute once",
+      points=3, part="D",
       nodes=3, config=BRISK, seeds=3, needs="failover", rule=ONCE)
 async def drawn_repeats(c):
     """A session counts to eight. Before some of its requests are repeated, the
@@ -70,7 +72,7 @@ async def drawn_repeats(c):
 
 
 @test("A session continues when a reference solution node becomes the leader",
-      points=1, nodes=3,
+      points=1, part="D", nodes=3,
       guests=[2], config=BRISK, needs="failover", rule=ONCE)
 async def two_authors_remember(c):
     """Nodes 1 and 2 have entries that node 3 lacks, so whichever of them node
@@ -93,7 +95,7 @@ async def two_authors_remember(c):
 
 
 @exploration("A cluster mixed with the reference solution stays "
-             "linearizable", points=1,
+             "linearizable", points=1, part="D",
              seeds=60, plan="store", needs="failover", guests=True, rule=ONCE)
 def two_authors_are_one_store():
     """The same as swarm, but some nodes run the reference solution."""

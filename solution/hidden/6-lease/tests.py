@@ -9,7 +9,7 @@ from conclave_lab_6_lease.words import (NEAR_MS, PROMISE, PROMISE_MS,
 
 
 @test("A voter keeps each promise, and no longer, in a random "
-      "scenario", points=5,
+      "scenario", points=5, part="A",
       peers=[2, 3], config=WATCH, worlds=("sim",), seeds=6, needs="ends",
       rule=PROMISE)
 async def drawn_promises(c):

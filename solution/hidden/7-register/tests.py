@@ -8,7 +8,7 @@ from conclave_lab_7_register.words import (NEVER, REPLICA, Cell,
 
 
 @test("A replica keeps the newest acknowledged value under random writes",
-      points=5, nodes=2, peers=[2], config={"store_sync_ms": 20},
+      points=5, part="A", nodes=2, peers=[2], config={"store_sync_ms": 20},
       worlds=("sim",), seeds=6, needs="late_waits", rule=REPLICA)
 async def drawn_writes(c):
     """Concurrent writes with a few different timestamps go to three registers, with

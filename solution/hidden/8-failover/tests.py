@@ -7,7 +7,8 @@ from conclave_lab_8_failover.words import (
     CALM, NO_VIEW, VIEWS, Member, around, changed, restart, with_allowed_order)
 
 
-@test("The monitor follows view.h for random change requests", points=10,
+@test("The monitor follows view.h for random change requests",
+      points=10, part="B",
       nodes=4, peers=[2, 3, 4], config=CALM, seeds=4, rule=VIEWS)
 async def drawn_changes(c):
     """Members, non-members and earlier incarnations request sixty changes, for the

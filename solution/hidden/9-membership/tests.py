@@ -8,7 +8,8 @@ from conclave_lab_9_membership.words import (EAGER, IN_FORCE, TERM, entry,
                                              stands_in_vain, voters)
 
 
-@test("A node uses the latest configuration in a random log", points=5,
+@test("A node uses the latest configuration in a random log",
+      points=5, part="A",
       ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], spares=[4, 5], config=EAGER,
       worlds=("sim",), seeds=6, needs="in_force_at_once", rule=IN_FORCE)
 async def drawn_logs(c):
