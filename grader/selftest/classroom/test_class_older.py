@@ -25,7 +25,7 @@ class Older(Results):
             ["git", "archive", commit, "grader", "labs", "Makefile"], cwd=ROOT,
             capture_output=True) if shutil.which("git") else None
         if done is None or done.returncode:
-            self.skipTest(f"git does not have {commit} here")
+            self.skipTest(f"needs the git history, with commit {commit}")
         with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
             for member in filter(tarfile.TarInfo.isfile, archive):
                 path = top / "kit" / member.name

@@ -1,0 +1,40 @@
+"""The runner of the self-tests never reports a plain success for work that the
+time limit or a missing git history prevented."""
+
+import contextlib
+import importlib.util
+import io
+import pathlib
+import sys
+import unittest
+
+from paths import ROOT
+
+SPEC = importlib.util.spec_from_file_location(
+    "selftest_runner", ROOT / "grader" / "selftest" / "run.py")
+runner = sys.modules[SPEC.name] = importlib.util.module_from_spec(SPEC)
+SPEC.loader.exec_module(runner)
+
+
+def after_skipping(reason):
+    tests = runner.Tests()
+    with contextlib.redirect_stdout(io.StringIO()):
+        tests.tell("test_x.py", {"passed": 1, "failed": {}, "cpu_s": 0.0,
+                                 "skipped": [["test_x.X.test_y", reason]]})
+    return tests.failed, tests.skipped
+
+
+class NotRun(unittest.TestCase):
+    def test_a_file_past_the_time_limit_fails(self):
+        tests = runner.Tests()
+        tests.run([pathlib.Path("test_late.py")], ends_s=0.0)
+        self.assertEqual(len(tests.failed), 1)
+        self.assertIn("test_late.py: not run", tests.failed[0])
+
+    def test_a_test_without_the_git_history_fails(self):
+        self.assertEqual(after_skipping("needs the git history, with commit 1"),
+                         (["test_x.X.test_y"], []))
+
+    def test_a_test_without_its_optional_tool_is_only_listed(self):
+        self.assertEqual(after_skipping("gdb is not installed"),
+                         ([], ["test_x.X.test_y: gdb is not installed"]))
