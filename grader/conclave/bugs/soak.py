@@ -33,6 +33,7 @@ from ..course.discover import Course
 from ..course.official import with_hidden
 from ..course.results import TestResult, replace_file
 from ..course.spec import EXPLORATION, HUNTING, SIM, Test
+from ..engine import workers
 from ..engine.grading import Grading
 from ..engine.trial import Trial
 from ..reports.report import Report
@@ -85,7 +86,7 @@ class Soak(hunt.Hunt):
         drawing: Set[str] = set()
         for count, seed in enumerate(self._secrets(catch.bug)):
             results = [
-                hunt.run_trial(_watched(trial, drawing))
+                workers.run(_watched(trial, drawing))
                 for trial in grading.trials_from(seed)
                 if count < secrets
                 or trial.name in drawing and seeds_run[trial.name] < wanted]
@@ -107,6 +108,7 @@ def _seeds(result: TestResult) -> int:
 
 def _watched(trial: Trial, drawing: Set[str]) -> Trial:
     """Returns a trial that adds its name to `drawing` if it uses `c.rng`."""
+    trial = dataclasses.replace(trial, brief=True)
     if trial.spec.kind == EXPLORATION:
         return trial
 
@@ -186,7 +188,8 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     return options
 
 
-def run(root: pathlib.Path, options: argparse.Namespace, report: Report) -> int:
+def run(root: pathlib.Path, options: argparse.Namespace,
+        report: Report) -> int:
     """Runs the soak and returns the exit status."""
     courses = with_hidden(root / HIDDEN, discover.load_all(root / "labs"))
     chosen = names.choose(courses, options.names)[0] if options.names \
@@ -195,13 +198,14 @@ def run(root: pathlib.Path, options: argparse.Namespace, report: Report) -> int:
                if one.tests[0].kind != HUNTING}
     soak = Soak(root, [by_name.get(one.lab.name, one) for one in courses],
                 options, report)
-    solutions: List[Planted] = [reference(root, one) for one in by_name.values()
-                                if options.secrets]
+    solutions: List[Planted] = [
+        reference(root, one) for one in by_name.values() if options.secrets]
     solutions += [
         one for one in load_all(root / "solution", courses)
         if options.variant_secrets and isinstance(one, Design)
-        and one.stage in by_name and any(
-            options.public or test.hidden for test in by_name[one.stage].tests)]
+        and one.stage in by_name
+        and any(options.public or test.hidden
+                for test in by_name[one.stage].tests)]
     report.line(f"Grading {len(solutions)} correct solutions, with --seed "
                 f"{options.seed}")
     catches = soak.run(solutions)

@@ -32,7 +32,7 @@ class NotRun(unittest.TestCase):
         self.assertIn("test_late.py: not run", tests.failed[0])
 
     def test_a_test_without_the_git_history_fails(self):
-        self.assertEqual(after_skipping("needs the git history, with commit 1"),
+        self.assertEqual(after_skipping("needs the git history"),
                          (["test_x.X.test_y"], []))
 
     def test_a_test_without_its_optional_tool_is_only_listed(self):
