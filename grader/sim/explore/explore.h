@@ -10,6 +10,7 @@
  *         seeds=K       how many (100)
  *         without=A,B   rules that these nodes have others for (rule.h)
  *         schedule=FILE the same schedule for all (else drawn, swarm.h)
+ *         operated=1    with PreVote, leader handover and backups (operator.h)
  *         show=1        prints the schedules, runs nothing
  *         stop=1        stops at the first failure
  *         hashes=1      a line for every seed: PASS seed=8 hash=...
@@ -61,6 +62,7 @@ struct plan {
     int nodes;               /* in a cluster; 0: drawn */
     const char *file;        /* a schedule for all seeds, or NULL */
     const char *without;     /* rules of Raft that do not hold: a,b */
+    bool is_operated;        /* see operator.h */
     bool has_hashes;         /* a line for every seed */
     bool is_shown;           /* print schedules, run nothing */
     bool stops;              /* at the first failure */

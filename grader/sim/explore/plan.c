@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "explore.h"
+#include "operator.h"
 #include "swarm.h"
 
 #define MIN_NODES_DRAWN 2
@@ -39,6 +40,8 @@ void plan_draw(const struct plan *plan, uint64_t seed,
         figure8_draw(schedule, plan->kind, seed, nodes);
     else
         swarm_draw(schedule, plan->kind, seed, nodes);
+    if (plan->is_operated && plan->file == NULL)
+        operator_draw(schedule, plan->kind, seed, nodes);
 }
 
 struct trial plan_trial(const struct plan *plan, uint64_t seed,
@@ -52,6 +55,7 @@ struct trial plan_trial(const struct plan *plan, uint64_t seed,
                           .nodes = plan_nodes(plan, seed),
                           .fastest = SWARM_FASTEST,
                           .schedule = schedule,
+                          .is_operated = plan->is_operated,
                           .without = plan->without};
 }
 
@@ -129,6 +133,8 @@ static bool read_word(struct plan *plan, const char *word)
         plan->nodes = (int)n;
     else if (strncmp(word, "hashes=", 7) == 0)
         plan->has_hashes = n != 0;
+    else if (strncmp(word, "operated=", 9) == 0)
+        plan->is_operated = n != 0;
     else if (strncmp(word, "show=", 5) == 0)
         plan->is_shown = n != 0;
     else if (strncmp(word, "stop=", 5) == 0)

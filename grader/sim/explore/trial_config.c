@@ -184,9 +184,10 @@ void trial_config(const struct trial *trial, char text[TRIAL_MAX_CONFIG])
     size_t used = (size_t)snprintf(
         text, TRIAL_MAX_CONFIG,
         "cluster 1\nheartbeat_ms %d\nelection_min_ms %d\n"
-        "election_max_ms %d\nrpc_timeout_ms %d\n",
+        "election_max_ms %d\nrpc_timeout_ms %d\n%s",
         TRIAL_HEARTBEAT_MS, TRIAL_ELECTION_MIN_MS, TRIAL_ELECTION_MAX_MS,
-        TRIAL_RPC_TIMEOUT_MS);
+        TRIAL_RPC_TIMEOUT_MS,
+        trial->is_operated ? operator_config(trial->seed) : "");
 
     rng_init(&chance, trial->seed, NUMBER_CHANCE, 0, 0);
     for (size_t i = 0; i < kinds[trial->kind].count; i++) {

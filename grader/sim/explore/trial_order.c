@@ -134,6 +134,8 @@ bool trial_order(struct run *run, const char *line, char *error)
         return order_propose(run, line, error);
     if (run->load != NULL && strncmp(line, "ask ", 4) == 0)
         return order_ask(run, line, error);
+    if (run->load != NULL && strncmp(line, "backup ", 7) == 0)
+        return operator_order(run, line, error);
     if (run->echoes != NULL && strncmp(line, "again ", 6) == 0)
         return order_again(run, line, error);
     if (run->witness != NULL && strcmp(line, "powercut") == 0)
