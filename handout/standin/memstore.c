@@ -28,6 +28,9 @@
  * The invariant: what an await_store_sync that returned OK has covered is found
  * by every later await_store_open. What none has covered dies with the node.
  *
+ * store_compact only hides entries, so that tests can run labs 2 and 3 on a
+ * compacted log. The files keep every entry, and a restart resets the base to 0.
+ *
  * Two files of everything are naive on purpose. Doing better is lab 4.
  */
 #include "store.h"
@@ -57,6 +60,7 @@ static struct {
     struct held_entry *entries; /* entries[0] has index 1 */
     size_t count;               /* entries in use */
     size_t room;                /* entries allocated */
+    uint64_t base;              /* entries up to this index are hidden */
     uint64_t changes;           /* ever made, restarts included */
     uint64_t durable;           /* the first so many of them are on disk */
     int newest;                 /* which file holds those: 0 or 1 */
@@ -247,15 +251,20 @@ void store_set_vote(uint64_t term, int voted_for)
     store.changes++;
 }
 
-/* The memory store keeps the whole log: nothing compacts it before lab 4. */
 uint64_t store_base_index(void)
 {
-    return 0;
+    return store.base;
 }
 
 void store_compact(uint64_t index, uint64_t term)
 {
-    node_fatal("the memory store keeps the whole log: it is not compacted");
+    if (index <= store.base)
+        return;
+    if (index > store.count || store_term_at(index) != term)
+        node_fatal("cannot compact the log up to entry %llu of term %llu, "
+                   "because the log does not hold that entry",
+                   (unsigned long long)index, (unsigned long long)term);
+    store.base = index;
 }
 
 uint64_t store_log_bytes(void)
@@ -270,14 +279,14 @@ uint64_t store_last_index(void)
 
 uint64_t store_term_at(uint64_t index)
 {
-    if (index == 0 || index > store.count)
+    if (index == 0 || index < store.base || index > store.count)
         return 0;
     return store.entries[index - 1].term;
 }
 
 struct log_entry store_entry(uint64_t index)
 {
-    if (index == 0 || index > store.count)
+    if (index <= store.base || index > store.count)
         return (struct log_entry){0};
 
     const struct held_entry *held = &store.entries[index - 1];
@@ -292,6 +301,10 @@ void store_append(uint64_t term, struct bytes data)
 
 void store_truncate_after(uint64_t index)
 {
+    if (index < store.base)
+        node_fatal("store_truncate_after(%llu) would delete committed entries: "
+                   "the log is compacted up to entry %llu",
+                   (unsigned long long)index, (unsigned long long)store.base);
     if (index >= store.count)
         return;
     drop_entries_after((size_t)index);

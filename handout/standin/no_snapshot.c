@@ -1,10 +1,30 @@
 /*
- * no_snapshot.c - lab 3's snapshot stage: there are no snapshots yet.
+ * no_snapshot.c - lab 3's substitute for lab 4's snapshots.
  *
- * The memory store keeps the whole log, so no peer ever needs what is gone.
+ * A node takes no snapshots, so its log stays whole. Tests with scripted peers
+ * send COMPACT to see how the lab code handles a compacted log. A leader then
+ * sends an InstallSnapshot without a state, which only a scripted peer accepts.
  */
+#include "client.h"
+#include "event.h"
+#include "machine.h"
 #include "node.h"
+#include "raft_msg.h"
+#include "resp.h"
+#include "rpc.h"
 #include "snapshot.h"
+#include "store.h"
+
+/* COMPACT: moves the log's base over the applied entries, until the next restart.
+ * Replies with the new base. */
+static void compact(struct client_request *request)
+{
+    uint64_t index = machine_index() < raft.last_applied ? machine_index()
+                                                         : raft.last_applied;
+
+    store_compact(index, store_term_at(index));
+    resp_int(request->reply, (int64_t)store_base_index());
+}
 
 int await_snapshot_open(void)
 {
@@ -13,6 +33,7 @@ int await_snapshot_open(void)
 
 void snapshot_start(void)
 {
+    client_command("COMPACT", 1, 1, compact);
 }
 
 int await_snapshot_take(void)
@@ -22,8 +43,42 @@ int await_snapshot_take(void)
 
 int await_snapshot_send(int peer, uint64_t term, uint64_t *match_index)
 {
-    node_fatal("the replication code tried to send node %d a snapshot, but the "
-               "log has never been compacted (its base is 0); check why "
-               "nextIndex fell to 0",
-               peer);
+    uint64_t base = store_base_index();
+    struct install_snapshot args = {.term = term,
+                                    .leader = node_id(),
+                                    .last_included_index = base,
+                                    .last_included_term = store_term_at(base),
+                                    .done = true};
+    struct snapshot_reply answer;
+    struct buf body = {0};
+    struct buf reply = {0};
+
+    if (base == 0)
+        node_fatal("the replication code tried to send node %d a snapshot, but "
+                   "the log has never been compacted (its base is 0); check "
+                   "why nextIndex fell to 0",
+                   peer);
+    if (raft.role != LEADER || raft.current_term != term)
+        return RPC_CANCELLED;
+    put_install_snapshot(&body, &args);
+    int outcome = await_rpc_call(
+        &(struct rpc_call){.peer = peer,
+                           .method = METHOD_INSTALL_SNAPSHOT,
+                           .body = buf_span(&body),
+                           .timeout_ms = node_config()->rpc_timeout_ms},
+        &reply);
+    if (outcome == OK)
+        outcome = get_snapshot_reply(buf_span(&reply), &answer);
+    buf_free(&body);
+    buf_free(&reply);
+    if (outcome == OK)
+        election_saw_term(answer.term); /* Figure 2, All Servers, rule 2 */
+    if (outcome == OK && (raft.role != LEADER || raft.current_term != term))
+        outcome = RPC_CANCELLED;
+    /* Like lab 4, pause after a failure, so that the caller may retry at once. */
+    if (outcome == OK)
+        *match_index = base;
+    else
+        await_sleep(node_config()->heartbeat_ms);
+    return outcome;
 }

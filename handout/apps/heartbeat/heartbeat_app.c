@@ -16,11 +16,13 @@
 
 #include "app.h"
 #include "boot_prevote.h"
+#include "client.h"
 #include "co.h"
 #include "election.h"
 #include "node.h"
 #include "raft.h"
 #include "raft_msg.h"
+#include "resp.h"
 #include "rpc.h"
 #include "store.h"
 
@@ -122,6 +124,15 @@ static int await_append(void *arg, const struct rpc_request *request,
     return OK;
 }
 
+/* COMPACT, for tests: moves the log's base to its last entry, as a snapshot of
+ * the whole log would. Replies with the new base. */
+static void await_compact(struct client_request *request)
+{
+    if (await_app_begun() == OK)
+        store_compact(store_last_index(), store_term_at(store_last_index()));
+    resp_int(request->reply, (int64_t)store_base_index());
+}
+
 /* Everything that has to wait for the store. */
 static void boot(void *arg)
 {
@@ -145,6 +156,7 @@ static void boot(void *arg)
 void app_start(void)
 {
     raft_init(0, NO_NODE);
+    client_command("COMPACT", 1, 1, await_compact);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }
