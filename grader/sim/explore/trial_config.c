@@ -51,7 +51,10 @@ void trial_logs(const struct trial *trial, struct start_log logs[MAX_NODES])
         if (log->count > 0)
             log->last_term = former;
         for (uint32_t i = 0; i < log->count; i++) {
-            log->last_term += (i == 0 ? 1 : 0) + rng_below(&chance, 2);
+            /* With PreVote, nodes exit on logs that no leaders could have written. */
+            uint32_t steps = trial->is_operated && !has_logs ? 1 : 2;
+
+            log->last_term += (i == 0 ? 1 : 0) + rng_below(&chance, steps);
             used += (size_t)snprintf(log->text + used, TRIAL_MAX_LOG - used,
                                      "%s%llu", i == 0 ? " log=" : ",",
                                      (unsigned long long)log->last_term);
