@@ -22,6 +22,7 @@ import re
 from dataclasses import dataclass
 from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
 
+from conclave.course import scoring
 from conclave.course.course_file import suggest
 
 from ..common.trouble import Trouble
@@ -252,27 +253,17 @@ def _priced(lab: Lab, prices: Mapping[str, Tuple[float, bool]]) -> Lab:
             if test["name"] in prices]
     if not mine:
         return lab
-    score, most, tests = lab["score"], lab["max_score"], []
-    for test in ({**test, "given": test["score"]} for test in lab["tests"]):
-        if test["name"] not in prices:
-            tests.append(test)
-            continue
+    tests = [{**test, "given": test["score"]}
+             for test in (*lab["tests"], *lab.get("other_tests", ()))]
+    for test in (test for test in tests if test["name"] in prices):
         worth = prices[test["name"]][0]
-        share = test["score"] / test["max_score"] if test["max_score"] else 0.0
-        if counts(test):
-            most += worth - test["max_score"]
-        score += share * worth - test["score"]
-        tests.append({**test, "score": share * worth, "max_score": worth})
-    if most > 1e-9 and any(stays for _, stays in mine):
-        factor = lab["max_score"] / most
-        score, most = score * factor, lab["max_score"]
-        tests = [{**test, "score": test["score"] * factor,
-                  "max_score": test["max_score"] * factor} for test in tests]
-    return {**lab, "tests": tests, "score": abs(round(score, 2)),
-            "max_score": abs(round(most, 2))}
-
-
-def counts(test: Mapping[str, Any]) -> bool:
-    """Whether a test's points are part of its lab's maximum."""
-    return test["status"] not in ("grader_error", "not_run") or \
-        bool(test.get("provisional"))
+        test.update(score=worth * test["score"] / (test["max_score"] or 1),
+                    max_score=worth)
+    new = scoring.scored(lab, tests)
+    factor = lab["max_score"] / new["max_score"] \
+        if new["max_score"] > 1e-9 and any(stays for _, stays in mine) else 1
+    return {**new, "other_tests": [], "score": round(new["score"] * factor, 2),
+            "max_score": round(new["max_score"] * factor, 2),
+            "tests": [{**test, "score": test["score"] * factor,
+                       "max_score": test["max_score"] * factor}
+                      for test in new["tests"]]}

@@ -17,7 +17,7 @@ from .store import Graded
 
 Test = Dict[str, Any]
 _OF_A_TEST = ("name", "title", "part", "status", "score", "max_score",
-              "hidden", "provisional")
+              "hidden", "provisional", "stack", "held", "own")
 _OF_A_LAB = ("name", "title", "score", "max_score")
 _OF_A_FAILURE = ("name", "title", "status", "observed", "hint")
 
@@ -40,14 +40,15 @@ def read_all(results: pathlib.Path) -> List[Graded]:
             "score": one.score, "max_score": one.max_score,
             "failure": first and _as_shown(one.result, first["name"]),
             "labs": [{**{name: lab[name] for name in _OF_A_LAB},
-                      "tests": list(map(short, lab["tests"]))}
+                      **{runs: list(map(short, lab.get(runs, ())))
+                         for runs in ("tests", "other_tests")}}
                      for lab in one.labs]}, one.folder))
     return found
 
 
 def failed(one: Graded) -> List[Test]:
     """The tests that cost the student points."""
-    return [test for _, test in one.tests() if test["max_score"]
+    return [test for _, test in one.tests() if test["score"] < test["max_score"]
             and test["status"] not in (shown.PASSED, shown.OURS)]
 
 

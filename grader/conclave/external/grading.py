@@ -66,9 +66,6 @@ class NodeGrading(Grading):
             command=self._command,
         )
 
-    def charge_earlier_bugs(self) -> None:
-        """One program serves all labs, so there is no earlier lab's code."""
-
     def _plan(self, course: Course, tools: dict[str, pathlib.Path]) -> None:
         lab, run = course.lab, Run(OWN, [])
         result = LabResult(

@@ -10,13 +10,10 @@ import shutil
 import signal
 import tempfile
 import unittest
-from dataclasses import replace
 
 from conclave import Breach, Lab, rule, test
-from conclave.engine import eased
 from conclave.engine.runner import Runner, Timings
-from conclave.engine.trial import Trial, blank
-from conclave.engine.verdict import settled
+from conclave.engine.trial import Trial
 from conclave.processes import reaper
 from paths import SUPPORT
 
@@ -204,42 +201,10 @@ class Verdicts(Harness):
                  "A cluster has three nodes at most (the book, page 9)",
                  "three nodes at most", "there are 4", "Count them."))
 
-    def test_a_broken_rule_is_paid_for_where_more_than_that_failed(self):
+    def test_a_test_has_held_if_only_a_rule_was_violated(self):
         results = self.run_all([has_four, has_four_and_fails])
-        (alone,) = settled([results["has_four"]])
-        self.assertEqual(alone.score, 0)
-        self.assertEqual({one.name: one.score
-                          for one in settled(list(results.values()))},
-                         {"fake/has_four": 1, "fake/has_four_and_fails": 0})
-
-    def test_what_fails_only_where_disks_lose_something_has_held(self):
-        def once(what):
-            result = blank(what)
-            result.status = "failed" if what.loses else "passed"
-            result.also = "failed" if what.loses else ""
-            result.on_disk = True
-            return result
-        for about, held in ((), True), (("durable",), False):
-            trial = self.trial(fails)
-            result = eased.run(replace(trial, world="sim", spec=replace(
-                trial.spec, about=about)), once)
-            self.assertEqual((result.status, result.held), ("failed", held))
-
-    def test_what_fails_only_where_logs_are_alike_has_held(self):
-        def once(what):
-            result = blank(what)
-            result.status = "passed" if what.spec.logs else "failed"
-            result.also = "" if what.spec.logs else "failed"
-            return result
-        for eases, about, held in ((), (), False), (("equal-logs",), (), True), \
-                (("equal-logs",), ("equal-logs",), False):
-            trial = self.trial(fails)
-            result = eased.run(replace(
-                trial, world="sim", eases=eases,
-                spec=replace(trial.spec, about=about)), once)
-            self.assertEqual((result.status, result.held, result.broken),
-                             ("failed", held, "".join(eases)))
-            self.assertIn("no two logs" if eases else "", result.hint)
+        self.assertEqual({name: one.held for name, one in results.items()},
+                         {"has_four": True, "has_four_and_fails": False})
 
     def test_a_dead_proxy_is_the_graders_fault(self):
         result = self.run_one(kills_proxy)

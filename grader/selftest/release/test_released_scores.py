@@ -18,12 +18,11 @@ from conclave.course.results import OWN
 from conclave.course.spec import SIM
 from conclave.engine.grading import Grading, Order
 from conclave.engine.runner import default_jobs
-from conclave.engine.verdict import settled
 from conclave.reports.report import Report
 from paths import ROOT
 
-SLOW = ("labs/", "grader/rules/", "grader/sim/", "handout/",
-        "solution/released/")
+SLOW = ("labs/", "grader/conclave/", "grader/rules/", "grader/sim/",
+        "handout/", "solution/released/")
 ARCHIVES = sorted(ROOT.glob("solution/released/*/stages.tar.gz"))
 SEED = 424242
 
@@ -55,8 +54,7 @@ def grade(archive, work):
         memory_checks=False), Report(io.StringIO()), run)
     grading.build()
     grading.run()
-    return [test for lab in grading.grade.labs
-            for test in settled(lab.counted.tests)]
+    return grading.grade.tests()
 
 
 @unittest.skipUnless(ARCHIVES, "solution/ is missing")

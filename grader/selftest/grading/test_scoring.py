@@ -1,0 +1,239 @@
+"""The scoring rule, and its properties on seeded random results."""
+
+import copy
+import dataclasses
+import json
+import pathlib
+import random
+import tempfile
+import unittest
+from unittest import mock
+
+from adapters import common, shown
+from classroom.grading import retries
+from classroom.grading.cache import Options
+from classroom.marks import overrides
+from classroom.results import store
+from conclave.common.failure import own_stages
+from conclave.course import results, scoring
+from conclave.engine import workers
+
+CASES = 200
+VERDICTS = ("passed", "held", "failed")  # from best to worst
+OWN, REFERENCE = scoring.OWN, scoring.ON_REFERENCE
+
+
+def result(name, points, verdict="passed", stack=OWN, **more):
+    return results.TestResult(
+        f"lab/{name}", "A claim", "A", "peer", stack, points, 1, "",
+        status="failed" if verdict == "held" else verdict,
+        held=verdict == "held", **more)
+
+
+def lab_of(tests):
+    return results.LabResult("lab", "Lab", {"A": "all"}, [
+        results.Run(stack, [one for one in tests if one.stack == stack])
+        for stack in dict.fromkeys(one.stack for one in tests)])
+
+
+def points(*tests):
+    return [one["score"] for one in lab_of(tests).as_json()["tests"]]
+
+
+def grade_of(tests):
+    return json.loads(
+        json.dumps(results.Grade([lab_of(tests)], 1, "").as_json()))
+
+
+def random_labs():
+    """Seeded lists of results, with one stack or two, and many ties."""
+    for seed in range(CASES):
+        rng = random.Random(seed)
+        tests = [(number, rng.randint(1, 4), rng.random() < 0.2)
+                 for number in range(rng.randint(1, 6))]
+        yield rng, [
+            result(number, worth, rng.choice((*VERDICTS, "passed", "crashed")),
+                   stack, own=is_own and rng.random() < 0.7)
+            for stack in (OWN, REFERENCE)[:rng.randint(1, 2)]
+            for number, worth, is_own in tests]
+
+
+class Rule(unittest.TestCase):
+    def test_the_example_of_the_student_guide(self):
+        self.assertEqual(
+            points(result("a", 4, "failed"), result("b", 2, "held"),
+                   result("c", 3, "held"), result("d", 6, "held")),
+            [0, 2, 3, 0])
+
+    def test_a_failure_worth_as_much_pays_for_the_held_tests(self):
+        self.assertEqual(
+            points(result("a", 3, "failed"), result("b", 3, "held")), [0, 3])
+        self.assertEqual(points(result("a", 3), result("b", 1, "held")),
+                         [3, 0])
+
+    def test_a_grader_error_neither_costs_points_nor_pays(self):
+        lab = lab_of([result("a", 5, "grader_error"), result("b", 2, "held"),
+                      result("c", 1)])
+        self.assertEqual((lab.score, lab.max_score), (1, 3))
+
+    def test_a_bug_in_an_earlier_lab_costs_nothing_and_gets_advice(self):
+        grade = grade_of(
+            [result("a", 2, "failed"),
+             result("a", 2, stack=REFERENCE)])
+        self.assertEqual(grade["labs"][0]["stacks"], {OWN: 0, REFERENCE: 2})
+        self.assertEqual(grade["score"], 2)
+        self.assertIn("lab/a passes with the reference solution's code",
+                      " ".join(common.notes(shown.look(grade))))
+
+    def test_a_required_change_to_an_earlier_lab_counts_on_both_stacks(self):
+        lab = lab_of([result("a", 2, "crashed"), result("b", 3, "failed"),
+                      result("a", 2, stack=REFERENCE, own=True),
+                      result("b", 3, stack=REFERENCE)])
+        results.award(lab.runs)
+        self.assertEqual((lab.counted.stack, lab.score), (REFERENCE, 3))
+        self.assertEqual([(one.stack, one.status)
+                          for one in lab.counted.tests],
+                         [(OWN, "crashed"), (REFERENCE, "passed")])
+
+    def test_older_kits_charge_only_a_failure_inside_own_stages(self):
+        def run(trial):
+            with own_stages():
+                return result("a", 1)
+
+        for is_new in True, False:
+            trial = mock.Mock(**{"spec.kit_at_least.return_value": is_new})
+            with mock.patch.object(workers, "_run", run):
+                self.assertEqual(workers.run(trial).own, is_new)
+        with mock.patch.object(workers, "_run", lambda _: result("a", 1)):
+            self.assertFalse(workers.run(mock.Mock()).own)
+
+
+class Properties(unittest.TestCase):
+    def test_a_worse_result_never_raises_the_score(self):
+        for _, tests in random_labs():
+            before = lab_of(tests).score
+            for at, one in enumerate(tests):
+                for verdict in VERDICTS[1 + one.held:] * (one.passed
+                                                          or one.held):
+                    worse = dataclasses.replace(one, status="failed",
+                                                held=verdict == "held")
+                    self.assertLessEqual(
+                        lab_of([*tests[:at], worse, *tests[at + 1:]]).score,
+                        before, (tests, at, verdict))
+
+    def test_the_order_does_not_matter(self):
+        for rng, tests in random_labs():
+            outcomes = [scoring.outcome_of(one.as_json()) for one in tests]
+            self.assertEqual(
+                scoring.score(rng.sample(outcomes, len(outcomes))),
+                scoring.score(outcomes))
+
+    def test_only_a_run_without_any_failure_has_full_points(self):
+        for _, tests in random_labs():
+            lab = lab_of(tests).as_json()
+            self.assertEqual(lab["score"] == lab["max_score"], all(
+                one["status"] == "passed" for one in lab["tests"]))
+
+    def test_the_report_and_the_json_agree_and_keep_every_verdict(self):
+        for _, tests in random_labs():
+            raw = {(one.name, one.stack): one.status for one in tests}
+            lab = lab_of(tests)
+            written = lab.as_json()
+            for _ in range(2):
+                results.award(lab.runs)
+                self.assertEqual(lab.as_json(), written)
+                self.assertEqual({run.stack: run.score for run in lab.runs},
+                                 written["stacks"])
+            self.assertEqual(written["score"],
+                             sum(one["score"] for one in written["tests"]))
+            self.assertEqual(raw, {
+                (one["name"], one["stack"]): one["status"]
+                for one in written["tests"] + written["other_tests"]})
+
+    def test_an_automatic_retry_gives_the_grade_without_the_error(self):
+        for rng, tests in random_labs():
+            broken = rng.choice(tests)
+            first = grade_of([
+                dataclasses.replace(one, status="grader_error", held=False)
+                if one is broken else one for one in tests])
+            after = retries.settle(first, lambda labs, names: grade_of(
+                [one for one in tests if one.name in names]))
+            self.assertEqual(_scores(after), _scores(grade_of(tests)))
+
+    def test_a_new_worth_gives_the_grade_with_those_points(self):
+        for rng, tests in random_labs():
+            name, worth = rng.choice(tests).name, rng.randint(1, 9)
+            entry = overrides.Override("*",
+                                       "test",
+                                       name,
+                                       overrides.Score(),
+                                       None,
+                                       "why",
+                                       "",
+                                       worth,
+                                       tests=(name, ))
+            (after, ) = overrides.priced(
+                [store.Graded("ada", pathlib.Path(), {}, grade_of(tests))],
+                [entry])
+            self.assertEqual(_scores(after.result), _scores(grade_of([
+                dataclasses.replace(one, max_score=worth) if one.name == name
+                else one for one in tests])))
+
+
+def _scores(grade):
+    return (grade["score"], grade["max_score"],
+            {one["name"]: one["score"] for one in grade["labs"][0]["tests"]})
+
+
+class Rerun(unittest.TestCase):
+    def rerun(self, grade, name, grader):
+        """The result after --rerun; `grader` maps options to results."""
+        with tempfile.TemporaryDirectory() as top:
+            folder = pathlib.Path(top, store.STUDENTS, "ada")
+            folder.mkdir(parents=True)
+            store.write_json(folder / store.RESULT, grade)
+            store.write_json(folder / store.META, {"student": "ada"})
+            with mock.patch.object(retries, "for_student"), mock.patch.object(
+                    retries, "_grade",
+                    lambda _, options, __: grade_of(grader(options))):
+                retries.rerun(pathlib.Path(top), Options(), "ada", name,
+                              folder)
+            return store.read_json(folder / store.RESULT)
+
+    def test_an_identical_rerun_changes_nothing(self):
+        for rng, tests in random_labs():
+            grade = grade_of(tests)
+            after = self.rerun(grade, rng.choice(tests).name, lambda options: [
+                one for one in tests if one.name in options.only])
+            self.assertEqual(_scores(after), _scores(grade))
+
+    def test_a_skipped_test_is_rerun_with_its_prerequisite(self):
+        skipped = [result(name, 2, "failed",
+                          observed="not run: it needs lab/a, which failed")
+                   for name in "bc"]
+        grade = grade_of([result("a", 1, "failed"), *skipped,
+                          result("d", 8, "failed")])
+        for name in "lab/a", "lab/c":
+            after = self.rerun(
+                grade, name, lambda options: [
+                    result(one[-1], 1 if one == "lab/a" else 2)
+                    for one in options.only
+                ])
+            self.assertEqual(after["score"], 5)
+
+    def test_a_result_of_kit_1_3_keeps_its_points_and_its_seeds(self):
+        tests = [result("a", 4, "failed"), result("b", 6, "held")]
+        grade = {**grade_of(tests), "kit": "1.3+0123456789", "official": True}
+        (lab,) = grade["labs"]
+        for one in lab["tests"]:
+            del one["own"]
+        lab["tests"][1].update(status="passed", score=6)
+        grade["score"] = lab["score"] = 6
+
+        def grader(options):
+            self.assertEqual(options.kit, "1.3")
+            return [one for one in tests if one.name in options.only]
+
+        for name in "lab/a", "lab/b":
+            self.assertEqual(
+                self.rerun(copy.deepcopy(grade), name, grader)["score"], 6)
