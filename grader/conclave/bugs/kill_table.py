@@ -10,7 +10,7 @@ import pathlib
 import statistics
 from typing import TYPE_CHECKING, List, Sequence
 
-from ..course.results import TestResult, replace_file
+from ..course.results import OWN, Run, TestResult, award, replace_file
 from .planted import CAUGHT
 
 if TYPE_CHECKING:
@@ -135,7 +135,9 @@ def _also(catch: Catch) -> str:
 def cost(trials: Sequence[Trial], results: Sequence[TestResult]) -> int:
     """The points that a student would lose: of the tests that fail, and of
     those that are not run since they need one that does."""
-    lost = {one.name for one in results if one.status in CAUGHT}
+    award([Run(OWN, list(results))])
+    lost = {one.name for one in results
+            if one.status in CAUGHT and not one.excused}
     for trial in trials:  # what is needed comes first
         lab = trial.name.split("/")[0]
         if any(f"{lab}/{name}" in lost for name in trial.spec.needs):

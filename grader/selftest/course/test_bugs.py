@@ -22,7 +22,6 @@ from conclave.common.failure import FAILED, PASSED
 from conclave.course import discover
 from conclave.course.results import TestResult
 from conclave.engine.trial import Trial
-from conclave.engine.verdict import settled
 
 
 def trial_of(seeds, seed):
@@ -101,7 +100,7 @@ class Counting(unittest.TestCase):
                    for name, status, broken, held in (
                        ("one", PASSED, "", False), ("two", FAILED, "a", False),
                        ("three", PASSED, "", False), ("four", FAILED, "a", True))]
-        self.assertEqual(kill_table.cost(trials, settled(results)), 6)
+        self.assertEqual(kill_table.cost(trials, results), 6)
 
     def test_a_seed_is_tried_once(self):
         """A test of five seeds, from the first seeds 1 to 4, of which the
