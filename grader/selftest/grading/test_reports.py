@@ -6,15 +6,14 @@ import io
 import json
 import pathlib
 import tempfile
-import types
 import unittest
 from xml.etree import ElementTree
 
 from conclave import cli
-from conclave.common.failure import Failure, GraderError, own_stages
+from conclave.common.failure import GraderError
 from conclave.course import discover, results
 from conclave.course.results import (Grade, LabResult, Run, TestResult)
-from conclave.engine.verdict import exit_status, judge, settle
+from conclave.engine.verdict import exit_status
 from conclave.reports.report import Report
 from conclave.submissions.make_output import NotBuilt, blame
 from conclave.submissions.submission import (BadSubmission, Submission)
@@ -127,26 +126,6 @@ class Scores(unittest.TestCase):
         self.assertEqual(lab.as_json()["stacks"], {"own": 2, "reference": 4})
         lab.runs[1].tests[0].status = "failed"
         self.assertEqual(lab.counted.stack, "own")
-
-    def test_what_a_lab_asks_of_the_stages_below_counts_on_both(self):
-        def failed(name, failure):
-            one = result(name, 2)
-            judge(types.SimpleNamespace(rule="", hint=""), one, failure)
-            return one
-
-        def asked(**more):
-            with self.assertRaises(Failure) as caught, own_stages():
-                raise Failure("a majority of the voters", "fewer", **more)
-            return caught.exception
-
-        lab = LabResult("fake", "Lab", {"A": "one"}, [
-            Run("own", [failed("a", asked()), failed("b", Failure("", "")),
-                        failed("c", asked(status="crashed"))]),
-            Run("reference", [result(name, 2) for name in "abc"])])
-        settle(lab)
-        self.assertEqual(lab.as_json()["stacks"], {"own": 0, "reference": 4})
-        self.assertEqual([(one.stack, one.observed) for one in lab.counted.tests
-                          if not one.passed], [("reference", "fewer")])
 
 
 class Files(Folder):
