@@ -1,7 +1,8 @@
 """Remembers which tests failed, and with which seed, for --failed.
 
-Each submission directory has one JSON file under the build directory. A test
-stays in it until it passes, so running one test does not forget the others.
+Each submission directory has one JSON file under the build directory. A seed
+stays in it until its test passes with that seed, in the same mode. --failed runs
+each test's oldest seed.
 """
 
 from __future__ import annotations
@@ -14,8 +15,8 @@ from typing import Dict, List, NamedTuple, Sequence
 
 from ..course.discover import Course, test_id
 from ..course.official import PlainSeeds
-from ..course.results import Grade, replace_file
-from ..course.spec import REAL
+from ..course.results import BOTH, Grade, TestResult, replace_file
+from ..course.spec import EXPLORATION, REAL
 from ..engine.explore import CRASHES, CRASHES_STRIDE
 from ..reports.telling import did_fail
 
@@ -50,29 +51,42 @@ class LastFailures:
         self._path = build / "last-failures" / f"{name}.json"
         self.tests = self._load()
 
-    def _load(self) -> Dict[str, Failed]:
+    def _load(self) -> Dict[str, List[Failed]]:
+        """The file maps each test to [seed, world, seed, world, ...]."""
         try:
-            return {name: Failed(int(seed), str(world)) for name, (seed, world)
-                    in json.loads(self._path.read_text()).items()}
-        except (OSError, ValueError, TypeError, AttributeError, OverflowError):
+            return {name: [Failed(int(seed), str(world)) for seed, world
+                           in zip(flat[::2], flat[1::2])]
+                    for name, flat in json.loads(self._path.read_text()).items()
+                    if len(flat) > 1}
+        except (OSError, ValueError, TypeError, AttributeError, KeyError,
+                OverflowError):
             return {}
 
-    def record(self, grade: Grade) -> None:
-        """Adds the failures of a grade and removes the tests that passed."""
+    def record(self, grade: Grade, courses: Sequence[Course] = ()) -> None:
+        """Adds the failures of a grade and removes the seeds that passed."""
         before, self.tests = self._load(), self._load()
+        plans = {test_id(one.lab, test): test.plan
+                 for one in courses for test in one.tests}
         for lab in grade.labs:
             for test in lab.counted.tests:
+                known = self.tests.pop(test.name, [])
+                failed = Failed(test.seed, test.world)
                 if test.passed:
-                    self.tests.pop(test.name, None)
-                elif did_fail(test) and test.was_run:
-                    self.tests[test.name] = Failed(test.seed, test.world)
-                elif did_fail(test) and lab.is_begun:
-                    self.tests.setdefault(test.name,
-                                          Failed(test.seed, test.world))
+                    known = [one for one in known if not _has_passed(
+                        one, test, plans.get(test.name) in CRASHES)]
+                elif did_fail(test) and failed not in known:
+                    is_seeds_fault = test.was_run and \
+                        not lab.counted.compile_errors
+                    if is_seeds_fault or lab.is_begun and not known:
+                        known.append(failed)
+                if known:
+                    self.tests[test.name] = known
         if self.tests != before:
             try:
                 self._path.parent.mkdir(parents=True, exist_ok=True)
-                replace_file(self._path, json.dumps(self.tests))
+                replace_file(self._path, json.dumps({
+                    name: [part for one in known for part in one]
+                    for name, known in self.tests.items()}))
             except OSError:
                 pass  # A full disk must not change the result of the grade.
 
@@ -87,7 +101,7 @@ class LastFailures:
         """A test that failed with real processes must run with them again."""
         return [Course(one.lab, tuple(
             replace(test, skips=())
-            if self.tests[test_id(one.lab, test)].world == REAL else test
+            if self.tests[test_id(one.lab, test)][0].world == REAL else test
             for test in one.tests)) for one in courses]
 
     def seeds(self, courses: Sequence[Course]) -> FailedSeeds:
@@ -95,7 +109,21 @@ class LastFailures:
         for course in courses:
             for test in course.tests:
                 name = test_id(course.lab, test)
-                seeds[name] = self.tests[name].seed
+                seeds[name] = self.tests[name][0].seed
                 if test.plan in CRASHES and seeds[name] >= CRASHES_STRIDE:
                     seeds[name] //= CRASHES_STRIDE  # crash point -> scenario
         return FailedSeeds(seeds)
+
+
+def _has_passed(failed: Failed, test: TestResult, tries_crash_points: bool
+                ) -> bool:
+    """Whether the runs of a test that passed include one that had failed."""
+    if test.world not in (failed.world, BOTH):
+        return False
+    seed, first, count = failed.seed, test.seed, test.seeds * test.runs
+    if tries_crash_points and test.seed < CRASHES_STRIDE:
+        count = test.runs  # scenarios, each with all its crash points
+        seed = seed // CRASHES_STRIDE or seed
+    elif test.kind != EXPLORATION:
+        first -= test.seeds - 1  # the result names the last of its seeds
+    return first <= seed < first + count

@@ -104,7 +104,12 @@ class Completion(unittest.TestCase):
                 (["rpc", "--only", "one_vote_a"], []),
                 (["--replay", "election/one_vote_a"], [VOTE]),
                 (["--wa"], ["--watch"]), (["--json", ""], []),
-                (["--world", ""], ["both", "real", "sim"])):
+                (["--world", ""], ["both", "real", "sim"]),
+                (["--world", "=", "s"], ["sim"]),
+                (["--world", "="], ["both", "real", "sim"]),
+                (["--world=s"], ["--world=sim"]), (["--json=x"], []),
+                (["--replay", "=", "election/one_vote_a"], [VOTE]),
+                (["--world", "=", "sim", "ele"], ["election"])):
             self.assertEqual(completion.candidates(args, lambda: COURSES),
                              expected, args)
 
@@ -135,10 +140,40 @@ class State(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
 
-    def record(self, *tests):
+    def record(self, *tests, **run):
         LastFailures(self.folder, ROOT).record(Grade([LabResult(
-            "election", "", {}, [Run("own", list(tests))])], 1, ""))
+            "election", "", {}, [Run("own", list(tests), **run)])], 1, ""),
+            COURSES)
         return LastFailures(self.folder, ROOT)
+
+    def seeds_after(self, test, **run):
+        return [one.seed for one
+                in self.record(test, **run).tests.get(test.name, [])]
+
+    def test_a_seed_is_dropped_only_when_it_passes(self):
+        self.record(result(seed=9, world="sim"))
+        self.assertEqual(self.seeds_after(result(seed=1, world="sim"),
+                                          compile_errors=["a typo"]), [9])
+        for status, seed, world, left in (
+                ("passed", 1, "sim", [9]), ("failed", 4, "sim", [9, 4]),
+                ("failed", 9, "sim", [9, 4]), ("passed", 9, "real", [9, 4]),
+                ("passed", 9, "both", [4]), ("passed", 4, "sim", [])):
+            self.assertEqual(self.seeds_after(
+                result(status=status, seed=seed, world=world)), left)
+
+    def test_a_pass_covers_all_the_seeds_that_it_ran(self):
+        for name, failed, misses, covers in (
+                (VOTE, 9, dict(seed=8, seeds=3), dict(seed=11, seeds=3)),
+                (VOTE, 9, dict(seed=1, runs=8), dict(seed=1, runs=9)),
+                ("election/swarm", 9, dict(seed=10, seeds=50),
+                 dict(seed=1, seeds=50)),
+                ("election/every_crash", 30005, dict(seed=2, seeds=50),
+                 dict(seed=3, seeds=2))):
+            kind = ELECTION.find(name.partition("/")[2]).kind
+            self.record(result(name, seed=failed))
+            for fields, left in (misses, [failed]), (covers, []):
+                self.assertEqual(self.seeds_after(replace(
+                    result(name, "passed"), kind=kind, **fields)), left, name)
 
     def test_a_failure_is_remembered_with_its_seed_until_it_passes(self):
         crash = "election/every_crash"
@@ -146,7 +181,7 @@ class State(unittest.TestCase):
         failures = self.record(result("election/alone", "passed"))
         seeds = failures.seeds(failures.select(COURSES))
         self.assertEqual((seeds.first(VOTE), seeds.first(crash)), (9, 3))
-        failures = self.record(result(status="passed"))
+        failures = self.record(result(status="passed", seed=9))
         self.assertEqual(ids(failures.select(COURSES)), [crash])
         self.assertEqual(LastFailures(self.folder, ROOT / "docs").tests, {})
 
