@@ -40,7 +40,26 @@ class Judged(unittest.TestCase):
         return [(one.rule, one.node) for one in afterwards.violations(
             self.record, self.acts, GROUPS)]
 
+    def asks(self, frm, to, term):
+        self.says(frm, to, 1, struct.pack("<QIQQ", term, frm, 0, 0))
+
+    def test_a_vote_counts_only_in_the_term_of_its_request(self):
+        self.asks(1, 2, 4)
+        self.votes(2, 1, 4)
+        self.leads(1, 2, 4)
+        self.assertEqual(self.broken(), [])
+        self.leads(1, 2, 5)
+        self.assertEqual(self.broken(), [("vote-quorum", 1)])
+
+    def test_a_spare_is_not_needed_for_a_majority(self):
+        self.leads(4, 5, 4)
+        self.assertEqual(self.broken(), [("vote-quorum", 4)])
+        self.record.feed("B 2 5 spare")
+        self.assertEqual(self.broken(), [])
+
     def test_two_leaders_of_a_group_in_a_term(self):
+        for voter, candidate, term in (2, 1, 4), (3, 2, 5), (5, 4, 4), (1, 3, 4):
+            self.votes(voter, candidate, term)
         self.leads(1, 2, 4)
         self.leads(2, 3, 5)
         self.leads(4, 5, 4)
@@ -63,6 +82,7 @@ class Judged(unittest.TestCase):
 
     def test_who_is_played_by_the_test_may_do_what_it_likes(self):
         del self.acts[3]
+        self.votes(2, 1, 4)
         self.leads(1, 2, 4)
         self.leads(3, 2, 4)
         self.acts[1] = [STARTED, Act(APPLY, 1, 4, hash=7)]

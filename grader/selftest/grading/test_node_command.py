@@ -102,6 +102,16 @@ class PlantedBugs(NodeCase):
                               "store.vote in (None, candidate)", "True")
         self.assertEqual(failed["broken"], "vote-once")
 
+    def test_counting_a_vote_of_an_earlier_election(self):
+        failed = self.failure(
+            "election/late_vote_not_counted",
+            "if granted and reply_term == term:",
+            "if granted and self.leader is None and term < store.term:\n"
+            "                    self._lead(store.term)\n"
+            "                elif granted:")
+        self.assertEqual((failed["status"], failed["broken"]),
+                         ("failed", "vote-quorum"))
+
     def test_voting_for_an_older_log(self):
         failed = self.failure("election/logs_behind_refused",
                               "(last_term, last_index) >= own_last",
