@@ -1,11 +1,13 @@
-"""Builds a node again for the memory checks (grader/sim/memcheck.mk)."""
+"""Builds a node again for the memory checks or for coverage
+(grader/sim/memcheck.mk)."""
 
 from __future__ import annotations
 
+import os
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import Tuple
+from typing import Sequence, Tuple
 
 from .build import Builder, Recipe
 
@@ -43,3 +45,18 @@ class MemcheckBuild:
                 "library (libasan for gcc, libclang-rt-dev for clang).")
         raise Unavailable("the unoptimized build failed: " + (
             text.strip().partition("\n")[0] or "make printed nothing"))
+
+    def make_covered(self, stages: Sequence[str]) -> pathlib.Path:
+        """The node for `sim cover`, with probes in the code of these labs
+        ("2-election"). Unavailable."""
+        plain = self.recipe.out
+        out = plain.with_name(f"{plain.name}.coverage")
+        target = f"memcheck-{self.recipe.lab}"
+        text, made = self.builder.rebuild(
+            self.recipe,
+            [target, "MEMCHECK=coverage", f"MEMCHECK_LABS={' '.join(stages)}",
+             f"MEMCHECK_BASE={os.path.relpath(plain, self.builder.root)}"],
+            out, [out / f"{target}.so"])
+        if not made:
+            raise Unavailable(text.strip().partition("\n")[0])
+        return made[0]

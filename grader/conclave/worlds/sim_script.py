@@ -1,4 +1,5 @@
-"""The commands that one test gave the simulator, saved for the memory checks.
+"""The commands that one test gave the simulator, saved for the memory checks
+and for coverage.
 
 A file holds the trace hash and the amount of work on its first line, and then
 one command per line.
@@ -11,6 +12,7 @@ from dataclasses import dataclass
 from typing import Optional, Sequence
 
 from .sim_process import HASH, TELLING
+from .sim_words import Schedule
 
 _BYTES_PER_STEP = 256  # of commands: they cost about as much as one upcall
 _STEPS_PER_START = 150  # a sanitized node is loaded again at each start
@@ -49,6 +51,15 @@ def save(path: pathlib.Path, commands: Sequence[str], trace_hash: str,
     try:
         path.write_text(f"{trace_hash} {steps}\n{text}")
     except OSError:  # a full disk must not change the test's verdict
+        path.unlink(missing_ok=True)
+
+
+def save_schedule(path: pathlib.Path, schedule: Schedule) -> None:
+    """Keeps the shrunk schedule of a randomized test's failing seed."""
+    try:
+        path.write_text("".join(f"{one.at_us} {one.order}\n"
+                                for one in schedule.actions))
+    except OSError:
         path.unlink(missing_ok=True)
 
 
