@@ -1,7 +1,7 @@
 """The reference of a past lab, for those who could not finish it.
 
 As source it is what solution/ holds, without the marks that cut the skeleton
-out of it. As objects it is compiled for this kind of machine, without what
+out of it. As objects it is compiled for x86-64 and ARM64, without what
 debuggers read; a student can go on with it and learns little from it. Both lie
 in reference/2-election, to be unpacked at the top of a student's copy; the
 grader then grades later labs on it as well (conclave/submissions/reference.py).
@@ -15,7 +15,7 @@ import subprocess
 from typing import Dict
 
 from conclave.course.discover import Course
-from conclave.submissions import reference
+from conclave.submissions import architecture, reference
 from conclave.submissions.build import build_word
 from skeleton import BAR, BEGIN, END
 
@@ -39,7 +39,10 @@ def package(root: pathlib.Path, course: Course, form: str) -> Files:
         return {f"{top}/{name}":
                 Entry(clean((folder / name).read_text()).encode())
                 for name in names}
-    return _objects(root, course, top)
+    files: Dict[str, Entry] = {}
+    for target in architecture.targets("the compiled reference solution"):
+        files.update(_objects(root, course, target.below(top), target))
+    return files
 
 
 def clean(text: str) -> str:
@@ -54,25 +57,27 @@ def clean(text: str) -> str:
     return "\n".join(kept) + "\n"
 
 
-def _objects(root: pathlib.Path, course: Course, top: str) -> Files:
+def _objects(root: pathlib.Path, course: Course, top: str,
+             target: architecture.Target) -> Files:
     """Compiled as every node is, but without debug information."""
     lab = course.lab
-    build = pathlib.Path(build_word())
+    build = pathlib.Path(target.below(build_word()))
     out = build / "reference"
     folder = f"solution/{lab.folder}"
     objects = [out / "obj" / lab.folder / f"{path.name}.o"
                for path in sorted((root / folder).glob("*.c"))]
+    flags = "" if target.is_cross else os.environ.get("CFLAGS", "")
     made = subprocess.run(
         ["make", "--no-print-directory", "-s", *map(str, objects),
          f"OUT={out}", f"STAGE_{lab.name}={folder}",
-         "FLAVOUR=release", f"CFLAGS={os.environ.get('CFLAGS', '')} -g0"],
+         "FLAVOUR=release", *target.make_variables(build_word()),
+         f"CFLAGS={flags} -g0"],
         cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if made.returncode:
         raise Trouble(f"the solution of {lab.folder} does not compile:\n"
                       + made.stdout.decode(errors="replace"))
-    machine = reference.machine(os.environ.get("CC") or "cc")
     files: Dict[str, Entry] = {
         f"{top}/{path.name}": Entry((root / path).read_bytes())
         for path in objects}
-    files[f"{top}/{reference.MACHINE}"] = Entry(f"{machine}\n".encode())
+    files[f"{top}/{reference.MACHINE}"] = Entry(f"{target.name}\n".encode())
     return files

@@ -2,15 +2,16 @@
 
 An instructor has all of them, in solution/. A student may have been handed that
 of a past lab (`make reference`), as source or as objects, in reference/.
+Objects for a second architecture are in a subdirectory of the lab.
 """
 
 from __future__ import annotations
 
 import pathlib
-import subprocess
 from typing import Optional
 
 from ..course.spec import Lab
+from . import architecture
 from .submission import BadSubmission
 
 HANDED_OUT = "reference"  # at the top of a student's copy
@@ -32,20 +33,13 @@ def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
         return path
     if not any(path.glob("*" + OBJECT)):
         return None
-    theirs = (path / MACHINE).read_text().strip()
-    if theirs != machine():
+    built = {architecture.of_triple(one.read_text()): one.parent
+             for one in (path / MACHINE, *path.glob(f"*/{MACHINE}"))}
+    mine = architecture.native().name
+    if mine not in built:
         raise WrongMachine(
-            f"{HANDED_OUT}/{lab.folder} was compiled for {theirs}, but this "
-            f"machine is {machine()}: ask your instructor for source files "
-            f"or for matching objects, or remove {HANDED_OUT}/{lab.folder} "
-            "to grade without it")
-    return path
-
-
-def machine(compiler: str = "cc") -> str:
-    """What a compiler compiles for: "x86_64-linux-gnu"."""
-    try:
-        return subprocess.run([compiler, "-dumpmachine"], check=True,
-                              capture_output=True).stdout.decode().strip()
-    except (OSError, subprocess.CalledProcessError):
-        return "unknown"
+            f"{HANDED_OUT}/{lab.folder} was compiled for "
+            f"{' and '.join(sorted(built))}, but this machine is {mine}: ask "
+            "your instructor for source files or for matching objects, or "
+            f"remove {HANDED_OUT}/{lab.folder} to grade without it")
+    return built[mine]

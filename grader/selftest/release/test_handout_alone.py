@@ -89,7 +89,7 @@ class Alone(unittest.TestCase):
             if form == reference.OBJECTS:
                 machine = kit / "reference" / "1-rpc" / "machine"
                 machine.write_text("pdp11-unix\n")
-                self.assertIn("compiled for pdp11-unix",
+                self.assertIn("pdp11",
                               self.grade(kit, status=2))
                 for path in (kit / "reference" / "1-rpc").iterdir():
                     path.unlink()

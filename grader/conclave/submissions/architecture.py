@@ -1,0 +1,86 @@
+"""The processor architectures for which compiled code is handed out.
+
+Students use x86-64 and, in a container on Apple Silicon, ARM64. The
+instructor's compiler builds for one of them, and a cross compiler, if
+installed, for the other.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass
+from typing import List
+
+ARCHITECTURES = ("x86_64", "aarch64")
+
+
+@dataclass(frozen=True)
+class Target:
+    """An architecture, and the compiler that builds for it."""
+
+    name: str  # such as "aarch64"
+    compiler: str
+    is_cross: bool = False
+
+    def make_variables(self, build: str) -> List[str]:
+        """The native compiler's flags need not suit a cross compiler."""
+        if not self.is_cross:
+            return []
+        return ["CONCLAVE_CROSS=1", f"CC={self.compiler}", "FLAVOUR=release",
+                f"BUILD={self.below(build)}", "CFLAGS=", "LDFLAGS="]
+
+    def below(self, directory: str) -> str:
+        """A cross compiler's files go into a subdirectory."""
+        return f"{directory}/{self.name}" if self.is_cross else directory
+
+    def strip(self) -> str:
+        """The program that removes symbols from this architecture's files."""
+        return f"{self.name}-linux-gnu-strip" if self.is_cross else "strip"
+
+
+def of_triple(triple: str) -> str:
+    """Returns "x86_64" for "x86_64-linux-gnu" or "x86_64-redhat-linux"."""
+    return triple.strip().partition("-")[0]
+
+
+@functools.lru_cache(maxsize=None)
+def native() -> Target:
+    """The architecture that this machine's compiler builds for."""
+    compiler = os.environ.get("CC") or "cc"
+    try:
+        triple = subprocess.run([*compiler.split(), "-dumpmachine"], text=True,
+                                check=True, capture_output=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        triple = os.uname().machine
+    return Target(of_triple(triple), compiler)
+
+
+def cross(name: str) -> Target:
+    """The cross compiler of an architecture, whether installed or not."""
+    return Target(name, f"{name}-linux-gnu-gcc", is_cross=True)
+
+
+@functools.lru_cache(maxsize=None)
+def targets(what: str) -> List[Target]:
+    """Returns the native target, then each installed cross compiler.
+
+    Warns, once, about each architecture for which `what` cannot be built.
+    """
+    found = [native()]
+    for name in ARCHITECTURES:
+        if name == native().name:
+            continue
+        if shutil.which(cross(name).compiler):
+            found.append(cross(name))
+            continue
+        users = "Apple Silicon" if name == "aarch64" else "Intel or AMD"
+        package = f"gcc-{name.replace('_', '-')}-linux-gnu"
+        print(f"Warning: students with {users} processors cannot use {what}, "
+              f"because {cross(name).compiler} is not installed. Install it "
+              f"(on Debian and Ubuntu: {package}), and run this command "
+              "again.", file=sys.stderr)
+    return found
