@@ -9,7 +9,8 @@ from conclave_lab_11_transactions.words import HELD, SHARD
 
 
 @test("A shard keeps exactly the committed writes when steps are repeated",
-      points=10, groups=ONES, config=HELD, worlds=("sim",), seeds=4, rule=SHARD)
+      part="A", points=10, groups=ONES, config=HELD, worlds=("sim",), seeds=4,
+      rule=SHARD)
 async def drawn_promises(c):
     """As in part A, steps arrive in random order, with moves and restarts, but in a
     different shard."""
