@@ -29,7 +29,7 @@ _WHY = {
     "wrong": "Stopped just before the first incorrect event.",
     "answer": "Stopped just before the event in which a node sends the "
               "reply\nthat the test rejected.",
-    "last": "The test waited for something that never happened.\nStopped "
+    "last": "The grader cannot name one incorrect event.\nStopped "
             "just before the last event that the test saw.",
     "end": "The test passes. Stopped just before its last event.",
 }

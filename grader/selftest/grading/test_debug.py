@@ -132,6 +132,14 @@ class Stops(unittest.TestCase):
         self.assertIn(f"node {node}, candidate in term {said[2]}", before)
         self.assertIn(f"node {node}, leader in term {said[2]}", after)
 
+    def test_an_exit_that_the_test_permits_is_not_the_failure(self):
+        text = self.debug("TEST=persistence/install_on_bad_disk", "SEED=1",
+                          "BUG=half-files-stay")
+        self.assertEqual(self.report(text)[0], "failed")
+        # The node exits in term 2, when a sync fails. The test fails in term 3.
+        self.assertIn("of virtual time, node 1, follower in term 3", text)
+        self.assertNotIn("first incorrect event", text)
+
     def test_a_scenario_in_all_its_nodes(self):
         text = self.debug("TEST=election/first_leader", "SEED=1",
                           "SUBMISSION=solution",

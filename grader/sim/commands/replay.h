@@ -6,11 +6,12 @@
  *
  * It prints which upcall was the first wrong one, counted from 1,
  *
- *     FOUND wrong=N answer=N answer_us=T last=N
+ *     FOUND wrong=N fatal=N fatal_us=T answer=N answer_us=T last=N
  *
- * wrong: the one in which an invariant broke or a node ended as it must not, 0:
- * there was none. answer: in which a node sent what the test heard last, at
- * answer_us. last: the last that was made. With
+ * wrong: the one in which a node violated the rule given as rule=NAME, or ended
+ * as no node may; 0: there was none. fatal: the last one in which a node called
+ * node_fatal, at fatal_us. answer: in which a node sent what the test heard
+ * last, at answer_us. last: the last that was made. With
  *
  *     at=N          replay_stop_here is called before upcall N is made
  *     copies=DIR    the nodes' code is loaded from files there
