@@ -19,7 +19,7 @@ SEDATE = {"heartbeat_ms": 500, "election_min_ms": 1000,
           "segment_bytes": 65536, "snapshot_log_bytes": WORTH,
           "snapshot_chunk_bytes": 16384, "append_max_bytes": COMMAND,
           "append_window": 1}
-TASK = "labs/4-persistence/README.md, Task 14: "
+TASK = "labs/4-persistence/README.md, Task 15: "
 SLOW = "accepts one byte of each chunk"
 FAST = "accepts whole chunks"
 SILENT = "stops replying"
@@ -114,7 +114,11 @@ class Turn:
             expected="node 5's snapshot transfer is not restarted while it is "
                      "making progress",
             observed=f"{when}, node 1 took a new snapshot and sent the new "
-                     "snapshot instead")
+                     "snapshot instead",
+            hint="Several followers can receive the snapshot at once, and "
+                 "transfers can follow one another. A transfer counts as "
+                 "active as long as the receiving follower keeps accepting "
+                 "chunks.")
 
     async def check_cut(self) -> None:
         """The log grows to three times its size, and a little more."""
@@ -213,10 +217,7 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
       part="B", points=1, nodes=5, peers=[2, 3, 4, 5], worlds=("sim",),
       config=SEDATE, needs="send_in_chunks",
       rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
-           "snapshot while a transfer is making progress",
-      hint="Several followers can receive the snapshot at once, and "
-           "transfers can follow one another. A transfer counts as active as "
-           "long as the receiving follower keeps accepting chunks.")
+           "snapshot while a transfer is making progress")
 async def two_transfers(c: Any) -> None:
     """Two followers are sent a snapshot while the log grows slightly beyond
     snapshot_log_bytes. One transfer finishes. If the leader has postponed its
