@@ -38,6 +38,7 @@ class Model:
         self.yielded: Dict[int, float] = {}  # when, in terms that it stood in
         self.waits_ms: List[float] = []      # from a leader's word to standing
         self.checked = 0, -1                 # term and leader last asked for
+        self.has_just_voted = False          # no heartbeat since its last vote
 
     # What happens to it
 
@@ -81,11 +82,11 @@ class Model:
         check_vote(self.c, await seat.ask_vote(term, *last), granted,
                    self.term, why, rule,
                    hint="Decide a vote only from the term, votedFor and the "
-                        "two logs. The node's role and its current leader do "
-                        "not matter.")
+                        "two logs. A change of role or leader within a term "
+                        "neither clears votedFor nor prevents a vote.")
         if granted:
             may_run_on = self.from_ms if self.vote == seat.id else inf
-            self.vote = seat.id
+            self.vote, self.has_just_voted = seat.id, True
             self.restart_timer(since_ms, f"it voted for node {seat.id}")
             self.from_ms = min(self.from_ms, may_run_on)
 
@@ -117,6 +118,7 @@ class Model:
                                "it received a heartbeat from the leader, node "
                                f"{leader}")
             self.yielded.setdefault(term, self.c.now_ms())
+            self.has_just_voted = False
 
     async def ask_for_spent_vote(self) -> None:
         """Its vote stays given, whether it has won, lost or heard a leader."""
@@ -184,6 +186,8 @@ class Model:
         status = await self.c.status(1)
         if known == 1 and status["role"] != "leader":
             known = -1  # the last vote is still on its way
+        if known != 1 and self.has_just_voted and status["leader"] == -1:
+            return  # a voter may name no leader until the next heartbeat
         self.c.check(status["term"] != self.term or status["leader"] == known,
                      expected=f"in term {self.term}, node 1's raft.leader is "
                      + (f"node {known}" if known >= 0 else "NO_NODE (that is, "
@@ -213,11 +217,13 @@ class Model:
                               f"{self.why}",
                      observed="node 1 requested votes after "
                               f"{at_ms - self.since_ms:.0f} ms",
-                     hint="Restart the timer only when you hear from the "
-                          "current leader, grant a vote, or start an "
-                          "election. Do not restart the timer when you "
-                          "refuse a vote, see a new term, or lose an "
-                          "election.")
+                     hint="Restart the timer with a full timeout whenever you "
+                          "hear from the current leader, grant a vote, or "
+                          "start an election."
+                          if at_ms < self.from_ms else
+                          "Do not restart the timer when you refuse a vote or "
+                          "lose an election. A new term restarts it only on a "
+                          "leader.")
         if "lead" in self.why:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]
@@ -256,7 +262,8 @@ class Model:
                                   "sees a higher term",
                          observed=f"node 1 sent frame {one.n} as leader of "
                                   f"term {term_of(one)}",
-                         hint="Call election_saw_term for late replies too.")
+                         hint="Call election_saw_term for late replies too."
+                              if term_of(one) in self.reigns else None)
         # Eight of 50 ms that are drawn lie within 5 once in a million times.
         waits_ms = sorted(self.waits_ms)
         self.c.check(len(waits_ms) < 8 or waits_ms[-1] - waits_ms[0] > 5,

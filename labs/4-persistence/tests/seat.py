@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from typing import Any, Dict, List, Optional
 
 import conclave
 from conclave import Failure, Frame, Method
+from conclave.language.seat import ErrorReply
 
 from .words import DAMAGE, HELD, SOON_S
+
+REFUSALS = 200  # of one chunk, a heartbeat interval apart
 
 
 class Seat(conclave.Seat):
@@ -43,13 +47,32 @@ class Seat(conclave.Seat):
                     + f", term {msg['term']}")
         return msg
 
+    async def _install_when_free(self, term: int, last: int, last_term: int,
+                                 data: bytes, offset: int, done: bool
+                                 ) -> Dict[str, Any]:
+        """Like install, but repeats a refused chunk as a leader does. A
+        follower that is busy with another snapshot may reply with an error or
+        without progress."""
+        chunk = term, last, last_term, data, offset, done
+        for attempt in range(REFUSALS):
+            with self.c.story.quiet() if attempt else contextlib.nullcontext():
+                try:
+                    msg = await self.install(*chunk)
+                    if msg["next_offset"] > offset:
+                        return msg
+                except ErrorReply:
+                    pass
+            await self.c.sleep(self.c.config["heartbeat_ms"])
+        return await self.install(*chunk)
+
     async def install_all(self, term: int, last: int, last_term: int,
                           data: bytes, size: int) -> None:
         """A whole snapshot, in chunks of a size."""
         for offset in range(0, len(data), size):
             part = data[offset:offset + size]
             done = offset + size >= len(data)
-            msg = await self.install(term, last, last_term, part, offset, done)
+            msg = await self._install_when_free(term, last, last_term, part,
+                                                offset, done)
             if msg["next_offset"] >= len(data):
                 return
             self.c.check(not done and msg["next_offset"] == offset + len(part),

@@ -42,9 +42,6 @@ def check_restored(c: Any, node: int) -> None:
 
 @test("A node restarts from its snapshot and the entries after it", part="B",
       points=2, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
-      hint="Make the snapshot durable (sync, rename, sync the directory) "
-           "before you call store_compact. At startup, restore the state "
-           "machine first, and then apply the rest of the log.",
       about="durable")
 async def restart_from_snapshot(c):
     """The node commits twenty commands, takes a snapshot, commits five more,
@@ -104,10 +101,7 @@ async def snapshot_taken(c: Any) -> bool:
 # In the simulated world only: it counts syncs.
 @test("A node does not assume that the snapshot it finds at startup is "
       "durable", part="B",
-      points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves",
-      hint="The previous process may have crashed before it made the name of "
-           "the snapshot file durable. Sync the directory before you compact "
-           "the log for that snapshot.")
+      points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves")
 async def die_twice(c):
     """The process crashes at the n-th sync of a snapshot, for every n, and its
     unsynced writes stay in the cache. Then the power fails at the end of one
@@ -123,7 +117,10 @@ async def die_twice(c):
             await start_crashing(c, 1, "synced", count % 5 + 1)
         await c.disk.set(1, sync_us=0)
         await c.power_cut(1)
-        await back(c)
+        with c.hint("The previous process may have crashed before it made the "
+                    "name of the snapshot file durable. Sync the directory "
+                    "before you compact the log for that snapshot."):
+            await back(c)
         if taken:
             break
 
@@ -131,11 +128,7 @@ async def die_twice(c):
 # In the simulated world only: it counts writes and syncs.
 @test("A crash at any point of a snapshot loses nothing", part="B", points=2,
       nodes=1, config=ALONE, worlds=("sim",), rule=KEPT,
-      needs="serves",
-      hint="First make the contents of the new file durable, then make its "
-           "name durable, and then compact the log. After a crash at any "
-           "point, either the old or the new snapshot must be complete, and "
-           "entries that this snapshot covers must not be applied again.")
+      needs="serves")
 async def crash_in_snapshot(c):
     """A crash point is a write, the start of a sync or the end of a sync. The
     test crashes the node at each crash point in turn, from the SNAPSHOT
@@ -175,9 +168,6 @@ async def crash_in_snapshot(c):
 
 @test("A damaged snapshot is detected", part="B", points=2,
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
-      hint="A checksum must cover the whole file. The entries that the "
-           "snapshot covers are no longer in the log, so the node cannot "
-           "start without the snapshot.",
       about="snapshot-equal")
 async def damaged_snapshot(c):
     """A bit flips in the snapshot file. The node must refuse to start, or
@@ -207,14 +197,15 @@ async def damaged_snapshot(c):
                              f"{region.name} and an offset",
                     observed=f"'{sentence}'")
             continue
-        await has_promised(c, 1)
+        with c.hint("A checksum must cover the whole file. The entries that "
+                    "the snapshot covers are no longer in the log, so the node "
+                    "cannot start without the snapshot."):
+            await has_promised(c, 1)
         await c.power_cut(1)
 
 
 @test("Disk usage stays bounded", part="B", points=1, nodes=3, config=TIGHT,
       rule=COMPACT, needs="serves",
-      hint="Watch store_log_bytes. After a snapshot, remove the log files "
-           "that the snapshot covers, and remove older snapshots.",
       about="leader-append-only")
 async def logs_stay_bounded(c):
     """The cluster commits commands whose total size is more than thirty times
@@ -262,7 +253,10 @@ async def comes_under(c: Any, node: int, most: int, stored: int) -> None:
                                      "KiB, a log that is compacted at "
                                      f"{BOUND >> 10} KiB, and the space used "
                                      "at the start",
-                      limit_s=SOON_S)
+                      limit_s=SOON_S,
+                      hint="Take a snapshot when store_log_bytes is large. "
+                           "Then remove the log files that it covers, and "
+                           "older snapshots.")
     except Failure as failure:
         failure.observed = (f"node {node} keeps using {seen[0] >> 10} KiB "
                             f"after {stored >> 10} KiB of commands")
@@ -362,10 +356,7 @@ async def death_in_transfer(c):
 
 @test("Commands and snapshots continue during a transfer", part="B", points=1,
       nodes=3, config=DELAYED, rule=COMPACT,
-      needs="serves",
-      hint="A transfer belongs to one snapshot. If you take a newer "
-           "snapshot, either finish the transfer with the old snapshot's "
-           "bytes or restart the transfer.")
+      needs="serves")
 async def snapshot_in_transfer(c):
     """While a follower receives a snapshot in chunks, the leader commits
     commands and takes more snapshots. The follower is also asked to take a
@@ -388,20 +379,26 @@ async def snapshot_in_transfer(c):
     await caught_up(c, lagging, "healed")
 
 
+def bytes_after_transfer(c: Any, node: int, default: int) -> int:
+    """The size of the commands after the last snapshot that a node was sent,
+    or after a default index."""
+    base = next((one.msg["last_included_index"] for one in reversed(c.frames)
+                 if one.to == node and "last_included_index" in (one.msg or {})),
+                default)
+    return sum(len(one.data) for one in c.log.proposals if one.index > base)
+
+
 @test("A follower catches up while commands keep arriving", part="B", points=1,
       nodes=3, config={**BRISK, "snapshot_log_bytes": 40000,
                        "snapshot_chunk_bytes": 1000, "append_window": 4,
                        "append_max_bytes": 8000}, worlds=("sim",),
-      rule=COMPACT, needs="serves",
-      hint="If each new snapshot replaces the one that is being sent, the "
-           "transfer never finishes. Postpone the next snapshot while a "
-           "transfer is making progress, and keep the entries after the "
-           "snapshot that you sent.")
+      rule=COMPACT, needs="serves")
 async def catches_up_under_load(c):
     """A follower has missed 60 KB of commands. During the transfer, the log
     grows by more than snapshot_log_bytes, and the log keeps growing until the
     follower has caught up. Each command is as large as one of the leader's
-    chunks. Commands arrive more slowly while no chunks are being sent."""
+    chunks. Commands arrive more slowly while no chunks are being sent, and are
+    small once the log after the snapshot in transfer has grown that much."""
     lagging = await leave_behind(c)
     rest = others(c, lagging)
     await commit_all(c, commands("much ", 40, size=1500), among=rest)
@@ -409,20 +406,29 @@ async def catches_up_under_load(c):
         await take_snapshot(c, node)
     await c.partition(list(c.ids))
     await c.link("*", "*", delay_ms=2)
-    size = 1000
+    size, began = 1000, c.log.proposals[-1].index
     for turn in range(1000):
         if turn < 50:
             size = max((len(one.msg["data"]) for one in was_sent(c, lagging)
                         if one.msg), default=0) or size
         since = len(c.frames)
-        done = await c.log.commit((b"%05d" % turn).ljust(size), among=rest)
+        # A leader that takes snapshots at half the configured size may compact
+        # at one and a half times that size, whatever a follower needs.
+        is_full = bytes_after_transfer(c, lagging, began) > \
+            1.1 * c.config["snapshot_log_bytes"]
+        done = await c.log.commit((b"%05d" % turn).ljust(0 if is_full else size),
+                                  among=rest)
         if any(act.index >= done.index - 5 for act in c.log.acts(lagging)):
             return f"caught up after {turn} commands"
-        if all(one.method != Method.INSTALL_SNAPSHOT
-               for one in c.frames[since:]):
+        if is_full or all(one.method != Method.INSTALL_SNAPSHOT
+                          for one in c.frames[since:]):
             await c.sleep(20)   # replication need not outrun the writer
     c.check(False, expected=f"node {lagging} receives a snapshot and then the "
                             "entries after the snapshot, even though new "
                             "commands keep committing",
             observed="the node had not caught up after 1000 commands; "
-                     f"{len(was_sent(c, lagging))} snapshot chunks were sent")
+                     f"{len(was_sent(c, lagging))} snapshot chunks were sent",
+            hint="If each new snapshot replaces the one that is being sent, "
+                 "the transfer never finishes. Postpone the next snapshot "
+                 "while a transfer is making progress, and keep the entries "
+                 "after the snapshot that you sent.")
