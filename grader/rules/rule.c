@@ -11,26 +11,25 @@
 static const struct rule elections[] = {
     {"election-safety", "at most one leader is elected in a term",
      "Election Safety, Raft paper, Figure 3",
-     "Check the term again after every wait, and count only votes from the "
-     "term in which you are still a candidate."},
+     "A winner needs more than half of all votes, all from the term in which "
+     "it is still a candidate, and each voter has one vote per term."},
     {"vote-once",
      "a node votes for at most one candidate per term, including itself",
      FIGURE_2 "RequestVote, Receiver 2, and section 5.2",
-     "Check voted_for before granting a vote. Clear voted_for only when the "
-     "term increases."},
+     "Compare voted_for with NO_NODE before you grant a vote, and record the "
+     "vote before any wait. Clear voted_for only when the term increases."},
     {"vote-quorum", "a node becomes leader only with votes from a majority",
      FIGURE_2 "Candidates, and section 5.2",
-     "A majority is more than half of the whole cluster, not of the nodes that "
-     "replied. Do not count votes from another term."},
+     "A majority is more than half of the whole cluster. Count each voter "
+     "once, including yourself, and only in the term of its vote."},
     {"term-kept", "a node's term never decreases, even across restarts",
      FIGURE_2 "persistent state, and section 5.1",
-     "Sync the new term to disk before you send any message that carries that "
-     "term."},
+     "A term survives a restart only if it was synced before a message carried "
+     "it, and if nothing stored a lower term afterward."},
     {"vote-kept", "a node remembers its vote after a restart",
      FIGURE_2 "persistent state, and section 5.2",
-     "Save the term and the vote in one atomic update. If you save them "
-     "separately, a crash in between pairs the vote from one term with another "
-     "term."},
+     "Check that the term and the vote are stored together, are synced before "
+     "the vote is sent, and are both read back at startup."},
     {"log-check",
      "a node votes only for a candidate whose log is at least as up to date as "
      "its own",
@@ -44,17 +43,15 @@ static const struct rule elections[] = {
     {"silence",
      "a node does not start an election while it is hearing from the leader",
      FIGURE_2 "Followers, and section 5.2",
-     "Check that every AppendEntries from the current leader resets the "
-     "election timer, and that the reset happens when the request arrives, not "
-     "after a wait."},
+     "Every request from the current leader must reset the election timer, "
+     "whether or not it is accepted, and before any wait."},
     {"stands",
      "a node starts an election if it does not hear from the current leader "
      "for the maximum election timeout",
      FIGURE_2 "Followers, and section 5.2",
-     "If the node was the leader, check that it keeps sending heartbeats. "
-     "Reset the election timer only when you hear from the leader of the "
-     "current term, grant a vote or start an election. A refused vote or a "
-     "message from an old term must not reset the timer."},
+     "A leader must keep sending heartbeats. Any other node must run its "
+     "timer on node_now_us, and restart it only when it hears from the "
+     "current leader, grants a vote or starts an election."},
     {"steps-down",
      "a leader or candidate that learns of a higher term becomes a follower",
      FIGURE_2 "All Servers, second rule",
@@ -128,8 +125,8 @@ static const struct rule logs_rules[] = {
      "the entry, or a node lost an entry that it had acknowledged."},
     {"commit-quorum", "an entry is committed only when a majority has it",
      FIGURE_2 "Leaders, last rule",
-     "Check which match_index values you count. Only replies from the current "
-     "term may raise match_index."},
+     "Check how many nodes you count, and that each match_index covers only "
+     "entries that the peer acknowledged in the current term."},
     {"commit-own-term",
      "a leader commits an entry by counting replicas only if the entry is from "
      "its own term",
@@ -158,10 +155,7 @@ static const struct rule logs_rules[] = {
      "entry."},
     {"apply-committed",
      "a node applies only entries that it knows are committed",
-     "Raft paper, section 5.3",
-     "A follower raises commit_index to the smaller of leader_commit and the "
-     "index of the last entry that the current AppendEntries request has shown "
-     "to match the leader's log."},
+     "Raft paper, section 5.3", ""},
     {"state-machine-safety",
      "no two nodes apply different entries at the same index",
      "State Machine Safety, Raft paper, Figure 3, and section 5.4.3",
@@ -171,27 +165,26 @@ static const struct rule logs_rules[] = {
     {"snapshot-equal",
      "the state after a given entry is the same on every node",
      "Raft paper, section 7",
-     "A snapshot must hold exactly the state after its last entry. Check that "
-     "later entries cannot change the snapshot while it is being written, and "
-     "that equal states produce equal bytes."},
+     "The states differ if applying an entry depends on the node, if a "
+     "snapshot is not exactly the state after its last entry, or if a restore "
+     "omits something or keeps old state."},
     {"durable",
      "a node syncs its term, vote and log entries before it sends a message "
      "that depends on them",
      FIGURE_2 "persistent state",
-     "Before you send a message, even a refusal, wait for a sync that started "
-     "after the write. If the term changes during a sync, sync again."},
+     "Every message, even a refusal, must wait for a sync that started after "
+     "the last change that it shows. From lab 4 on, await_store_sync must "
+     "also wait until the disk has synced that change."},
     {"power-cut", "committed entries are on the disks of a majority",
      FIGURE_2 "persistent state",
-     "Check whether a node acknowledges an entry before the sync that covers "
-     "the entry has completed."},
+     "Before an entry is acknowledged, everything that recovery needs for it "
+     "must be synced: its record, and the name of its file in the directory."},
 };
 
 /* What explorations demand besides: sim/explore/trial.h. */
 static const struct rule trials[] = {
     {"progress", "after faults stop, a leader is elected",
-     "Raft paper, section 5.2",
-     "The report lists what each node is waiting for. Look for a wait that can "
-     "never end."},
+     "Raft paper, section 5.2", ""},
     {"calm", "after faults stop, the elected leader stays leader",
      "Raft paper, section 5.2",
      "Check that the leader keeps sending heartbeats to every peer, and that "
@@ -200,13 +193,9 @@ static const struct rule trials[] = {
      "handout/runtime/host.h", ""},
     {"commits",
      "after faults stop, new proposals commit and every node applies them",
-     "Raft paper, section 5.3",
-     "Check what the leader sends to a follower that is behind, including when "
-     "the next entry is large. Also check how the leader handles the reply."},
+     "Raft paper, section 5.3", ""},
     {"served", "after faults stop, every client gets a reply",
-     "the lab's assignment",
-     "The report lists what each node is waiting for. Look for a wait that can "
-     "never end."},
+     "the lab's assignment", ""},
     {"member", "after faults stop, the set of voters can be changed",
      "labs/9-membership/membership.h, await_member_add",
      "Check what the leader is waiting for, and whether it wrongly believes "

@@ -57,8 +57,8 @@ int await_cond(struct cond *cond);
 int await_cond_for(struct cond *cond, uint32_t timeout_ms);
 
 /* From now on whoever waits for a condition looks again after every_ms at the
- * latest; 0: at a broadcast alone. What works only so lacks a broadcast: the
- * grader finds that out (recheck_ms in the configuration). */
+ * latest; 0: at a broadcast alone. Code that works only with this
+ * (recheck_ms in the configuration) may lack a broadcast. */
 void cond_recheck(uint32_t every_ms);
 
 /* What a quorum comes to. */

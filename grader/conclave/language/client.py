@@ -180,10 +180,7 @@ async def _silent(node: "Node", process: "Life", command: str, limit_s: float,
                        rule=_RULE, node=node.id)
     if await _answers_ping(node):
         return Failure(expected, f"{observed}, although it replies to PING",
-                       rule=_RULE, node=node.id,
-                       hint="The coroutine that handles the command is still "
-                            "waiting. Check that your code signals the event "
-                            "or condition that the coroutine waits for.")
+                       rule=_RULE, node=node.id)
     if used_s < _BUSY_SHARE * limit_s:
         return Failure(expected, f"{observed}, and did not reply to PING either",
                        rule=_RULE, node=node.id)

@@ -36,9 +36,6 @@ READS = ("GET", "GETM", "MGET", "EXISTS")
 _COUNTS = ("EXISTS", "DEL", "INCRBY", "APPEND")   # answered by a number
 _RULE = ("linearizability: each operation appears to take effect at one instant "
          "between its call and its reply (Raft paper, section 8)")
-_HINT = ("Check that a node with stale state, such as a deposed leader or a "
-         "replica that missed a write, cannot serve reads. Check also that no "
-         "write executes twice, or is acknowledged without taking effect.")
 _CPU_LIMIT_S = 60
 # An operation in the checker's explanation: its client, and when it was asked.
 _SUSPECT = re.compile(r"  client \d+ +(\d+\.\d+) s ")
@@ -144,16 +141,15 @@ def _ask(checker: pathlib.Path, lines: Sequence[str]) -> Tuple[int, List[str]]:
     return ran.returncode, said.decode(errors="replace").strip().splitlines()
 
 
-def failure_of(reasons: Sequence[str], hint: str) -> Failure:
-    """What a test ends with when no store explains its history. hint: the test's
-    own, if it has one."""
+def failure_of(reasons: Sequence[str]) -> Failure:
+    """What a test ends with when no store explains its history."""
     last = [line for line in reasons if line.startswith(("The history is "
                                                          "linearizable ", "After that, "))]
     return Failure("the replies could have come from a single store that executes "
                    "one operation at a time",
                    "no order of the operations explains the replies; the "
                    "last steps show why. "
-                   + " ".join(last), rule=_RULE, hint=hint or _HINT)
+                   + " ".join(last), rule=_RULE)
 
 
 def called_ms(reason: str) -> Optional[float]:

@@ -123,9 +123,8 @@ class Log:
         try:
             reply = await self._c.cmd(made.node, *words,
                                       timeout_s=timeout_s or COMMAND_LIMIT_S)
-        except Failure as failure:
+        except Failure:
             if life is None or not life.ending:
-                failure.hint = self._c.spec.hint or failure.hint
                 raise
             made.outcome = "GONE"
             return None

@@ -29,7 +29,8 @@ _HINTS = (
      "arguments of your call."),
     ("endless loop",
      "Every loop must reach an await_ call that really waits; nothing else runs "
-     "until then. An await_ call returns at once after its token is cancelled."),
+     "until then. An await_ call returns without waiting if it fails at once, "
+     "as a call to a peer that is down does, or if its token is cancelled."),
     ("asked for more than",
      "Look for a leak, a queue without a limit, or a size that is negative or "
      "uninitialized."),

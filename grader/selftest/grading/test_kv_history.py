@@ -125,7 +125,7 @@ class Judged(unittest.TestCase):
         made = history(*self.STALE)
         reasons = made.judge(CHECK)
         self.assertIn("client 3's GET x => 1 is impossible, because x is 2",
-                      failure_of(reasons, "").observed)
+                      failure_of(reasons).observed)
         calls = [called_ms(line) for line in reasons
                  if called_ms(line) is not None]
         self.assertEqual([round(one * 1000) for one in calls],

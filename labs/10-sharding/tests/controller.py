@@ -83,10 +83,7 @@ async def one_controller(c):
 
 @test("Another controller finishes a move after a crash at any step",
       part="C", points=3, groups=FIVE, config=ALONE, worlds=("sim",),
-      needs="one_controller", rule=MOVES,
-      hint="For each line of your controller, check what the next controller "
-           "finds if the current controller dies at that line. See the table "
-           "in Task 9.")
+      needs="one_controller", rule=MOVES)
 async def dies_anywhere(c):
     """A controller is killed at its first message, then at its second, and so
     on until it completes. Each time, another controller finishes the move or
@@ -122,10 +119,7 @@ async def dies_anywhere(c):
 
 @test("Concurrent controllers with different moves all succeed", part="C", points=3,
       groups=FIVE, config=ALONE, worlds=("sim",), seeds=17, needs="one_controller",
-      rule=MOVES, about="one_plan",
-      hint="Read the map again after every compare-and-set, because even a "
-           "compare-and-set that reports failure may have succeeded. Also "
-           "check that two controllers on one node share no variables.")
+      rule=MOVES, about="one_plan")
 async def two_plans(c):
     """Five controllers on two nodes each move shard 9 and one other shard,
     three times in a row. Meanwhile, links reorder messages. Then one
@@ -171,9 +165,7 @@ async def two_plans(c):
 
 
 @test("A controller finishes an unfinished move before it starts its own", part="C",
-      points=2, groups=FIVE, config=ALONE, needs="one_controller", rule=MOVES,
-      hint="In the next map, `from` must name the shard's owner. Check that this group "
-      "has actually received the shard.")
+      points=2, groups=FIVE, config=ALONE, needs="one_controller", rule=MOVES)
 async def last_before_next(c):
     """A controller moves shard 3 to group 2, which is down. The controller is
     killed during its wait for group 2, before or after the Freeze. Group 2
@@ -206,9 +198,7 @@ async def last_before_next(c):
 
 
 @test("A controller with a stale map reads it again", part="C", points=1, groups=FIVE,
-      config=ALONE, worlds=("sim",), needs="one_controller", rule=MOVES,
-      hint="SHARD_OLD means that there is a later map. Read that map, and "
-           "check whether your move still has to be done.")
+      config=ALONE, worlds=("sim",), needs="one_controller", rule=MOVES)
 async def old_map(c):
     """A controller finds shard 3 moving from group 3 to group 2. The
     controller's Freeze takes half a second. During that time, another

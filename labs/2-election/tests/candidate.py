@@ -14,22 +14,20 @@ from .words import (ALL, BRISK, CALM, CANDIDATES, DURABLE, FOLLOWERS,
 
 
 @test("A node that hears from no leader starts an election", part="B", points=1,
-      **OF_FIVE, config=PATIENT, rule=FOLLOWERS + " 2",
-      hint="When the election timeout expires, increment the term, vote for "
-           "yourself, sync the store, and call RequestVote in one coroutine "
-           "per peer.")
+      **OF_FIVE, config=PATIENT, rule=FOLLOWERS + " 2")
 async def stands(c):
     """No peer sends anything. The node must send a RequestVote."""
     await sit(c, 2, 3)
     await c.until(lambda: campaigns(c, 1), limit_s=SOON_S, what="node 1 sends "
-                                                                "a RequestVote")
+                                                                "a RequestVote",
+                  hint="When the election timeout expires, increment the term, "
+                       "vote for yourself, sync the store, and call "
+                       "RequestVote in one coroutine per peer.")
 
 
 @test("A candidate with a majority of the votes becomes leader",
       part="B", points=3, **OF_FIVE, config=PATIENT, needs="stands",
-      rule=CANDIDATES + " 2",
-      hint="The candidate's own vote and two more are a majority of five. The "
-           "winner calls replication_lead once and stops requesting votes.")
+      rule=CANDIDATES + " 2")
 async def majority_wins(c):
     """Two of four peers grant their votes, and the other two are silent. The
     test then watches six heartbeats, which take longer than any election
@@ -48,7 +46,10 @@ async def majority_wins(c):
                 expected="a leader whose heartbeats succeed sends only "
                          "heartbeats",
                 observed=f"a RequestVote of term {term_of(after)} after a "
-                         f"heartbeat of term {term_of(first)}")
+                         f"heartbeat of term {term_of(first)}",
+                hint="The election timer must not run while the node is "
+                     "leader."
+                     if term_of(after) > term_of(first) else None)
         first = after
     led = next((one.n for one in heartbeats(c, 0) if one.to == 4), first.n)
     late = [one.n for one in requests(c, Method.REQUEST_VOTE)
@@ -56,14 +57,14 @@ async def majority_wins(c):
     c.check(not late, expected="a leader does not request votes",
             observed="node 1 requests node 4's vote again in frame "
                      f"{late and late[0]}",
-            rule="labs/2-election/README.md, The message budget")
+            rule="labs/2-election/README.md, The message budget",
+            hint="Before you retry a RequestVote, check that the node is still "
+                 "a candidate in that term.")
 
 
 @test("Half of the votes are not a majority", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=PATIENT,
       needs="stands", rule=SAFETY,
-      hint="A majority of 4 is 3. Count your own vote once, and count each "
-           "peer's vote once, however often the peer replies.",
       about="vote-quorum")
 async def half_is_not_enough(c):
     """One of three peers grants its vote, and sends each reply twice. With the
@@ -85,7 +86,7 @@ async def half_is_not_enough(c):
 
 
 @test("A candidate adopts a higher term from a RequestVote reply",
-      part="B", points=4, **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
+      part="B", points=3, **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
       about="steps-down")
 async def higher_term_in_answer(c):
     """A voter refuses its vote with a reply that carries term 1000."""
@@ -122,9 +123,6 @@ OVERLAP = {"heartbeat_ms": 100, "election_min_ms": 220, "election_max_ms": 280,
 
 @test("A vote from an earlier election is not counted", part="B", points=2,
       peers=[2, 3], config=OVERLAP, needs="stands", rule=SAFETY,
-      hint="Count votes in a separate object for each election, or check that "
-           "the request's term is still the current term when the reply "
-           "arrives.",
       about="vote-quorum")
 async def late_vote_not_counted(c):
     """A voter holds each RequestVote until the next term's request arrives,
@@ -166,10 +164,7 @@ async def heard_in_its_own_term(c: Any, candidate_of: Seat, leader: Seat
 
 @test("A candidate becomes a follower when it hears its term's leader",
       part="B", points=3, peers=[2, 3], config=PATIENT, needs="stands",
-      rule=CANDIDATES + " 3",
-      hint="election_heard_leader must turn a candidate into a follower. After "
-           "counting the votes, check that the node is still a candidate "
-           "before it becomes leader.")
+      rule=CANDIDATES + " 3")
 async def yields_to_leader(c):
     """Node 3 has won the term in which node 1 is a candidate. After node 3's
     heartbeat, node 1 receives the last vote that it needed."""
@@ -183,13 +178,14 @@ async def yields_to_leader(c):
             c.check(later.method == Method.REQUEST_VOTE,
                     expected=f"no second leader in term {term_of(request)}",
                     observed="node 1 sent AppendEntries in term "
-                             f"{term_of(later)}")
+                             f"{term_of(later)}",
+                    hint="election_heard_leader must turn a candidate into a "
+                         "follower. After counting the votes, check that the "
+                         "node is still a candidate before it becomes leader.")
 
 
 @test("A follower knows the leader of its current term", part="B", points=1,
-      peers=[2, 3], config=CALM, rule=LEADER_OF,
-      hint="Set raft.leader to NO_NODE when a new term starts, and to the "
-           "sender when a heartbeat of the current term arrives.")
+      peers=[2, 3], config=CALM, rule=LEADER_OF)
 async def knows_its_leader(c):
     """Node 2 sends a heartbeat, a new term starts, and another leader sends a
     heartbeat. After each step the test reads raft.leader, the node to which
@@ -207,17 +203,16 @@ async def knows_its_leader(c):
         c.check(named == wanted, expected="node 1's raft.leader is "
                 + (f"node {wanted}" if wanted >= 0 else "NO_NODE (that is, "
                                                         "-1)"),
-                observed=f"raft.leader is {named}")
+                observed=f"raft.leader is {named}",
+                hint="Set raft.leader to NO_NODE when a new term starts, and "
+                     "to the sender when a heartbeat of the current term "
+                     "arrives.")
 
 
 # In the simulated world only: it looks at when requests leave.
 @test("A candidate requests all votes in parallel", part="B", points=1,
       **OF_FIVE, config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
-      worlds=("sim",), rule="labs/2-election/README.md, Task 4",
-      hint="Use one coroutine per peer. Sequential calls wait for crashed "
-           "peers, so the term can end before the live peers are asked. After "
-           "a failed call, wait at least heartbeat_ms before you call that "
-           "peer again.")
+      worlds=("sim",), rule="labs/2-election/README.md, Task 4")
 async def asked_together(c):
     """None of four peers replies. Later, one peer replies with errors and
     another closes its stream, so their calls fail immediately. A candidate that
@@ -251,7 +246,9 @@ async def asked_together(c):
                          f"{frame.to} again in term {term_of(frame)}",
                 observed=f"node 1 asked again {pause_ms:.0f} ms after the "
                          "failure",
-                rule="labs/2-election/README.md, The message budget")
+                rule="labs/2-election/README.md, The message budget",
+                hint="Measure the pause from the moment when the call fails, "
+                     "whether it timed out, got an error or lost its stream.")
         failed_ms[frame.to] = now_ms
         if frame.to < 4:
             failed_ms[frame.to] += frame.msg["budget_ms"]
@@ -263,16 +260,16 @@ async def asked_together(c):
                          f"time in term {term}",
                 observed=f"{len(times)} of those nodes were asked, and the "
                          f"last node was asked {times[-1] - times[0]:.0f} ms "
-                         "after the first")
+                         "after the first",
+                hint="Call each peer from its own coroutine. Sequential calls "
+                     "wait for crashed peers, so the term can end before the "
+                     "live peers are asked.")
 
 
 # In the simulated world only: a real node cannot be asked what it waits for.
 @test("A finished election leaves no coroutine running", part="B", points=1,
       **OF_FIVE, config=RESTLESS, needs="stands", worlds=("sim",),
-      rule="labs/2-election/README.md, Task 5",
-      hint="Every coroutine of an election must exit, even if the election has "
-           "no result. A coroutine that waits forever keeps its stack, so an "
-           "isolated node eventually runs out of memory.")
+      rule="labs/2-election/README.md, Task 5")
 async def nothing_left_behind(c):
     """A node starts 60 elections and wins none. Its number of coroutines must
     not keep growing."""
@@ -287,7 +284,11 @@ async def nothing_left_behind(c):
     c.check(late <= early + 20 or not c.kit_at_least("1.3"),
             expected=f"about {early} coroutines, the same number as after 10 "
                      "elections",
-            observed=f"{late} coroutines after 60 elections", node=1)
+            observed=f"{late} coroutines after 60 elections", node=1,
+            hint="Every coroutine of an election must exit, even if the "
+                 "election has no result. A coroutine that waits forever keeps "
+                 "its stack, so an isolated node eventually runs out of "
+                 "memory.")
 
 
 @test("A candidate's vote for itself survives a crash", part="B", points=3,
@@ -296,7 +297,6 @@ async def nothing_left_behind(c):
               "election_max_ms": 800, "rpc_timeout_ms": 90,
               "store_sync_ms": 200},
       rule=DURABLE,
-      hint="Call await_store_sync before you send the first RequestVote.",
       about="durable")
 async def own_vote_survives_crash(c):
     """A candidate is killed as soon as its first RequestVote reaches a peer.

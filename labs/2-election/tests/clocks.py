@@ -82,8 +82,7 @@ async def quiet_reign(c):
 @test("Elections work with fast, slow and wrongly set clocks",
       part="C", points=1,
       nodes=5, config=BRISK, clocks={1: 1.1, 2: 0.9, 3: 1.1, 4: 0.9},
-      start=False, needs="first_leader", rule=TIMING,
-      hint="Measure time with node_now_us. The wall clock can jump.")
+      start=False, needs="first_leader", rule=TIMING)
 async def drifting_clocks(c):
     """Two clocks run 10% fast, two run 10% slow, and the wall clocks are years
     apart. The cluster must elect a leader, keep it, and replace it when it
@@ -99,8 +98,7 @@ async def drifting_clocks(c):
 
 @test("Jumps of the wall clock do not affect elections",
       part="C", points=1, nodes=3,
-      config=BRISK, needs="first_leader", rule=TIMING,
-      hint="Compute deadlines from node_now_us. The wall clock can jump.")
+      config=BRISK, needs="first_leader", rule=TIMING)
 async def wall_clock_jumps(c):
     """While the leader is healthy, the wall clocks jump an hour ahead. That
     jump must not start an election. Then the leader crashes, and the clocks
@@ -156,10 +154,7 @@ async def all_restart(c):
 
 
 @exploration("Elections stay safe under random faults",
-             part="C", points=1, seeds=300, needs="first_leader", rule=SAFETY,
-             hint="The listed steps are enough to cause the failure. The "
-                  "replay command shows every frame and what each coroutine is "
-                  "waiting for.")
+             part="C", points=1, seeds=300, needs="first_leader", rule=SAFETY)
 def swarm():
     """Two to five nodes run for six seconds of virtual time. Each seed chooses
     which faults occur and when: loss, delay, reordering, partitions, pauses,
@@ -170,10 +165,7 @@ def swarm():
 
 @exploration("Five nodes elect one leader under random faults",
              part="C", points=2,
-             seeds=200, nodes=5, needs="first_leader", rule=SAFETY,
-             hint="The listed steps are enough to cause the failure. The "
-                  "replay command shows every frame and what each coroutine is "
-                  "waiting for.")
+             seeds=200, nodes=5, needs="first_leader", rule=SAFETY)
 def storm():
     """This test injects the same faults as the swarm test, but always runs
     five nodes. Five nodes allow more split votes and more partitions."""
@@ -181,10 +173,7 @@ def storm():
 
 @exploration("A crash at any write or sync loses no vote", part="C",
              points=1, seeds=9000, plan="election-crashes",
-             needs="first_leader", rule=DURABLE,
-             hint="The first step names the node that crashes, and the write "
-                  "or sync at which it crashes. Check which term and vote "
-                  "were on that node's disk at that moment.")
+             needs="first_leader", rule=DURABLE)
 def every_crash():
     """Three nodes change their leader three times. A first run counts every
     write and the start and end of every sync. The test then repeats the run

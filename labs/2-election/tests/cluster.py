@@ -13,13 +13,14 @@ from .words import (ALL, BRISK, LOG_CHECK, PROGRESS, SAFETY, SOON_S,
 
 
 @test("A single node elects itself", part="C", points=1, nodes=1,
-      config=BRISK, worlds=("sim",), rule=PROGRESS,
-      hint="Check the vote count after the node votes for itself. In a cluster "
-           "of one, no reply will arrive to trigger that check.")
+      config=BRISK, worlds=("sim",), rule=PROGRESS)
 async def alone(c):
     """The cluster has one node, so its own vote is a majority."""
     await c.until(lambda: leads(c, 1), limit_s=SOON_S,
-                  what="node 1, the only node, becomes leader")
+                  what="node 1, the only node, becomes leader",
+                  hint="Check the vote count after the node votes for itself. "
+                       "In a cluster of one, no reply will arrive to trigger "
+                       "that check.")
 
 
 async def leads(c: Any, node: int) -> bool:
@@ -238,10 +239,7 @@ async def return_with_high_term(c):
 @test("A node with a longer but outdated log never becomes leader",
       part="C", points=1, nodes=3,
       config=BRISK, logs={1: [1] * 6, 2: [1, 2], 3: [1, 2]}, start=False,
-      needs="first_leader", rule=LOG_CHECK,
-      hint="Node 1's last entry has term 1, and the other nodes' last entries "
-           "have term 2. Compare log lengths only when the last terms are "
-           "equal.")
+      needs="first_leader", rule=LOG_CHECK)
 async def old_log_never_leads(c):
     """Node 1 lacks an entry that the majority stored. Node 1 takes part in
     four elections, and must win none of them. In each election, the winner
@@ -253,7 +251,10 @@ async def old_log_never_leads(c):
     for _ in range(3):
         c.check(leader != 1 or was_sent_entries(c, 1),
                 expected="node 2 or node 3 is the leader",
-                observed=f"node 1 is the leader of term {term}")
+                observed=f"node 1 is the leader of term {term}",
+                hint="Node 1's last entry has term 1, and the other nodes' "
+                     "last entries have term 2. Compare log lengths only when "
+                     "the last terms are equal.")
         await agree(c, above_term=term - 1)
         await c.kill(leader)
         back = leader

@@ -14,10 +14,7 @@ from .words import (BRISK, FOLLOWERS, LOG_CHECK, OF_FIVE, RESTLESS, SPLIT,
 
 @test("A candidate starts new elections after random timeouts",
       part="B", points=3, **OF_FIVE, config=RESTLESS, start=False,
-      needs="stands", rule=SPLIT,
-      hint="Choose a new random timeout between election_min_ms and "
-           "election_max_ms every time the timer restarts.",
-      about="drawn-timeouts")
+      needs="stands", rule=SPLIT)
 async def campaigns_again(c):
     """No peer grants a vote. The node must start eleven elections, none too
     early, and at varying intervals."""
@@ -48,7 +45,9 @@ async def campaigns_again(c):
             expected=f"timeouts are spread between {least_ms} and "
                      f"{c.config['election_max_ms']} ms",
             observed="the intervals between elections were "
-                     + ", ".join(f"{gap:.0f}" for gap in gaps) + " ms")
+                     + ", ".join(f"{gap:.0f}" for gap in gaps) + " ms",
+            hint="Choose a new random timeout between election_min_ms and "
+                 "election_max_ms every time the timer restarts.")
 
 
 @test("The election timer does not use the wall clock", part="B", points=2,
@@ -56,8 +55,6 @@ async def campaigns_again(c):
       config={"heartbeat_ms": 50, "election_min_ms": 20000,
               "election_max_ms": 21000, "rpc_timeout_ms": 40},
       rule=TIMING,
-      hint="Use node_now_us, which never jumps. node_wall_us changes whenever "
-           "the system time is set.",
       about="stands")
 async def not_on_the_wall_clock(c):
     """The node's monotonic clock runs ten times as fast as the wall clock, so
@@ -72,9 +69,7 @@ async def not_on_the_wall_clock(c):
 
 @test("Refusing a vote does not restart the election timer", part="B", points=3,
       **OF_FIVE, config=BRISK, logs={1: [1, 2]},
-      needs=("stands", "grants_a_vote"), rule=FOLLOWERS + " 2",
-      hint="Restart the timer when you hear from the current leader or grant a "
-           "vote. Do not restart it for other requests or for a new term.")
+      needs=("stands", "grants_a_vote"), rule=FOLLOWERS + " 2")
 async def refusals_do_not_quiet(c):
     """A node with an outdated log requests a vote every 20 ms, each time in a
     higher term. That candidate can never win, so node 1 must start an
@@ -93,7 +88,10 @@ async def refusals_do_not_quiet(c):
     c.check(False, expected="node 1 starts an election, because its timeout is "
                             f"at most {c.config['election_max_ms']} ms",
             observed="node 1 started no election in 5 s; during that time it "
-                     "refused 250 requests")
+                     "refused 250 requests",
+            hint="Restart the timer when you hear from the current leader or "
+                 "grant a vote. Do not restart it for other requests or for a "
+                 "new term.")
 
 
 @test("Heartbeats and granted votes restart the election timer",
@@ -124,9 +122,7 @@ async def heartbeats_keep_quiet(c):
       config={"heartbeat_ms": 150, "election_min_ms": 450,
               "election_max_ms": 600, "rpc_timeout_ms": 60},
       needs="stands",
-      rule="labs/2-election/README.md, The message budget",
-      hint="After a failed call, wait heartbeat_ms before you retry. After a "
-           "reply, do not ask that peer again in the same term.")
+      rule="labs/2-election/README.md, The message budget")
 async def campaign_budget(c):
     """One peer refuses its vote immediately, and another never replies."""
     two, _ = await sit(c, 2, 3)
@@ -146,8 +142,12 @@ async def campaign_budget(c):
             expected=f"at most {most} requests per peer in one term: the "
                      "first, plus one per heartbeat interval while there is no "
                      "reply",
-            observed=f"{max(counts.values())} requests")
+            observed=f"{max(counts.values())} requests",
+            hint="After a failed call, wait heartbeat_ms before you retry. "
+                 "After a reply, do not ask that peer again in the same term.")
     c.check(min(over) == 1, expected="one request per term to a peer that "
                                      "replies",
             observed=f"the peer received {', '.join(map(str, over))} requests "
-                     f"in {len(over)} consecutive terms")
+                     f"in {len(over)} consecutive terms",
+            hint="A refusal is a reply too. Do not ask that peer again in the "
+                 "same term.")

@@ -12,9 +12,7 @@ from .words import (ALL, CALM, DURABLE, LOG_CHECK, VOTE_1, VOTE_2,
 
 
 @test("A node adopts a higher term and ignores a lower one", part="A", points=1,
-      peers=[2, 3], config=CALM, rule=ALL,
-      hint="In election_saw_term, adopt a higher term with set_vote and become "
-           "a follower. Change nothing for an equal or lower term.")
+      peers=[2, 3], config=CALM, rule=ALL)
 async def adopts_term(c):
     """The node receives heartbeats with rising and falling terms, and must
     reply with the highest term that it has seen. The provided AppendEntries
@@ -31,22 +29,25 @@ async def adopts_term(c):
         c.check(found == highest,
                 expected=f"after a heartbeat of term {term}, node 1 is in term "
                          f"{highest}", observed=f"node 1 is in term {found}",
-                hint="The term was truncated to 32 bits. Use uint64_t for every "
-                     "variable and parameter that holds a term."
-                if highest >> 32 else None)
+                hint="The term was truncated to 32 bits. Use uint64_t for "
+                     "every variable and parameter that holds a term."
+                     if highest >> 32 else
+                     "In election_saw_term, adopt a higher term with set_vote "
+                     "and become a follower. Change nothing for an equal or "
+                     "lower term.")
 
 
 @test("A node grants its vote to the first candidate that asks",
-      part="A", points=2, peers=[2, 3], config=CALM, rule=VOTE_2,
-      hint="await_vote must decide, record the vote with set_vote, sync the "
-           "store, and reply with the current term. is_up_to_date must accept "
-           "an equal log.")
+      part="A", points=2, peers=[2, 3], config=CALM, rule=VOTE_2)
 async def grants_a_vote(c):
     """The voter has an empty log and has not voted. A candidate requests its
     vote in a new term."""
     two, _ = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term", VOTE_2)
+               "node 1 has not voted in this term", VOTE_2,
+               hint="A node that has not voted grants the vote if the "
+                    "candidate's log is at least as up-to-date, which includes "
+                    "an equal log.")
 
 
 @test("A node votes once per term, and repeats that vote if asked again",
@@ -74,8 +75,6 @@ async def one_vote_a_term(c):
 @test("Two concurrent requests do not both get the vote", part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=300),
       needs="grants_a_vote", rule=VOTE_2,
-      hint="Another request can be served while await_store_sync waits. Record "
-           "the vote before you wait, not after.",
       about="vote-once")
 async def two_ask_at_once(c):
     """Two candidates request a vote in the same term while a sync takes 300
@@ -116,9 +115,7 @@ async def old_term_refused(c):
     check_vote(c, await three.ask_vote(6, 9, 6), False, 7,
                "the request's term is older than node 1's term", VOTE_1)
     check_vote(c, await three.ask_vote(5, 9, 5), False, 7,
-               "the request's term is older than node 1's term", VOTE_1,
-               hint="Never lower the current term, and reply with your own "
-                    "term.")
+               "the request's term is older than node 1's term", VOTE_1)
     check_vote(c, await two.ask_vote(7), True, 7,
                "node 1's vote for node 2 still holds", VOTE_2)
 
@@ -138,8 +135,7 @@ async def new_term_first(c):
                     "check votedFor.")
     check_vote(c, await two.ask_vote(9, 0, 0), False, 9,
                "the candidate's log is outdated, but node 1 must adopt its "
-               "term", ALL,
-               hint="Adopt a higher term even if you refuse the vote.")
+               "term", ALL)
     check_vote(c, await three.ask_vote(8, 3, 1), False, 9,
                "term 8 is older than node 1's term", VOTE_1)
     check_vote(c, await three.ask_vote(9, 3, 1), True, 9,
@@ -180,7 +176,7 @@ async def logs_behind_refused(c):
 
 @test("A candidate whose log is at least as up-to-date gets the vote", part="A",
       points=2, peers=[2, 3], config=CALM, logs={1: LOG},
-      needs="grants_a_vote", rule=LOG_CHECK, about="equal-logs")
+      needs="grants_a_vote", rule=LOG_CHECK)
 async def logs_as_good_granted(c):
     """The candidates' logs are equal to the voter's log, are longer, or end in
     a later term."""

@@ -76,7 +76,10 @@ class Seat(conclave.Seat):
                       "it needs",
                       f"node {self.node} sent node {self.id} 60 requests, but "
                       "no heartbeat in a new term",
-                      rule=CANDIDATES + " 2")
+                      rule=CANDIDATES + " 2",
+                      hint="The candidate's own vote counts toward its "
+                           "majority. The winner sets its role and calls "
+                           "replication_lead.")
 
 
 async def sit(c: Any, *seats: int, node: int = 1) -> List[Seat]:
@@ -118,8 +121,11 @@ def heartbeats(c: Any, above_term: int, since: int = 0) -> List[Frame]:
 
 def check_vote(c: Any, msg: Dict[str, Any], granted: bool, term: int, why: str,
                rule: str, hint: Optional[str] = None) -> None:
-    """A RequestVote's answer."""
+    """A RequestVote's answer. The hint is for a wrong decision."""
     words = {True: "granted", False: "refused"}
+    if msg["term"] != term and rule != DURABLE:
+        hint = ("Adopt a higher term before you decide, even if you refuse the "
+                "vote. Never lower your term, and reply with your own term.")
     c.check(msg["granted"] == granted and msg["term"] == term,
             expected=f"the vote is {words[granted]} with term {term}, because "
                      f"{why}",
@@ -202,9 +208,6 @@ async def agree(c: Any, nodes: Optional[Sequence[int]] = None,
     term, leader = await c.until(
         found, what=f"nodes {sorted(members)} all follow the same leader",
         rule=PROGRESS,
-        hint="Check the terms in the last frames. Find the node that is "
-             "still a candidate or still leads an old term. Then find the "
-             "message that should have made that node a follower.",
         limit_s=limit_s)
     c.note(f"node {leader} is the leader of nodes {sorted(members)} in term "
            f"{term}")

@@ -21,6 +21,8 @@ IMPATIENT = dict(SLOW, rpc_timeout_ms=200)
 SLOW_DISK = dict(SLOW, store_sync_ms=200)
 # The first kit whose assignment limits requests to a follower that is stuck.
 BUDGETS_SINCE = "1.3"
+OF_FOUR = ("A majority of four is three, both for committing entries and for "
+           "await_leadership.")
 
 
 async def under_way(c: Any, seat: Follower, names: List[bytes]
@@ -50,10 +52,7 @@ async def refuse(seat: Follower, frame: Frame, index: int) -> None:
 
 @test("Reordered requests cause few retransmissions", part="B",
       points=1, peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
-      rule=BUDGET,
-      hint="Keep nextIndex above matchIndex, and enforce that limit in one "
-           "place in your code. Ignore a rejection of a request that was "
-           "sent before nextIndex was last moved back.")
+      rule=BUDGET)
 async def overtaking_requests(c):
     """Three requests are in flight to a follower (or two, if the leader allows
     only two). The network reorders the requests, so the follower can store
@@ -98,18 +97,20 @@ async def overtaking_requests(c):
                 expected=f"prev_log_index is at least {base + 1}, because node "
                          "2 has acknowledged that entry",
                 observed=f"an AppendEntries with prev_log_index {lowest}",
-                rule=LEADERS + " 3")
+                rule=LEADERS + " 3",
+                hint="Keep nextIndex above matchIndex, whatever a rejection "
+                     "says.")
         again = [index for index, _ in sent_entries(two, start)]
         c.check(len(again) - len(set(again)) <= two.refused - refused,
                 expected="each rejected entry is sent again only once",
-                observed=f"entries {again} were sent after the rejections")
+                observed=f"entries {again} were sent after the rejections",
+                hint="Ignore a rejection of a request that was sent before "
+                     "nextIndex was last moved back.")
 
 
 @test("A leader handles a rejection with conflict_index 0", part="B", points=1,
       peers=[2, 3], config=KEEN, logs={1: [1, 1, 2]},
-      needs="sends_heartbeats", rule=BACKTRACK,
-      hint="After a rejection, move nextIndex back and retry, but keep "
-           "nextIndex at least matchIndex + 1, whatever the reply says.")
+      needs="sends_heartbeats", rule=BACKTRACK)
 async def no_hint(c):
     """A follower with an empty log rejects the first requests and leaves
     conflict_index at 0."""
@@ -121,14 +122,16 @@ async def no_hint(c):
     two.held.clear()
     two.holding = False
     await c.until(lambda: len(two.log) >= 4 and two.log == three.log,
-                  what="node 2 receives the leader's whole log", limit_s=SOON_S)
+                  what="node 2 receives the leader's whole log", limit_s=SOON_S,
+                  hint="After a rejection, move nextIndex back and retry, but "
+                       "keep nextIndex at least matchIndex + 1, whatever the "
+                       "reply says."
+                       if three.log else None)
 
 
 @test("Half of an even cluster cannot commit or confirm a leader",
       part="B", points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
-      hint="A majority of four is three, both for committing entries and for "
-           "await_leadership.",
       about="apply-committed")
 async def half_commits_nothing(c):
     """One of three peers stores the entries, and later a second peer does too.
@@ -143,14 +146,16 @@ async def half_commits_nothing(c):
     await next_appends(c, two)
     c.check(not confirmed.done(), rule=READS, observed="CONFIRM returned",
             expected="CONFIRM (a call to await_leadership) keeps waiting, "
-                     "because only two of four nodes acknowledge the leader")
+                     "because only two of four nodes acknowledge the leader",
+            hint=OF_FOUR)
     c.check(two.told_commit() == 0 and not c.log.applied(1)
             and not asked.done(),
             expected="no entry is committed, because only two of four nodes "
                      "have stored any entries",
             observed=f"leader_commit is {two.told_commit()}, and node 1 has "
                      f"applied {len(c.log.applied(1))} entries",
-            node=1)
+            node=1,
+            hint=OF_FOUR)
     three.held.clear()
     three.holding = False
     made = await asked
@@ -166,7 +171,8 @@ async def half_commits_nothing(c):
     c.check(not confirmed.done() or confirmed.result() != "OK", rule=READS,
             expected="CONFIRM (a call to await_leadership) keeps waiting, "
                      "because only two of four nodes acknowledge the "
-                     "leader", observed="CONFIRM returned OK")
+                     "leader", observed="CONFIRM returned OK",
+            hint=OF_FOUR)
     await three.release()
     await confirmed
 
@@ -174,9 +180,7 @@ async def half_commits_nothing(c):
 @test("Reordered successful replies never lower matchIndex", part="B",
       points=1, peers=[2, 3], config=SLOW_DISK, needs="pipelines",
       worlds=("sim",),
-      rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically",
-      hint="Raise matchIndex to the index that a reply acknowledges, but "
-           "never lower matchIndex.")
+      rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically")
 async def answers_overtake(c):
     """Two requests are answered in reverse order before the leader's own sync
     finishes. When the sync finishes, the entries must be committed, although no
@@ -200,7 +204,9 @@ async def answers_overtake(c):
                      "acknowledged them and node 1 has synced them",
             observed=f"{sum((one.done() for one in asked))} of the two "
                      "proposals returned",
-            node=1)
+            node=1,
+            hint="Raise matchIndex to the index that a reply acknowledges, but "
+                 "never lower matchIndex.")
     await two.release()
     await three.release()
     await quiet(c, two, three)
@@ -212,10 +218,7 @@ async def answers_overtake(c):
 
 @test("A silent peer gets one request per heartbeat and no resent entries",
       part="B", points=1, peers=[2, 3], config=IMPATIENT,
-      needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="The entries may have arrived although the call failed. When the "
-           "next heartbeat is due, send an empty request whose prev_log_index "
-           "is the last entry that you sent.")
+      needs="commits", worlds=("sim",), rule=BUDGET)
 async def silent_peer_budget(c):
     """Three commands are sent to a peer that stays silent for twelve heartbeat
     intervals. Calls time out after a fifth of an interval. For four more
@@ -232,7 +235,9 @@ async def silent_peer_budget(c):
     c.check(count <= 3 + 12 + 2, expected="at most 17 AppendEntries: one per "
                                           "command and one per heartbeat "
                                           "interval",
-            observed=f"{count} AppendEntries were sent to node 3")
+            observed=f"{count} AppendEntries were sent to node 3",
+            hint="After a failed call, wait for the next heartbeat before you "
+                 "call that peer again.")
     before, began_ms = len(three.appends), c.now_ms()
     while c.now_ms() < began_ms + 4 * c.config["heartbeat_ms"]:
         await c.log.confirm(1)
@@ -250,7 +255,10 @@ async def silent_peer_budget(c):
     places = [index for index, _ in sent_entries(three, start)]
     c.check(len(places) == len(set(places)),
             expected="no entry is sent twice to a peer that does not reply",
-            observed=f"entries {places} were sent to node 3")
+            observed=f"entries {places} were sent to node 3",
+            hint="The entries may have arrived although the call failed. When "
+                 "the next heartbeat is due, send an empty request whose "
+                 "prev_log_index is the last entry that you sent.")
     three.held.clear()
     three.holding = False
     await c.until(lambda: three.log == two.log, rule=LEADERS + " 3",
@@ -262,8 +270,7 @@ async def silent_peer_budget(c):
 @test("A follower's acknowledgements still count after its calls fail",
       part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", worlds=("sim",),
-      rule="docs/protocol.md, Frames (failed calls)",
-      hint="Never lower matchIndex within a term, even when later calls fail.")
+      rule="docs/protocol.md, Frames (failed calls)")
 async def confirmed_stays(c):
     """Node 2 acknowledges a command, and then replies with errors or not at
     all. After that, node 3 stores the command, so three of five nodes have
@@ -283,15 +290,15 @@ async def confirmed_stays(c):
         three.most = None
         await c.until(asked.done,
                       f"'{name.decode()}' is committed, because nodes 2 and 3 "
-                      "have acknowledged it", limit_s=SOON_S)
+                      "have acknowledged it", limit_s=SOON_S,
+                      hint="Never lower matchIndex within a term, even when "
+                           "later calls fail.")
 
 
 @test("A leader does not flood a follower that makes no progress",
       part="B", points=1,
       peers=[2, 3], config=KEEN, needs="commits", worlds=("sim",),
-      rule=BUDGET,
-      hint="If a successful reply acknowledges nothing new, wait for the next "
-           "heartbeat before you send the entries again.")
+      rule=BUDGET)
 async def full_follower_budget(c):
     """For ten heartbeat intervals, node 3 replies with success but acknowledges
     no new entries. Then it stores entries again."""
@@ -309,16 +316,16 @@ async def full_follower_budget(c):
     c.check(count <= 46 or not c.kit_at_least(BUDGETS_SINCE),
             expected="at most 46 AppendEntries (about four per "
                      "heartbeat interval)",
-            observed=f"{count} AppendEntries were sent to node 3")
+            observed=f"{count} AppendEntries were sent to node 3",
+            hint="If a successful reply acknowledges nothing new, wait for the "
+                 "next heartbeat before you send the entries again.")
     three.most = None
     await c.until(lambda: three.log == two.log, what="node 3 receives 'a'")
 
 
 @test("A leader does not flood a follower that has lost its log",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
-      worlds=("sim",), rule=BUDGET,
-      hint="If a follower rejects a request at or below its matchIndex, do not "
-           "search further back. Retry with the next heartbeat.")
+      worlds=("sim",), rule=BUDGET)
 async def lost_log_budget(c):
     """Node 3 loses its log, which Raft does not allow. Its rejections must not
     make the leader retry in a tight loop."""
@@ -333,7 +340,9 @@ async def lost_log_budget(c):
     c.check(count <= 26 or not c.kit_at_least(BUDGETS_SINCE),
             expected="at most 26 AppendEntries (about two per "
                      "heartbeat interval)",
-            observed=f"{count} AppendEntries were sent to node 3")
+            observed=f"{count} AppendEntries were sent to node 3",
+            hint="If a follower rejects a request at or below its matchIndex, "
+                 "do not search further back. Retry with the next heartbeat.")
     made = await c.log.propose(1, b"b")
     c.check(made.ok, expected="'b' is committed, because node 2 has stored it",
             observed=f"node 1 replied {made.text or made.outcome}")

@@ -69,9 +69,7 @@ async def unreliable_links(c):
 
 @test("Messages delayed by several terms are harmless",
       part="D", points=1, nodes=3,
-      config=LATE, needs="agreement", worlds=("sim",), seeds=3, rule=SAME,
-      hint="Check how your node handles an AppendEntries request or reply that "
-           "was sent several elections ago.")
+      config=LATE, needs="agreement", worlds=("sim",), seeds=3, rule=SAME)
 async def late_messages(c):
     """About two messages in five are reordered or delayed by up to three
     seconds, which spans many elections. Some are duplicated. Meanwhile, random

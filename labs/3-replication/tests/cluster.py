@@ -151,9 +151,7 @@ async def concurrent(c):
 
 @test("Nodes agree with a slow state machine and a leader crash",
       part="C", points=1, nodes=3,
-      config=dict(BRISK, apply_ms=15), needs="agreement", rule=SAME,
-      hint="The role, commit_index and the log can all change while "
-           "await_machine_apply waits.")
+      config=dict(BRISK, apply_ms=15), needs="agreement", rule=SAME)
 async def slow_machines(c):
     """Applying an entry takes 15 ms. The leader is killed while commands are
     being applied. After its restart, that node applies the log again from the
@@ -175,10 +173,7 @@ async def slow_machines(c):
 
 @test("Commands commit when a sync outlasts the RPC timeout", part="C",
       points=1, nodes=3, config=BRISK, worlds=("sim",),
-      needs="agreement", rule=LEADERS + " 3",
-      hint="A handler's waits are cancelled at its caller's deadline, but the "
-           "sync must still finish. In await_durable, wait under no token "
-           "(co_use(NULL)).")
+      needs="agreement", rule=LEADERS + " 3")
 async def slow_disks(c):
     """After a leader is elected, a sync takes 90 ms, but calls time out after
     40 ms. Six commands are proposed concurrently, in three rounds. A round may
@@ -199,7 +194,10 @@ async def slow_disks(c):
         made = await c.log.commit(b"turn %d" % turn)
         c.check(made.term > lost_term, expected="commands are committed",
                 observed="none of six commands was committed, although node "
-                         f"{made.node} remained leader of term {made.term}")
+                         f"{made.node} remained leader of term {made.term}",
+                hint="A handler's waits are cancelled at its caller's "
+                     "deadline, but the sync must still finish. In "
+                     "await_durable, wait under no token (co_use(NULL)).")
         await set_sync_ms(90)
         done = await asyncio.gather(*(
             c.log.propose(made.node, b"%d of turn %d" % (number, turn))

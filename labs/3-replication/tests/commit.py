@@ -95,7 +95,7 @@ async def old_entry_on_three(c: Any
 
 @test("An old-term entry on a majority is not committed (Figure 8)",
       part="B", points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
-      needs="commits", rule=OLD_TERMS, hint=OLD_HINT, about="apply-committed")
+      needs="commits", rule=OLD_TERMS, about="apply-committed")
 async def figure_8(c):
     """(a) Node 1 is leader, and entry 2 reaches node 2. (b) Node 5 becomes
     leader. (c) Node 1 becomes leader again. Nodes 2 and 3 store entry 2, so
@@ -145,8 +145,6 @@ async def old_goes_with_new(c):
       needs="commits",
       rule="Raft paper, Figure 2, State: matchIndex[] is reinitialized after "
            "election",
-      hint="Reset every matchIndex to 0 in replication_lead, and ignore "
-           "replies to requests of earlier terms.",
       about="apply-committed")
 async def match_starts_anew(c):
     """Node 2 acknowledges three entries. Node 5 then becomes leader and
@@ -186,8 +184,6 @@ SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
 @test("A leader counts its own copy only after it is durable", part="B",
       points=2, peers=[2, 3], needs="commits", config=SLOW_SYNC,
       rule=COMPLETE,
-      hint="The leader may send an entry before its own sync finishes, but may "
-           "count its own copy only after await_store_sync has returned OK.",
       about=("leader-completeness", "own-disk"))
 async def own_disk_counts(c):
     """The leader's sync takes 100 ms. Node 2 replies immediately, and node 3
@@ -206,9 +202,6 @@ async def own_disk_counts(c):
 @test("A re-elected leader resets its own durable index", part="B", points=1,
       peers=[2, 3], needs="commits", config=SLOW_SYNC, worlds=("sim",),
       rule=COMPLETE,
-      hint="After each election, reset the index up to which the leader "
-           "counts its own log as durable. Another leader may have replaced "
-           "the end of the log in between.",
       about="own-disk")
 async def own_disk_counts_again(c):
     """Node 1 syncs five entries that no other node stores. Another leader
@@ -249,7 +242,9 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
             expected=f"node 1's log ends at index {made.index} or later, "
                      "because it reported that entry as committed before the "
                      "crash",
-            observed=f"node 1's log ends at index {last}", rule=DURABLE, node=1)
+            observed=f"node 1's log ends at index {last}", rule=DURABLE, node=1,
+            hint="Count the leader's own copy of an entry only after a sync in "
+                 "the current term has covered it.")
 
 
 # Leadership, confirmed
@@ -257,9 +252,6 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
 @test("await_leadership succeeds only with replies from a majority", part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=READS,
-      hint="In await_leadership, send AppendEntries (a heartbeat is enough) "
-           "and wait until a majority has replied in this term. If the node "
-           "steps down first, return PROPOSED_LOST to every waiter.",
       about="confirmed")
 async def confirmed_by_majority(c):
     """One peer is always silent, and one always replies with errors. A client
@@ -280,11 +272,15 @@ async def confirmed_by_majority(c):
     c.check(not asked.done(), expected="CONFIRM keeps waiting, because two of "
                                        "five nodes are not a majority",
             observed="CONFIRM returned "
-                     + (asked.result() if asked.done() else ""))
+                     + (asked.result() if asked.done() else ""),
+            hint="Wait until a majority has replied in this term. An error is "
+                 "not a reply.")
     for seat in seats:
         seat.votes = False
     term = await take_over(c, three)
-    reply = await asked
+    with c.hint("When the node steps down, every waiting await_leadership must "
+                "return PROPOSED_LOST."):
+        reply = await asked
     c.check(reply == "LOST", expected="CONFIRM returns LOST, because node 3 is "
                                       f"leader of term {term}",
             observed=f"CONFIRM returned {reply}")
@@ -296,7 +292,9 @@ async def confirmed_by_majority(c):
     c.check(not asked.done(), expected="CONFIRM keeps waiting in the new "
                                        "term, because no peer has replied "
                                        "since the CONFIRM was sent",
-            observed="CONFIRM returned")
+            observed="CONFIRM returned",
+            hint="After each election, forget which rounds the peers have "
+                 "answered.")
     for seat in seats:
         await seat.release()
     await asked
@@ -304,8 +302,6 @@ async def confirmed_by_majority(c):
 
 @test("A single node confirms its own leadership", part="B",
       points=1, nodes=1, config=KEEN, needs="commits", rule=READS,
-      hint="Check for a majority as soon as await_leadership is called. In a "
-           "cluster of one, no reply will arrive to trigger that check.",
       about="confirmed")
 async def confirmed_alone(c):
     """A cluster of one node commits a command, and then receives CONFIRM."""
@@ -313,15 +309,15 @@ async def confirmed_alone(c):
     reply = await c.log.confirm(1, within_ms=1000)
     c.check(reply == "OK", expected="CONFIRM returns OK, because node 1 is "
                                     "the leader and alone forms a majority",
-            observed=f"CONFIRM returned {reply}")
+            observed=f"CONFIRM returned {reply}",
+            hint="Check for a majority as soon as await_leadership is called. "
+                 "In a cluster of one, no reply will arrive to trigger that "
+                 "check.")
 
 
 @test("await_leadership does not join a round that was already sent",
       part="B", points=2, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      hint="Replies to requests that were sent before await_leadership was "
-           "called do not prove that the node was still leader at the time "
-           "of that call. Make a new caller wait for the next round.",
       about="confirmed")
 async def later_asker_waits(c):
     """A client sends CONFIRM, and both peers delay their replies to the
@@ -347,7 +343,11 @@ async def later_asker_waits(c):
                          "peers answered only requests that were sent before "
                          "that CONFIRM",
                 observed="it returned "
-                         + (later.result() if later.done() else ""))
+                         + (later.result() if later.done() else ""),
+                hint="Replies to requests that were sent before "
+                     "await_leadership was called do not prove that the node "
+                     "was still leader at the time of that call. Make a new "
+                     "caller wait for the next round.")
         await two.release()
         await three.release()
         for reply in await asyncio.gather(first, later):
@@ -359,9 +359,6 @@ async def later_asker_waits(c):
 @test("Replies to earlier heartbeats do not confirm a leader", part="B",
       points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      hint="Count only replies to requests that were sent after "
-           "await_leadership was called. Give each round of requests a "
-           "number, so that you know which round a reply belongs to.",
       about="confirmed")
 async def not_by_old_answers(c):
     """Both peers hold unanswered heartbeats when CONFIRM arrives. They answer
@@ -385,7 +382,11 @@ async def not_by_old_answers(c):
                 expected="CONFIRM keeps waiting, because the peers answered "
                          "only requests that were sent before that CONFIRM",
                 observed="CONFIRM returned "
-                         + (asked.result() if asked.done() else ""))
+                         + (asked.result() if asked.done() else ""),
+                hint="Count only replies to requests that were sent after "
+                     "await_leadership was called. Give each round of requests "
+                     "a number, so that you know which round a reply belongs "
+                     "to.")
         await two.release()
         await three.release()
         reply = await asked

@@ -6,16 +6,13 @@ from typing import Any
 
 from conclave import Method, sit, test
 
-from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, KEEN, MATCHING,
-                    REPLY, check_applied_are, entries, until_applied)
+from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, CONFLICT, KEEN,
+                    MATCHING, REPLY, check_applied_are, entries, until_applied)
 
 
 @test("Only the current leader's requests restart the election timer", part="A",
       points=1, peers=[2, 3], config=KEEN, worlds=("sim",),
       rule="Raft paper, Figure 2, Rules for Servers, Followers 2",
-      hint="Call election_heard_leader for every AppendEntries of the "
-           "current term, before you check the log. Do not call "
-           "election_heard_leader for a request of an older term.",
       about=("silence", "stands"))
 async def heard_by_its_term(c):
     """For ten election timeouts, node 2's heartbeats do not match node 1's log.
@@ -38,18 +35,20 @@ async def heard_by_its_term(c):
     c.check(count == 0, expected="node 1 starts no election while it receives "
                                  "heartbeats from node 2, the leader of its "
                                  "term",
-            observed=f"node 1 sent {count} RequestVote calls", node=1)
+            observed=f"node 1 sent {count} RequestVote calls", node=1,
+            hint="Call election_heard_leader for every AppendEntries of the "
+                 "current term, even if you reject it.")
     count = await campaigns(three, 999, 0)
     c.check(count > 0, expected="node 1 starts an election, because node 3's "
                                 "heartbeats are from an older term",
-            observed="node 1 started no election", node=1)
+            observed="node 1 started no election", node=1,
+            hint="Do not call election_heard_leader for a request of an older "
+                 "term.")
 
 
 @test("A heartbeat is rejected if the logs do not match",
       part="A", points=1, peers=[2, 3], config=CALM, logs={1: [1, 1]},
-      needs="stores_entries", rule=APPEND_2,
-      hint="Check prev_log_index and prev_log_term for a heartbeat too. A "
-           "heartbeat is an ordinary AppendEntries without entries.")
+      needs="stores_entries", rule=APPEND_2)
 async def heartbeat_checked(c):
     """A follower has two entries. The leader's heartbeats assume that the
     follower has up to five committed entries. The leader's entry 2 differs
@@ -62,7 +61,10 @@ async def heartbeat_checked(c):
         c.check(not msg["success"],
                 expected=f"the heartbeat with prev_log_index {prev} is "
                          f"rejected, because {why}",
-                observed=f"success, match_index {msg['match_index']}")
+                observed=f"success, match_index {msg['match_index']}",
+                hint="Check prev_log_index and prev_log_term for a heartbeat "
+                     "too. A heartbeat is an ordinary AppendEntries without "
+                     "entries.")
         check_applied_are(c, 1, [], rule=APPEND_2, hint="Do not update "
                                                         "commit_index from a "
                                                         "request that you "
@@ -79,10 +81,7 @@ async def heartbeat_checked(c):
 @test("Entries are rejected if the previous entry does not match",
       part="A", points=1,
       peers=[2, 3], config=CALM, logs={1: [1, 1, 1]}, needs="stores_entries",
-      rule=APPEND_2,
-      hint="Compare the term of the entry at prev_log_index with "
-           "prev_log_term. Reject the request if the terms differ or if the "
-           "entry does not exist.")
+      rule=APPEND_2)
 async def prev_compared(c):
     """Leaders of different terms send entries after an index that is missing or
     has a different term. Matching entries must remain, but the node may remove
@@ -98,7 +97,11 @@ async def prev_compared(c):
                 expected=f"a rejection with term {now}, because {why}",
                 observed="the reply was "
                          f"'{'success' if msg['success'] else 'refused'}' with "
-                         f"term {msg['term']}")
+                         f"term {msg['term']}",
+                hint="Compare the term of the entry at prev_log_index with "
+                     "prev_log_term. Reject the request if the terms differ or "
+                     "if the entry does not exist."
+                     if msg["success"] else None)
         c.check(await two.has(now, kept, min(kept, 1)),
                 expected=f"entries up to index {kept} are unchanged",
                 observed="the rejected request changed those "
@@ -107,14 +110,13 @@ async def prev_compared(c):
     c.check(await two.has(7, 1, 7) and not await three.has(8, 2, 1),
             expected="the log has only one entry, of term 7, because entries "
                      "after a conflict are deleted",
-            observed="the log has different entries", rule=APPEND_3)
+            observed="the log has different entries", rule=APPEND_3,
+            hint=CONFLICT)
 
 
 @test("A conflicting entry and all later entries are replaced",
       part="A", points=2, peers=[2, 3], config=CALM, logs={1: [1, 1, 1, 1]},
-      needs="stores_entries", rule=APPEND_3,
-      hint="Compare the term of each new entry with the term of the existing "
-           "entry at that index. The same index does not imply the same entry.")
+      needs="stores_entries", rule=APPEND_3)
 async def conflict_replaced(c):
     """The follower has four entries of term 1. The leader of term 2 sends two
     new entries that follow entry 1."""
@@ -126,7 +128,8 @@ async def conflict_replaced(c):
                 expected=f"entry {index} of term {term} is "
                          + ("there" if there else "gone"),
                 observed="the log contains it" if has else "the log does not "
-                                                           "contain it")
+                                                           "contain it",
+                hint=CONFLICT)
     await two.append(2, 3, 2, commit=3)
     await until_applied(c, 1, 3)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b", "c"))
@@ -134,10 +137,7 @@ async def conflict_replaced(c):
 
 @test("A late or duplicate request does not truncate the log", part="A",
       points=2, peers=[2, 3], config=CALM, logs={1: [1]},
-      needs="stores_entries", rule=APPEND_3,
-      hint="Truncate the log only at an entry that conflicts with the "
-           "leader's entry at the same index, not after the last entry of "
-           "every request.")
+      needs="stores_entries", rule=APPEND_3)
 async def late_requests(c):
     """Five entries are acknowledged. Then earlier requests from the same leader
     arrive again, with fewer entries or none. Finally the leader commits all
@@ -156,7 +156,10 @@ async def late_requests(c):
         c.check(await two.has(2, 5, 2),
                 expected="the log still has all five acknowledged entries",
                 observed="entry 5 was gone after a late request for entries "
-                         f"{prev + 1} to {prev + count}")
+                         f"{prev + 1} to {prev + count}",
+                hint="Truncate the log only at an entry that conflicts with "
+                     "the leader's entry at the same index, not after the last "
+                     "entry of every request.")
     await two.append(2, 5, 2, commit=5)
     await until_applied(c, 1, 5)
     check_applied_are(c, 1, log)
@@ -165,10 +168,7 @@ async def late_requests(c):
 @test("A rejection carries conflict_term and conflict_index",
       part="A", points=1, peers=[2, 3],
       config=CALM, logs={1: [1, 1, 2, 2, 2, 4]}, needs="stores_entries",
-      rule=REPLY,
-      hint="Set conflict_term to the term of your entry at prev_log_index, and "
-           "conflict_index to your first index of that term. If your log is "
-           "too short, send term 0 and your last index + 1.")
+      rule=REPLY)
 async def conflict_hints(c):
     """The follower's entries have the terms 1 1 2 2 2 4. Leaders of different
     terms send requests that do not match this log."""
@@ -184,7 +184,12 @@ async def conflict_hints(c):
                          f"conflict_term {conflict}",
                 observed="success" if msg["success"] else
                 f"conflict_index {msg['conflict_index']}, conflict_term "
-                f"{msg['conflict_term']}")
+                f"{msg['conflict_term']}",
+                hint="Set conflict_term to the term of your entry at "
+                     "prev_log_index, and conflict_index to your first index "
+                     "of that term. If your log is too short, send term 0 and "
+                     "your last index + 1."
+                     if not msg["success"] else None)
 
 
 @test("The log follows the latest of several alternating leaders", part="A",

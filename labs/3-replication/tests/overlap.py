@@ -164,8 +164,6 @@ class Leaders:
       part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), seeds=3,
       needs="stores_entries", rule="Raft paper, Figure 2, AppendEntries RPC",
-      hint="Other handlers run while one handler waits for the store. Check "
-           "and change the log in one step, with no await_ call in between.",
       about="durable")
 async def overlapping_requests(c):
     """A leader sends six requests without waiting for replies. In the
@@ -187,7 +185,10 @@ async def overlapping_requests(c):
             await two.give(2, 0, 0, log[:place])
             continue
         c.check(msg["success"], expected=f"request {place} of six succeeds",
-                observed="refused", rule=REPLY)
+                observed="refused", rule=REPLY,
+                hint="Other handlers run while one handler waits for the "
+                     "store. Check and change the log in one step, with no "
+                     "await_ call in between.")
     await two.give(2, 6, 2, commit=6)
     await until_applied(c, 1, 6)
     check_applied_are(c, 1, log)

@@ -34,10 +34,7 @@ async def quiet(c: Any, *seats: Follower) -> None:
 
 @test("A leader pipelines AppendEntries requests",
       part="B", points=1, peers=[2, 3], config=SLOW,
-      needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="Advance nextIndex when you send entries, not when they are "
-           "acknowledged. Use one coroutine per call, with at most "
-           "append_window calls in flight per peer.")
+      needs="commits", worlds=("sim",), rule=BUDGET)
 async def pipelines(c):
     """No peer replies. One command is proposed and sent. A second command must
     then be sent while the first is still unanswered."""
@@ -48,18 +45,26 @@ async def pipelines(c):
     first = propose_all(c, [b"a"])
     await c.until(lambda: any(b"a" == data for one in two.held
                               for _, data in one.msg["entries"]),
-                  what="node 1 sends 'a' to node 2", limit_s=0.5)
+                  what="node 1 sends 'a' to node 2", limit_s=0.5,
+                  hint="Send a new entry at once, not with the next heartbeat. "
+                       "Wake the peers' coroutines when the leader appends an "
+                       "entry.")
     second = propose_all(c, [b"b"])
     await c.until(lambda: any(b"b" == data for one in two.held
                               for _, data in one.msg["entries"]), limit_s=0.5,
                   what="node 1 sends 'b' to node 2 before node 2 has "
-                       "acknowledged 'a'")
+                       "acknowledged 'a'",
+                  hint="Do not wait for a reply before you send the next "
+                       "entries. Up to append_window calls may be in flight "
+                       "per peer.")
     last = two.held[-1].msg
     c.check([data for _, data in last["entries"]] == [b"b"],
             expected="the request carries only 'b', because 'a' is already in "
                      "flight",
             observed=f"the request carries {len(last['entries'])} entries "
-                     f"after index {last['prev_log_index']}")
+                     f"after index {last['prev_log_index']}",
+            hint="Advance nextIndex when you send entries, not when they are "
+                 "acknowledged.")
     await two.release()
     await three.release()
     made = await first + await second
@@ -70,9 +75,7 @@ async def pipelines(c):
 @test("One slow follower does not delay commits", part="B", points=1,
       nodes=3, config=SLOW, needs="commits", worlds=("sim",),
       rule="Raft paper, section 5.3 (an entry is committed when a majority has "
-           "it)",
-      hint="Wait only for a majority before you commit. Do not wait for one "
-           "peer before you send to another.")
+           "it)")
 async def one_is_slow(c):
     """Five commands are proposed one after another while one follower's sync
     takes 400 ms. Five more are proposed while that follower's messages take
@@ -86,7 +89,9 @@ async def one_is_slow(c):
         c.check(slowest_ms < usual_ms + 95, node=lead,
                 expected=f"commands are not much slower while {why}; with fast "
                          f"nodes they take up to {usual_ms:.0f} ms",
-                observed=f"one command took {slowest_ms:.0f} ms")
+                observed=f"one command took {slowest_ms:.0f} ms",
+                hint="Wait only for a majority before you commit. Do not wait "
+                     "for one peer before you send to another.")
 
     await c.disk.set(slow, sync_us=400_000)
     await check_as_usual(f"node {slow}'s disk is slow")
@@ -112,9 +117,7 @@ async def slowest_of_five(c: Any, lead: int, why: str) -> float:
 
 @test("A late rejection does not undo an acknowledgement", part="B", points=1,
       peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
-      rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically",
-      hint="Never set nextIndex below matchIndex + 1, whatever a rejection "
-           "says.")
+      rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically")
 async def late_rejection(c):
     """Two requests are in flight, and the follower ends up with the entries of
     both. The leader first receives a success for the second request, and then a
@@ -148,14 +151,14 @@ async def late_rejection(c):
     c.check(low >= last, expected="later requests have a prev_log_index of at "
                                   f"least {last}, because node 2 has "
                                   "acknowledged that entry",
-            observed=f"an AppendEntries with prev_log_index {low}")
+            observed=f"an AppendEntries with prev_log_index {low}",
+            hint="Never set nextIndex below matchIndex + 1, whatever a "
+                 "rejection says.")
 
 
 @test("At most append_window requests are in flight per peer", part="B",
       points=1, peers=[2, 3], config=dict(SLOW, append_window=4),
-      needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="When append_window requests are in flight, wait for a reply. Then "
-           "send the entries that have accumulated as one batch.")
+      needs="commits", worlds=("sim",), rule=BUDGET)
 async def batches(c):
     """1200 commands are proposed while no peer replies. At most append_window
     requests may be in flight. Then the peers reply, and more entries are
@@ -172,7 +175,9 @@ async def batches(c):
     held = len(two.held)
     c.check(held <= 4, expected="at most append_window (4) requests are in "
                                 "flight to node 2",
-            observed=f"{held} AppendEntries are unanswered")
+            observed=f"{held} AppendEntries are unanswered",
+            hint="When append_window requests are in flight, wait for a reply. "
+                 "Then send the entries that have accumulated as one batch.")
     await two.release()
     await three.release()
     made = await asked
@@ -195,9 +200,7 @@ async def batches(c):
 @test("A request carries at most append_max_bytes of entries",
       part="B", points=1,
       peers=[2, 3], config=dict(SLOW, append_max_bytes=4096),
-      needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="Fill a request up to append_max_bytes. Send a larger entry in a "
-           "request with no other entries.")
+      needs="commits", worlds=("sim",), rule=BUDGET)
 async def requests_are_bounded(c):
     """Twenty commands of 1500 bytes and one of 9000 bytes are proposed at once.
     The leader must first send its peers eight 1500-byte entries from an earlier
@@ -219,7 +222,10 @@ async def requests_are_bounded(c):
             observed=f"the commands are not committed after {most} requests; "
                      f"the last request to node {busiest.id} has "
                      f"{len(last['entries'])} entries after index "
-                     f"{last['prev_log_index']}")
+                     f"{last['prev_log_index']}",
+            hint="An entry larger than append_max_bytes must be sent in a "
+                 "request with no other entries."
+                 if not last["entries"] else None)
     made = await asked
     c.check(all(one.ok for one in made), expected="all commands are committed",
             observed=f"{sum((not one.ok for one in made))} commands are not "
@@ -231,14 +237,14 @@ async def requests_are_bounded(c):
                     expected="a request carries at most 4096 bytes of entries, "
                              "or a single entry",
                     observed=f"the request carries {len(sizes)} entries with "
-                             f"{sum(sizes)} bytes in total")
+                             f"{sum(sizes)} bytes in total",
+                    hint="The limit applies to every request, including one "
+                         "with entries of earlier terms.")
 
 
 @test("Each entry is sent to a peer once if no message is lost", part="B",
       points=1, peers=[2, 3], config=dict(SLOW, append_max_bytes=8192),
-      needs="commits", worlds=("sim",), rule=BUDGET,
-      hint="Do not resend entries that a peer has acknowledged. Heartbeats to "
-           "an up-to-date peer carry no entries.")
+      needs="commits", worlds=("sim",), rule=BUDGET)
 async def nothing_sent_twice(c):
     """Forty commands of 1000 bytes are proposed, some sequentially and some
     concurrently. Then the cluster is idle for ten heartbeat intervals."""
@@ -257,7 +263,9 @@ async def nothing_sent_twice(c):
                 expected=f"{len(seat.log)} entries are sent to node {seat.id}, "
                          "each once",
                 observed=f"{len(places)} entries were sent, some more than "
-                         "once")
+                         "once",
+                hint="Advance nextIndex when you send entries. Heartbeats to "
+                     "an up-to-date peer carry no entries.")
     idle = len(two.appends) - start
     c.check(9 <= idle <= 12, expected="about ten heartbeats in ten idle "
                                       "heartbeat intervals",
@@ -268,9 +276,7 @@ async def nothing_sent_twice(c):
 @test("Each sequential command costs at most two requests per peer",
       part="B", points=1,
       peers=[2, 3], config=SLOW, needs="commits", worlds=("sim",),
-      rule=BUDGET,
-      hint="The new commit index can wait for the next request, which carries "
-           "leader_commit anyway.")
+      rule=BUDGET)
 async def requests_are_counted(c):
     """Thirty commands are proposed, each after the previous one returns. For
     each command, the leader may send one request with the entry and one more to
@@ -287,15 +293,18 @@ async def requests_are_counted(c):
     c.check(30 <= count <= 60 + beats + 2,
             expected="one or two AppendEntries per command and peer: 30 to "
                      f"{60 + beats + 2:.0f} in total",
-            observed=f"{count} AppendEntries were sent to node 2")
+            observed=f"{count} AppendEntries were sent to node 2",
+            hint="Send each new entry to every peer at once, not with the next "
+                 "heartbeat."
+                 if count < 30 else
+                 "The new commit index can wait for the next request, which "
+                 "carries leader_commit anyway.")
 
 
 @test("Concurrent await_leadership calls share a round of requests",
       part="B", points=1,
       peers=[2, 3], config=dict(SLOW, append_window=4),
-      needs="commits", worlds=("sim",), rule=READS,
-      hint="Let all callers that arrive before the next round is sent wait for "
-           "that same round.")
+      needs="commits", worlds=("sim",), rule=READS)
 async def rounds_are_shared(c):
     """Sixty clients send CONFIRM at once while no peer replies. Then one client
     sends CONFIRM repeatedly. A peer that is not needed for the majority must
@@ -317,7 +326,9 @@ async def rounds_are_shared(c):
     count = len(two.appends) - start
     c.check(count <= 10, expected="at most 10 AppendEntries per peer for all "
                                   "60 requests",
-            observed=f"{count} AppendEntries were sent to node 2")
+            observed=f"{count} AppendEntries were sent to node 2",
+            hint="Let all callers that arrive before the next round is sent "
+                 "wait for that same round.")
     before = {seat: len(seat.appends) for seat in (two, three)}
     for _ in range(7):
         await c.sleep(c.config["heartbeat_ms"] / 2)

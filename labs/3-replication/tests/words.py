@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Act, Failure, Follower, Method, leads
@@ -43,8 +44,12 @@ READS = "Raft paper, section 8 (a leader checks whether it was deposed)"
 REPLY = "docs/protocol.md, Raft's messages"
 PROPOSE = "labs/3-replication/replication.h, await_propose"
 
-WAKES = ("Wake the applier whenever commit_index rises. The applier must call "
-         "await_machine_apply for each committed entry.")
+CONFLICT = ("Find the first index at which your entry and the leader's entry "
+            "have different terms. Remove that entry and all later ones, and "
+            "then append.")
+APPLIER = ("The node says that its commit index has reached this entry, so check "
+           "the applier. set_commit must wake it, and it must advance "
+           "last_applied by one for each entry.")
 
 
 def entries(term: int, *names: str) -> List[Tuple[int, bytes]]:
@@ -59,9 +64,10 @@ def words_of(acts: Sequence[Act]) -> str:
         else f"{act.index} (empty)" for act in acts) or "nothing"
 
 
-async def until_applied(c: Any, node: int, index: int, hint: str = WAKES
-                        ) -> List[Act]:
-    """Waits until a node has applied so far: all that it has applied."""
+async def until_applied(c: Any, node: int, index: int,
+                        hint: Optional[str] = None) -> List[Act]:
+    """Waits until a node has applied so far: all that it has applied. The hint
+    is for a commit index that stays below the entry."""
     try:
         await c.until(
             lambda: any(act.index >= index for act in c.log.applied(node)),
@@ -71,6 +77,9 @@ async def until_applied(c: Any, node: int, index: int, hint: str = WAKES
         failure.observed = ("the node applied "
                             f"{words_of(c.log.applied(node))}, and nothing "
                             f"more within {SOON_S:g} s")
+        with contextlib.suppress(Failure), c.story.quiet():
+            if (await c.status(node)).get("commit", 0) >= index:
+                failure.hint = APPLIER
         raise
     return c.log.applied(node)
 

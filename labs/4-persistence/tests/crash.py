@@ -10,11 +10,7 @@ from .words import KEPT
 @exploration("A crash after any write or sync loses no committed "
              "entry", part="A",
              points=3, seeds=9000, plan="crashes", needs="serves",
-             rule=KEPT,
-             hint="The first step in this report shows which node crashed, "
-                  "and at which write or sync. Unsynced data is then lost or "
-                  "partly written. Check that recovery handles both lost "
-                  "data and partly written data.")
+             rule=KEPT)
 def every_crash():
     """Three nodes commit commands, take snapshots, install a snapshot on a
     lagging follower, and change their leader. A first run without faults

@@ -54,10 +54,7 @@ def places(c: Any, region: Region, every: int) -> List[int]:
 # In the simulated world only: a real disk does not tear where it is told.
 @test("Recovery ignores a write that was torn at any byte", part="A",
       points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
-      needs="serves", about="durable",
-      hint="The last record may have any contents, such as an impossible "
-           "length or a wrong checksum. Drop such a record, and continue the "
-           "log after the last complete record.")
+      needs="serves", about="durable")
 async def torn_writes(c):
     """For every k, the node crashes during a sync that leaves only the first k
     bytes of the write on disk. The node must commit commands before and after
@@ -73,17 +70,18 @@ async def torn_writes(c):
                                            "sync",
                 observed=f"command {k} was committed without a sync",
                 rule=DURABLE, hint=SYNCED)
-        await back(c)
+        with c.hint("The last record may have any contents, such as an "
+                    "impossible length or a wrong checksum. Drop such a "
+                    "record, and continue the log after the last complete "
+                    "record."):
+            await back(c)
         check_known(c)
     return f"{count} torn writes"
 
 
 @test("A torn record at the end of the log is dropped, and the log "
       "continues", part="A",
-      points=2, nodes=2, peers=[2], config=CALM, rule=TAIL,
-      hint="Clear the bytes after the last complete record. Otherwise a "
-           "later recovery can read those old bytes as a record, once new "
-           "records have overwritten some of them.")
+      points=2, nodes=2, peers=[2], config=CALM, rule=TAIL)
 async def torn_tail(c):
     """A follower's last entry is uncommitted, and only the first bytes of its
     record are on disk. The node restarts, stores another entry at the same
@@ -109,7 +107,10 @@ async def torn_tail(c):
         msg = await two.append(3, 3, 3, commit=3)
         c.check(msg["success"], expected="the log has the entry that replaced "
                                          "the torn one",
-                observed="the entry is missing")
+                observed="the entry is missing",
+                hint="Clear the bytes after the last complete record. "
+                     "Otherwise a later recovery can read those old bytes as a "
+                     "record, once new records have overwritten some of them.")
         await check_applied(c, [b"one", b"two", b"instead"])
         await c.power_cut(1)
 
@@ -149,8 +150,7 @@ async def check_kept(c: Any, two: Any, book: List[bytes]) -> None:
                                      "the last write",
             observed="some of "
             "these entries are missing",
-            rule=TAIL, hint="Drop a bad record only if it is the last one, "
-                            "with no complete record after it.")
+            rule=TAIL)
     await check_applied(c, book[:-1])
 
 
@@ -186,12 +186,7 @@ def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
 
 @test("A flipped bit in the first or a middle record is detected", part="A",
       points=3, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
-      rule=DAMAGE, needs="serves",
-      hint="A bad record that is followed by a good one is damage, not a "
-           "torn tail, and the records after the bad one were acknowledged. "
-           "Refuse to start, and report the file and the offset. If the log "
-           "does not start at entry 1 and there is no snapshot, a file is "
-           "missing.")
+      rule=DAMAGE, needs="serves")
 async def flip_in_the_middle(c):
     """A follower has nine entries, in about two files. The test damages the
     follower's disk in several ways, one at a time. (1) A bit flips in the
@@ -219,13 +214,17 @@ async def flip_in_the_middle(c):
             if not seats:
                 check_refusal(c, regions, damaged)
                 continue
-            await check_kept(c, seats[0], book)
+            with c.hint("A bad record that is followed by a good one, in any "
+                        "file, is damage and not a torn tail. Refuse to start."):
+                await check_kept(c, seats[0], book)
             await c.power_cut(1)
     for lost, what in more_lost(image, regions):
         await c.disk.restore(1, lost)
         c.note(what)
         for seat in await sit_or_refused(c, 2):
-            await check_kept(c, seat, book)
+            with c.hint("Refuse to start if a file is missing, or if any "
+                        "complete record follows a damaged one."):
+                await check_kept(c, seat, book)
             await c.power_cut(1)
 
 
@@ -249,9 +248,7 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
 
 @test("A last record with a flipped bit is never accepted as an "
       "entry", part="A",
-      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE,
-      hint="The checksum must cover every byte of a record, including the "
-           "record's header.")
+      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE)
 async def flip_at_the_end(c):
     """A follower's last entry is stored but uncommitted, and is then damaged.
     This damage can look like a torn tail, so the node may drop the entry or
@@ -269,17 +266,16 @@ async def flip_at_the_end(c):
         # If entry 3 is there all the same, it must be what was sent.
         msg = await seats[0].append(2, 3, 1, commit=3)
         if msg["success"]:
-            await check_applied(c, [b"one", b"two", b"three"])
+            with c.hint("The checksum must cover every byte of a record, "
+                        "including the record's header."):
+                await check_applied(c, [b"one", b"two", b"three"])
         await c.power_cut(1)
 
 
 # In the simulated world only: a machine's disk does not fill up on demand.
 @test("A full disk loses no acknowledged entry", part="A", points=2, nodes=1,
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
-      rule=FULL,
-      hint="If await_disk_write returns DISK_FULL, nothing was written. "
-           "Either exit with an error message, or stop acknowledging entries "
-           "and write the pending records in order when there is free space.")
+      rule=FULL)
 async def full_disk(c):
     """Clients send commands without waiting for replies, and some commands are
     larger than a log file. The free space on the disk is zero, less than the
@@ -308,17 +304,18 @@ async def full_disk(c):
         await c.power_cut(1)
         await asyncio.gather(*waiting)
         await c.disk.set(1, full=1 << 30)
-        await back(c)
+        with c.hint("If await_disk_write returns DISK_FULL, nothing was "
+                    "written. Either exit with an error message, or stop "
+                    "acknowledging entries and write the pending records in "
+                    "order when there is free space."):
+            await back(c)
         await write(c, [f"after {time}".encode()])
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A failed sync is never treated as successful",
       part="A", points=2, nodes=1,
-      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves",
-      hint="When a sync fails, the data that it covered is lost. The next "
-           "sync succeeds, but does not bring that data back. Either exit, "
-           "or write the data again.")
+      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves")
 async def failed_sync(c):
     """The n-th sync fails, for n from 1 to 12. After a power failure, every
     command that was acknowledged before or after the failed sync must be
@@ -339,16 +336,16 @@ async def failed_sync(c):
                     observed="the node exited without an error message")
         await c.power_cut(1)
         await c.disk.set(1, fail_at=0)
-        await back(c)
+        with c.hint("When a sync fails, the data that it covered is lost. The "
+                    "next sync succeeds, but does not bring that data back. "
+                    "Either exit, or write the data again."):
+            await back(c)
 
 
 # In the simulated world only: it counts writes and syncs.
 @test("Recovery survives a crash at each of its writes and syncs",
       part="A", points=2,
-      nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL,
-      hint="Every repair must be safe to repeat. Recovery can be interrupted "
-           "at any point, and the next start sees whatever the interrupted "
-           "recovery left on disk.")
+      nodes=1, config=TIGHT, worlds=("sim",), needs="serves", rule=TAIL)
 async def crash_in_recovery(c):
     """The log spans several files and ends in a torn record. A crash point is
     a write, the start of a sync or the end of a sync. The test crashes the

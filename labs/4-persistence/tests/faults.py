@@ -84,11 +84,6 @@ async def die_alone(c: Any, seat: Seat, term: int) -> List[Seat]:
 @test("A vote that could not be made durable is not granted",
       part="A", points=2,
       peers=[2, 3], config=FILES, worlds=("sim",), rule=DISK,
-      hint="When a sync fails, the data that it covered is lost. When a "
-           "write finds the disk full, nothing is written. In both cases you "
-           "must write the data again, because a later successful sync does "
-           "not make it durable. Data that you read at startup may not be "
-           "durable either, so sync that data before you rely on it.",
       about="term-kept")
 async def vote_on_bad_disk(c):
     """A candidate requests a vote from node 1 during a fault, and then asks
@@ -115,16 +110,19 @@ async def vote_on_bad_disk(c):
         c.check(not (any(asked) and msg["granted"]),
                 expected="the vote is refused, because node 1 voted for node "
                          f"2 in term {term}",
-                observed="granted")
+                observed="granted",
+                hint="Data that you read at startup may not be durable yet. "
+                     "Sync it before you rely on it."
+                     if fault == "node 1 dies" else
+                     "A failed sync or a full disk loses the batch, and a "
+                     "later successful sync does not bring it back. Write it "
+                     "again, or keep returning errors.")
 
 
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A new file is not used if its sync failed", part="A", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=DISK,
       needs="serves",
-      hint="A new file needs two syncs, one for its contents and one for the "
-           "directory. If either sync fails, the contents or the name may be "
-           "lost, so create the file again.",
       about="power-cut")
 async def file_on_bad_disk(c):
     """Between 1 and 4 commands arrive, and each command needs a new file.
@@ -142,16 +140,17 @@ async def file_on_bad_disk(c):
                     break
             await c.power_cut(1)
             await c.disk.set(1, fail_at=0)
-            await back(c)
+            with c.hint("A new file needs two syncs, one for its contents and "
+                        "one for the directory. If either sync fails, the "
+                        "contents or the name may be lost, so create the file "
+                        "again."):
+                await back(c)
 
 
 @test("A vote survives the removal of the file that it was written to",
       part="B", points=1,
       peers=[2, 3], config=FILES, rule=DURABLE,
       needs="serves",
-      hint="A snapshot does not contain the current term or the vote. Before "
-           "you remove the last file that holds the term and the vote, write "
-           "both again, together with the term of the log's base.",
       about="vote-kept")
 async def vote_outlives_its_file(c):
     """The node votes, stores entries in several files, takes a snapshot that
@@ -170,13 +169,19 @@ async def vote_outlives_its_file(c):
         await two.give(5, last, 5, data[last:last + 1], commit=last)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(5, 60, 5)
-    await matches(c, two, 5, 40, 5, True, "that entry is the last one in the "
-                                          "snapshot")
+    with c.hint("The term of the log's base must outlive the file in which it "
+                "was first recorded."):
+        await matches(c, two, 5, 40, 5, True, "that entry is the last one in the "
+                                              "snapshot")
     c.check(not msg["granted"] and msg["term"] == 5,
             expected="the vote is refused in term 5, because node 1 voted for "
                      "node 2",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
-                     f"{msg['term']}")
+                     f"{msg['term']}",
+            hint="A snapshot does not contain the current term or the vote. "
+                 "Before you remove the last file that holds the term and the "
+                 "vote, write both again, together with the term of the log's "
+                 "base.")
 
 
 async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
@@ -192,9 +197,7 @@ async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A snapshot that could not be made durable is not acknowledged",
       part="B", points=1,
-      nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT,
-      hint="If an installation fails, discard the whole transfer, and reply "
-           "to the next chunk with next_offset 0.")
+      nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT)
 async def install_on_bad_disk(c):
     """The n-th sync after the last chunk fails, for n from 1 to 6, and the
     leader sends that chunk three times. If the follower acknowledges the whole
@@ -215,9 +218,11 @@ async def install_on_bad_disk(c):
                f"{told}")
         two, = await sit_after_fault(c, 2)
         if max(told) >= end:
-            await matches(c, two, 3, last, 2, True,
-                          "node 1 acknowledged the snapshot that ends with "
-                          "this entry", COMPACT)
+            with c.hint("If an installation fails, discard the whole transfer, "
+                        "and reply to the next chunk with next_offset 0."):
+                await matches(c, two, 3, last, 2, True,
+                              "node 1 acknowledged the snapshot that ends with "
+                              "this entry", COMPACT)
     last, end = 70, len(state_of(commands("held", 70)))
     await sends(c, two, last, 0, 50)
     told_last = await sends(c, two, last, 50, end)
@@ -245,7 +250,9 @@ async def no_snapshot(c: Any, **fault: int) -> None:
     c.check(not c.alive(1) or reply != b"OK" and not left,
             expected="SNAPSHOT returns an error and leaves no new file",
             observed=f"SNAPSHOT returned {reply!r} and left "
-                     f"{', '.join(left) or 'no new file'}")
+                     f"{', '.join(left) or 'no new file'}",
+            hint="If any step of a snapshot fails, remove the partial file."
+                 if left and reply != b"OK" else None)
 
 
 SHORT = 10    # commands of which the log is not yet too long, and then is
@@ -254,10 +261,7 @@ SHORT = 10    # commands of which the log is not yet too long, and then is
 # In the simulated world only: a machine's disk is not full on demand.
 @test("A snapshot that fails on a full disk is retried when there is space",
       part="B", points=1, nodes=1, worlds=("sim",), rule=COMPACT, needs="serves",
-      config={**ALONE, "segment_bytes": 65536, "snapshot_log_bytes": 4096},
-      hint="If any step fails, leave the previous snapshot and the log "
-           "unchanged, remove the partial file, and wait before the next "
-           "attempt.")
+      config={**ALONE, "segment_bytes": 65536, "snapshot_log_bytes": 4096})
 async def snapshot_without_room(c):
     """The test sends SNAPSHOT twice: the first time a sync fails, and the
     second time the disk is full. Then the log grows too long, and for a while
@@ -282,7 +286,8 @@ async def snapshot_without_room(c):
     has_ended = await c.ended(1, 1.0)
     count = (await c.disk.counts(1)).writes - since
     c.check(count <= MANY, expected=f"at most {MANY} writes in a second in which "
-            "nothing is proposed", observed=str(count))
+            "nothing is proposed", observed=str(count),
+            hint="After a failed snapshot, wait before the next attempt.")
     is_timed = c.kit_at_least("1.2")    # older assignments set no time limit
     if is_timed and not has_ended:
         await c.sleep(22_000)
@@ -292,9 +297,7 @@ async def snapshot_without_room(c):
     await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
                               for act in latest_life(c, 1)),
                   what="a snapshot is taken once the disk has free space",
-                  limit_s=SOON_S / 2 if is_timed else SOON_S,
-                  hint="Put an upper limit on the delay between two attempts "
-                       "to take a snapshot.")
+                  limit_s=SOON_S / 2 if is_timed else SOON_S)
     await take_snapshot(c)
     await write(c, [b"behind it"])
     await c.power_cut(1)
@@ -302,15 +305,14 @@ async def snapshot_without_room(c):
     await c.disk.restore(1, {name: data for name, data in
                              (await c.disk.image(1)).items() if state not in data})
     if not await try_start(c, 1):
-        await has_all(c, [1])
+        with c.hint("If the log starts after its base and the snapshot is "
+                    "missing, the node must refuse to start."):
+            await has_all(c, [1])
 
 
 @test("A delayed chunk does not disturb the current transfer",
       part="B", points=1,
-      peers=[2, 3], config=CALM, rule="docs/protocol.md, InstallSnapshot",
-      hint="For each chunk, check whether you need that snapshot at all, and "
-           "whether the chunk belongs to the current transfer or to an older "
-           "one.")
+      peers=[2, 3], config=CALM, rule="docs/protocol.md, InstallSnapshot")
 async def overtaken_pieces(c):
     """The follower receives a snapshot of entries that it has not synced yet,
     and crashes. The follower then receives a snapshot of entries that are in
@@ -336,7 +338,12 @@ async def overtaken_pieces(c):
             (far, data[50:], 50, len(data))):
         msg = await two.install(5, last, 5, part, offset, part == data[50:])
         c.check(msg["next_offset"] == wanted,
-                expected=f"next_offset {wanted}", observed=str(msg["next_offset"]))
+                expected=f"next_offset {wanted}", observed=str(msg["next_offset"]),
+                hint="For each chunk, check whether you need that snapshot at "
+                     "all, and whether it is older than the current transfer."
+                     if last < far else
+                     "A transfer's index needs 64 bits, and a chunk of an "
+                     "older snapshot must not end the transfer.")
     for _ in range(2):
         await matches(c, two, 5, far, 5, True,
                       "that entry is the last one in the snapshot")
@@ -365,10 +372,7 @@ async def crash_among(c: Any, *tasks: Any) -> None:
 @test("A crash while log files are created and removed loses nothing",
       part="B", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=KEPT,
-      needs="serves",
-      hint="Unsynced operations can reach the disk in any order. Remove a "
-           "file only after the data that replaces it is durable, and never "
-           "rely on a file or batch that is not durable yet.")
+      needs="serves")
 async def crash_among_files(c):
     """Commands of about a kilobyte arrive together with SNAPSHOT, so that
     files are created, filled and removed at the same time. The node crashes
@@ -406,10 +410,7 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
 @test("A crash during compaction loses nothing while commands continue",
       part="B", points=1,
       nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
-      rule=KEPT, needs="serves",
-      hint="Until the first batch in a new log file is durable, keep the "
-           "previous log file, even if a snapshot covers the whole log. Do "
-           "not create another log file during that time either.")
+      rule=KEPT, needs="serves")
 async def crash_at_the_cut(c):
     """A snapshot covers the whole log, which spans several files. In some
     rounds, a command that needs a new file arrives during the last sync of the

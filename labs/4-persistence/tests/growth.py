@@ -14,10 +14,7 @@ FILLED = 24000   # bytes of commands in one life: several files
 
 @test("A larger state is snapshotted less often", part="B", points=1,
       nodes=1, config={**ALONE, "snapshot_log_bytes": 16384}, worlds=("sim",),
-      rule=COMPACT, needs="serves",
-      hint="Snapshots of a large state are expensive. Take the next snapshot "
-           "when the log exceeds both snapshot_log_bytes and a quarter of "
-           "the last snapshot's size.")
+      rule=COMPACT, needs="serves")
 async def seldom_if_large(c):
     """The state is at least 256 KB, and another 640 KB are committed. The test
     counts the snapshots taken during that time: there must be at least 3 and
@@ -30,7 +27,10 @@ async def seldom_if_large(c):
         await c.sleep(200)
     count = sum(act.kind == SNAPSHOT for act in c.log.acts(1)) - before
     c.check(count <= 20, expected="at most 20 snapshots of 256 KB or more "
-            "while 640 KB are committed", observed=f"{count} snapshots")
+            "while 640 KB are committed", observed=f"{count} snapshots",
+            hint="Snapshots of a large state are expensive. Take the next "
+                 "snapshot when the log exceeds both snapshot_log_bytes and a "
+                 "quarter of the last snapshot's size.")
     c.check(count >= 3, expected="at least 3 snapshots while 640 KB are "
                                  "committed, because a snapshot is due when "
                                  "the log reaches a quarter of the last "
@@ -62,10 +62,7 @@ async def one_life(c: Any, number: int) -> int:
       nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
       rule="labs/4-persistence/README.md, Task 10: segments that are no "
            "longer needed are removed",
-      needs="restart_from_snapshot",
-      hint="Recovery must rebuild the list of log files. For each file, "
-           "recovery must also find the base index at which that file is no "
-           "longer needed.")
+      needs="restart_from_snapshot")
 async def former_files_go(c):
     """Six times, the log is filled, the node is restarted, and the log is
     compacted. Disk usage must not keep growing."""
@@ -75,4 +72,7 @@ async def former_files_go(c):
             expected="a newly compacted log uses about as much disk space "
                      "after six restarts as after two",
             observed="after each restart, the log files used "
-            + ", ".join(f"{size >> 10}" for size in sizes) + " KiB")
+            + ", ".join(f"{size >> 10}" for size in sizes) + " KiB",
+            hint="Recovery must rebuild the list of log files. For each file, "
+                 "recovery must also find the base index at which that file is "
+                 "no longer needed.")

@@ -40,10 +40,7 @@ def restores(c: Any) -> List[int]:
 
 
 @test("A snapshot that arrives in chunks replaces the state and the log",
-      part="B", points=2, nodes=2, peers=[2], config=CALM, rule=INSTALL,
-      hint="Collect the chunks by offset. After the last chunk, make the "
-           "file durable, restore the state machine, and then move the log's "
-           "base.")
+      part="B", points=2, nodes=2, peers=[2], config=CALM, rule=INSTALL)
 async def install_in_chunks(c):
     """An empty follower receives a snapshot of thirty commands in chunks of
     100 bytes. The follower crashes right after its last reply, and must
@@ -53,8 +50,10 @@ async def install_in_chunks(c):
     await c.disk.set(1, sync_us=SLOW_US // 4)
     await two.install_all(3, 30, 2, state_of(book(30)), 100)
     two, = await sit_again(c, 2)
-    await has_book(c, 1, book(30), "the commands in the snapshot, after a "
-                                   "crash")
+    with c.hint("Reply to the last chunk only when the snapshot and the log's "
+                "new base are durable."):
+        await has_book(c, 1, book(30), "the commands in the snapshot, after a "
+                                       "crash")
     await matches(c, two, 3, 30, 2, True,
                   "that entry is the last one in the snapshot", DURABLE)
     await two.give(3, 30, 2, [(3, b"more")], commit=31)
@@ -72,9 +71,7 @@ async def install_in_chunks(c):
 
 @test("Duplicate and out-of-order chunks are handled correctly",
       part="B", points=1,
-      nodes=2, peers=[2], config=CALM, rule=INSTALL,
-      hint="Whichever chunk arrives, set next_offset in the reply to the "
-           "number of bytes of this snapshot that you have.")
+      nodes=2, peers=[2], config=CALM, rule=INSTALL)
 async def wrong_offsets(c):
     """The leader's chunks are out of order and duplicated, and the first chunk
     to arrive is from the middle of the snapshot. The follower must report the
@@ -88,7 +85,9 @@ async def wrong_offsets(c):
         c.check(msg["next_offset"] == wanted,
                 expected=f"next_offset {wanted} in the reply to the chunk "
                          f"with bytes {start} to {end}",
-                observed=str(msg["next_offset"]))
+                observed=str(msg["next_offset"]),
+                hint="Whichever chunk arrives, set next_offset in the reply to "
+                     "the number of bytes of this snapshot that you have.")
 
     await piece(100, 200, 0)
     await piece(0, 100, 100)
@@ -105,11 +104,7 @@ async def wrong_offsets(c):
 
 
 @test("A newer snapshot replaces a partly received one", part="B",
-      points=1, peers=[2, 3], config=CALM, rule=INSTALL,
-      hint="A partial transfer belongs to one leader's term and one snapshot "
-           "index. A chunk of another snapshot starts a new transfer, unless "
-           "it is a delayed chunk of an older snapshot. A later leader's "
-           "snapshot may end at any entry.")
+      points=1, peers=[2, 3], config=CALM, rule=INSTALL)
 async def newer_in_the_middle(c):
     """The test sends random chunks at random offsets. A chunk may belong to
     the current transfer or to a newer or older snapshot, and may come from the
@@ -124,13 +119,7 @@ async def newer_in_the_middle(c):
 
 
 @test("An older snapshot never replaces newer state", part="B", points=1,
-      nodes=2, peers=[2], config=CALM, rule=INSTALL,
-      hint="If the state machine has already reached the snapshot's index, "
-           "reply and change nothing. If the log has the snapshot's last "
-           "entry, keep the entries after that entry. Take or install only "
-           "one snapshot at a time. Otherwise, a snapshot that the node is "
-           "taking can finish late and replace a newer snapshot from the "
-           "leader.")
+      nodes=2, peers=[2], config=CALM, rule=INSTALL)
 async def older_comes_late(c):
     """The follower receives snapshots that are older than its own snapshot,
     older than its applied entries, and older than its stored entries. Finally,
@@ -145,20 +134,26 @@ async def older_comes_late(c):
                   "a snapshot up to entry 20 was installed")
     more = commands("more", 6)
     await two.give(1, 20, 1, [(1, one) for one in more], commit=23)
-    await has_book(c, 1, book(20) + more[:3],
-                   "the snapshot's commands and three more commands")
+    with c.hint("After you restore a snapshot, call replication_restored, so "
+                "that the applier continues after it."):
+        await has_book(c, 1, book(20) + more[:3],
+                       "the snapshot's commands and three more commands")
     await two.install_all(1, 22, 1, state_of(book(20) + more[:2]), 1000)
     await matches(c, two, 1, 26, 1, True,
                   "a snapshot up to entry 22 must not remove that entry")
     await two.install_all(1, 25, 1, state_of(book(20) + more[:5]), 1000)
-    await matches(c, two, 1, 26, 1, True, "it follows the snapshot's last "
-                                          "entry, and the log has that last "
-                                          "entry with the same term")
+    with c.hint("If the log has the snapshot's last entry, keep the entries "
+                "after it."):
+        await matches(c, two, 1, 26, 1, True, "it follows the snapshot's last "
+                                              "entry, and the log has that last "
+                                              "entry with the same term")
     await two.append(1, 26, 1, commit=26)
     await has_book(c, 1, book(20) + more, "all commands")
     c.check(22 not in restores(c) and 10 not in restores(c),
             expected="older snapshots are not installed",
-            observed=f"installed: {restores(c)}")
+            observed=f"installed: {restores(c)}",
+            hint="If the state machine has already reached the snapshot's "
+                 "index, reply and change nothing.")
     two, = await sit_again(c, 2)
     await two.append(1, 26, 1, commit=26)
     await has_book(c, 1, book(20) + more, "all commands, after a crash")
@@ -171,8 +166,11 @@ async def older_comes_late(c):
             snapshot_soon(c, c.rng.random() * SLOW_US / 1e6))
         await c.disk.set(1, sync_us=0)
         two, = await sit_again(c, 2)
-        await has_book(c, 1, book(last),
-                       f"the commands of the snapshot up to entry {last}")
+        with c.hint("Take or install only one snapshot at a time. Otherwise "
+                    "the node's own snapshot can finish late and replace a "
+                    "newer one."):
+            await has_book(c, 1, book(last),
+                           f"the commands of the snapshot up to entry {last}")
         await two.give(1, last, 1, [(1, b"one more")], commit=last + 1)
 
 
@@ -180,19 +178,20 @@ async def repeat_first_request(c: Any, two: Seat, last: int) -> None:
     """The request with entries 1 to 5 arrives again after the log has been
     compacted up to `last`. The node may accept or reject it."""
     await two.append(1, 0, 0, [(1, one) for one in book(5)], commit=5)
-    await matches(c, two, 1, last + 1, 1, False, "the leader never sent that "
-                                                 "entry",
-                  REPEATED)
+    with c.hint("In lab 3, the first entry of a request has index "
+                "prev_log_index + 1, even if prev_log_index is 0 and the log "
+                "has been compacted. Skip the entries at or below "
+                "store_base_index()."):
+        await matches(c, two, 1, last + 1, 1, False, "the leader never sent that "
+                                                     "entry",
+                      REPEATED)
     await two.give(1, last, 1, [(1, book(last + 1)[-1])], commit=last + 1)
     await has_book(c, 1, book(last + 1), "each command once")
 
 
 @test("A repeated AppendEntries from before a snapshot changes nothing",
       part="B", points=1, nodes=2, peers=[2], config=CALM, rule=REPEATED,
-      needs="install_in_chunks",
-      hint="In lab 3, the first entry of a request has index prev_log_index + "
-           "1, even if prev_log_index is 0 and the log has been compacted. "
-           "Skip the entries at or below store_base_index().")
+      needs="install_in_chunks")
 async def repeat_after_compaction(c):
     """The follower stores five entries and takes a snapshot. The same request
     arrives again, followed by a sixth entry. This is repeated after the
@@ -209,10 +208,7 @@ async def repeat_after_compaction(c):
 @test("Installing a snapshot discards a log that conflicts with it",
       part="B", points=1,
       nodes=2, peers=[2], config=CALM,
-      rule=INSTALL + ", rule 7",
-      hint="Keep the entries after the snapshot only if the log has the "
-           "snapshot's last entry with the same term. Otherwise discard the "
-           "whole log.")
+      rule=INSTALL + ", rule 7")
 async def contradicting_log(c):
     """The follower has five entries of term 1, and receives a snapshot whose
     last entry is entry 3 of term 2."""
@@ -221,9 +217,12 @@ async def contradicting_log(c):
     await two.install_all(2, 3, 2, state_of(book(3)), 100)
     await has_book(c, 1, book(3), "the snapshot's commands")
     # A leader never contradicts itself within one term.
-    await matches(c, two, 3, 5, 1, False,
-                  "that entry came after an entry 3 that conflicts with the "
-                  "snapshot")
+    with c.hint("Keep the entries after the snapshot only if the log has the "
+                "snapshot's last entry with the same term. Otherwise discard "
+                "the whole log."):
+        await matches(c, two, 3, 5, 1, False,
+                      "that entry came after an entry 3 that conflicts with the "
+                      "snapshot")
     await matches(c, two, 4, 3, 2, True, "that entry is the last one in the "
                                          "snapshot")
     two, = await sit_again(c, 2)
@@ -236,8 +235,6 @@ async def contradicting_log(c):
 @test("Installing a snapshot changes neither the current term nor the vote",
       part="B", points=1,
       peers=[2, 3], config=CALM, rule=INSTALL,
-      hint="last_included_term is the term of an entry. Do not confuse "
-           "last_included_term with the current term, which never decreases.",
       about="term-kept")
 async def term_stays(c):
     """The node votes in term 7 and rejects a snapshot from an older leader. It
@@ -253,7 +250,10 @@ async def term_stays(c):
             observed=f"the reply has term {msg['term']}; installed snapshots: "
                      f"{restores(c)}")
     msg = await two.install(7, 10, 2, state_of(book(10)))
-    c.check(msg["term"] == 7, expected="term 7", observed=str(msg["term"]))
+    c.check(msg["term"] == 7, expected="term 7", observed=str(msg["term"]),
+            hint="last_included_term is the term of an entry. Do not confuse "
+                 "last_included_term with the current term, which never "
+                 "decreases.")
     await has_book(c, 1, book(10), "the snapshot's commands")
     for _ in range(2):
         msg = await three.ask_vote(7, 10, 2)
@@ -277,10 +277,7 @@ async def term_stays(c):
 @test("After compaction, a voter still knows the term of its last entry",
       part="B", points=1,
       peers=[2, 3], config=CALM,
-      rule="Raft paper, section 7, and section 5.4.1 (Election restriction)",
-      hint="store_term_at(store_base_index()) must return the snapshot's "
-           "term, not 0, also after a restart. In lab 2, get the last term "
-           "from store_term_at, because store_entry has no entry at the base.")
+      rule="Raft paper, section 7, and section 5.4.1 (Election restriction)")
 async def log_check_after_compaction(c):
     """The log's base is entry 10 of term 2, and the log has no entries after
     the base. The node must refuse a candidate that has more entries but whose
@@ -296,16 +293,18 @@ async def log_check_after_compaction(c):
                     expected="the vote is "
                              f"{'granted' if granted else 'refused'}, because "
                              "the node's last entry is entry 10 of term 2",
-                    observed=f"{'granted' if msg['granted'] else 'refused'}")
+                    observed=f"{'granted' if msg['granted'] else 'refused'}",
+                    hint="store_term_at(store_base_index()) must return the "
+                         "snapshot's term, not 0, also after a restart. In lab "
+                         "2, get the last term from store_term_at, because "
+                         "store_entry has no entry at the base.")
         two, three = await sit_again(c, 2, 3)
     await matches(c, two, 30, 10, 2, True, "that entry is the last one in "
                                            "the snapshot")
 
 
 @test("A snapshot records the term of its last entry", part="B", points=1,
-      peers=[2, 3], config=CALM, rule=INSTALL,
-      hint="await_machine_snapshot returns the index and term of the "
-           "snapshot's last entry. Do not use the node's current term.")
+      peers=[2, 3], config=CALM, rule=INSTALL)
 async def term_of_the_last_entry(c):
     """Three entries of term 2 are applied. The node is in term 7 when it takes
     a snapshot of those entries."""
@@ -315,8 +314,10 @@ async def term_of_the_last_entry(c):
     await has_book(c, 1, book(3), "the first three commands")
     await take_snapshot(c)
     two, three = await sit_again(c, 2, 3)
-    await matches(c, three, 7, 3, 2, True, "that entry is the last one in "
-                                           "the snapshot")
+    with c.hint("await_machine_snapshot returns the index and term of the "
+                "snapshot's last entry. Do not use the node's current term."):
+        await matches(c, three, 7, 3, 2, True, "that entry is the last one in "
+                                               "the snapshot")
     msg = await two.ask_vote(8, 3, 2)
     c.check(msg["granted"], observed="refused",
             expected="the vote is granted, because both logs end with entry 3 "

@@ -201,9 +201,9 @@ class Leader:
                 lambda: self.look() >= last or not self.c.alive(1),
                 what=f"node 1 stores and applies all entries up to {last}",
                 limit_s=SOON_S, rule=COMPACT,
-                hint="Change the state machine, last_applied and the log's "
-                     "base together, with no await_ between these three "
-                     "changes.")
+                hint="After you restore a snapshot, call replication_restored "
+                     "and store_compact with no await_ in between."
+                     if self.stored >= last else None)
 
     # What was promised
 

@@ -15,20 +15,17 @@ from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
 
 @test("A node opens its store, becomes the leader and commits",
       part="A", points=1, nodes=1,
-      config=ALONE, rule=GROUP,
-      hint="await_store_open must start a log if no log exists, and "
-           "await_store_sync must return OK once the changes are on disk.")
+      config=ALONE, rule=GROUP)
 async def serves(c):
     """The simplest case: one node and no faults."""
-    await leads(c)
+    with c.hint("await_store_open must start a log if no log exists, and "
+                "await_store_sync must return OK once the changes are on disk."):
+        await leads(c)
     await write(c, commands("a", 3))
 
 
 @test("Entries survive a crash", part="A", points=1, nodes=1, config=ALONE,
       rule=DURABLE,
-      hint="await_store_sync must write the entries from store_append to the "
-           "log files, and await_store_open must read those files back into "
-           "memory in order.",
       about="power-cut")
 async def entries_survive(c):
     """One node is started three times. Each time, it must recover every
@@ -37,13 +34,15 @@ async def entries_survive(c):
     for life in "abc":
         await write(c, commands(life, 5))
         await c.power_cut(1)
-        await back(c)
+        with c.hint("await_store_sync must write the entries from store_append "
+                    "to the log files, and await_store_open must read those "
+                    "files back into memory in order."):
+            await back(c)
 
 
 @test("A vote survives a crash", part="A", points=2, ids=[0, 1, 2],
       peers=[0, 2], config=CALM,
-      rule=DURABLE, hint="The vote must be on disk when await_store_sync "
-                         "returns, before the reply is sent.",
+      rule=DURABLE,
       about=("durable", "vote-kept"))
 async def vote_survives(c):
     """Syncs are slow, and the node crashes as soon as it has granted a vote to
@@ -72,8 +71,7 @@ async def vote_survives(c):
 
 
 @test("A term survives a crash", part="A", points=2, nodes=2, peers=[2],
-      config=CALM, rule=DURABLE,
-      hint="A new term must be durable before any reply carries that term.")
+      config=CALM, rule=DURABLE)
 async def term_survives(c):
     """The node learns a new term from a heartbeat, replies, and crashes."""
     two, = await sit(c, 2)
@@ -86,14 +84,14 @@ async def term_survives(c):
             expected="the request is refused, because the node was in term 9 "
                      "before the crash",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
-                     f"{msg['term']}")
+                     f"{msg['term']}",
+            hint="A new term must be durable before any reply carries that "
+                 "term.")
 
 
 @test("Entries that a follower acknowledged survive a crash",
       part="A", points=2,
       nodes=2, peers=[2], config=CALM, rule=DURABLE,
-      hint="The entries must be on disk when await_store_sync returns OK, "
-           "before the reply to AppendEntries is sent.",
       about="term-kept")
 async def append_survives(c):
     """Syncs are slow, and the node crashes as soon as it has replied."""
@@ -111,14 +109,14 @@ async def append_survives(c):
                                          "acknowledged that entry",
                 observed="the node's log does not match at that index; the "
                          "node replied with conflict_index "
-                         f"{msg['conflict_index']}")
+                         f"{msg['conflict_index']}",
+                hint="The entries must be on disk when await_store_sync "
+                     "returns OK, before the reply to AppendEntries is sent.")
 
 
 @test("Truncated entries do not come back after a crash",
       part="A", points=2, peers=[2, 3],
-      config=CALM, rule=DURABLE,
-      hint="A truncation needs a record like any other change. Otherwise "
-           "recovery reads the old entries back from the disk.")
+      config=CALM, rule=DURABLE)
 async def truncation_survives(c):
     """A new leader replaces entries 3 to 6 with a single entry. Then the node
     crashes."""
@@ -131,7 +129,9 @@ async def truncation_survives(c):
     msg = await two.append(3, 4, 1)
     c.check(not msg["success"], expected="the log has no entry 4, because it "
                                          "was truncated",
-            observed="entry 4 of term 1 is in the log again")
+            observed="entry 4 of term 1 is in the log again",
+            hint="A truncation needs a record like any other change. Otherwise "
+                 "recovery reads the old entries back from the disk.")
     msg = await three.append(4, 3, 2)
     c.check(msg["success"], expected="the log has entry 3 of term 2",
             observed="the entry is missing")
@@ -139,7 +139,9 @@ async def truncation_survives(c):
     two, three = await sit_again(c, 2, 3)
     msg = await two.append(5, 5, 1)
     c.check(not msg["success"], expected="the log has no entry 5",
-            observed="entry 5 of term 1 is in the log again")
+            observed="entry 5 of term 1 is in the log again",
+            hint="A truncation needs a record like any other change. Otherwise "
+                 "recovery reads the old entries back from the disk.")
 
 
 @test("A candidate's vote for itself survives a crash", part="A", points=1,
@@ -157,9 +159,6 @@ async def own_vote_survives(c):
 
 @test("A leader counts itself only after its entry is durable", part="A",
       points=2, peers=[2, 3], config=PATIENT, rule=DURABLE,
-      hint="For the leader itself, the match index is the last entry that "
-           "await_store_sync has made durable, not the last entry in the "
-           "log.",
       about="own-disk")
 async def leader_counts_itself(c):
     """One follower acknowledges an entry at once, but the leader's disk is
@@ -187,15 +186,16 @@ async def leader_counts_itself(c):
                                      "entry at the time of the commit",
             observed="the entry is "
             "missing",
-            rule=KEPT)
+            rule=KEPT,
+            hint="For the leader itself, the match index is the last entry "
+                 "that await_store_sync has made durable, not the last entry "
+                 "in the log.")
 
 
 # In the simulated world only: it counts syncs.
 @test("Concurrent changes share one sync",
       part="A", points=2, nodes=3, config=BRISK,
-      worlds=("sim",), rule=GROUP, needs="serves",
-      hint="While a sync is in progress, collect new changes. When the sync "
-           "completes, write all those changes as one batch and sync once.")
+      worlds=("sim",), rule=GROUP, needs="serves")
 async def group_sync(c):
     """A sync takes 5 ms. A hundred commands arrive at once, and then the
     cluster is idle. Finally, one more command arrives. A follower's disk is
@@ -214,7 +214,10 @@ async def group_sync(c):
     syncs = (await c.disk.counts(leader)).syncs - before[leader].syncs
     c.check(syncs <= 25, observed=f"{syncs} syncs on node {leader}",
             node=leader,
-            expected="at most 25 syncs for 100 commands that arrived together")
+            expected="at most 25 syncs for 100 commands that arrived together",
+            hint="While a sync is in progress, collect new changes. When the "
+                 "sync completes, write all those changes as one batch and "
+                 "sync once.")
     await c.sleep(2000)     # a store may do what is not urgent a little later
     before = {node: await c.disk.counts(node) for node in c.ids}
     await c.sleep(2000)

@@ -96,10 +96,7 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
 # In the simulated world only: it needs a disk whose every step is slow.
 @test("Replies stay correct when requests arrive during an installation",
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
-      worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks",
-      hint="The term, the log and the state machine can change during any "
-           "await_. Repeat your checks after each await_, and make sure that "
-           "everything a reply reports is durable.")
+      worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks")
 async def any_step_overlaps(c: Any) -> str:
     """The follower installs a snapshot many times. Each time, another request
     arrives during a different disk operation of the installation. That request
@@ -148,7 +145,9 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
                 if frame.frm == 1 and "term" in (frame.msg or {})), default=0)
     c.check(term <= it.term, node=1, expected="node 1 treats chunks as "
             f"messages from the leader while {why}",
-            observed=f"node 1 started an election for term {term}")
+            observed=f"node 1 started an election for term {term}",
+            hint="Call election_heard_leader as soon as a chunk arrives, "
+                 "before any await_.")
 
 
 # In the simulated world only: it needs a slow disk, and a punctual sender.
@@ -157,9 +156,7 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
       points=1, peers=[2, 3], config=PATIENT, worlds=("sim",), about="silence",
       rule="labs/4-persistence/README.md, Common mistakes: every chunk counts "
            "as a message from the leader, even while the disk is slow",
-      needs="install_in_chunks",
-      hint="Call election_heard_leader as soon as a chunk arrives, before any "
-           "await_.")
+      needs="install_in_chunks")
 async def heard_while_busy(c: Any) -> None:
     """The follower receives only snapshot chunks. Meanwhile, its disk takes
     longer than an election timeout to sync a new term, take a snapshot, write

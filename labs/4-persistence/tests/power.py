@@ -103,9 +103,6 @@ async def majority_power(c):
 @test("Every acknowledged commit survives a power failure at any moment",
       part="A", points=3, nodes=3, config=BRISK, rule=KEPT, seeds=6,
       needs="serves",
-      hint="A sync that was already in progress when a change was made does "
-           "not cover that change. await_store_sync must wait for a sync "
-           "that starts after the change.",
       about="durable")
 async def power_cuts(c):
     """Clients propose commands continuously. At three random moments, all

@@ -79,8 +79,7 @@ def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
 
 
 @test("A leader sends the snapshot chunks that the follower asks for",
-      part="B", points=2, peers=[2, 3], config=CHUNKS, rule=INSTALL,
-      hint="The reply's next_offset determines where the next chunk starts.")
+      part="B", points=2, peers=[2, 3], config=CHUNKS, rule=INSTALL)
 async def send_in_chunks(c):
     """An empty follower accepts chunks one by one. It then discards the chunks
     and asks for offset 0. The follower does the same again after the leader
@@ -117,7 +116,9 @@ async def send_in_chunks(c):
         c.check(forgot == 2 and done, expected="the leader restarts the "
                 "transfer and sends the whole snapshot",
                 observed=f"node 3 received {len(have)} bytes, and after that "
-                         "it received chunks that it had not asked for")
+                         "it received chunks that it had not asked for",
+                hint="The reply's next_offset determines where the next chunk "
+                     "starts.")
         made = asyncio.ensure_future(c.log.propose(1, b"one more", SOON_S))
         for _ in range(LATE):
             frame = await three.asked()
@@ -184,18 +185,20 @@ async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
                 expected="the leader stops sending chunks after it learns of "
                          f"term {later}",
                 observed="the leader sent another chunk, with term "
-                         f"{frame.msg['term']}")
+                         f"{frame.msg['term']}",
+                hint="Call election_saw_term(answer.term), as you do after "
+                     "every other call.")
     c.check(False, expected="node 1 starts an election for a term above "
                             f"{later}",
-            observed=f"node 1 sent {LATE} requests with earlier terms")
+            observed=f"node 1 sent {LATE} requests with earlier terms",
+            hint="Call election_saw_term(answer.term), as you do after every "
+                 "other call.")
 
 
 @test("A higher term in a reply to InstallSnapshot deposes the "
       "leader", part="B",
       points=1, peers=[2, 3], config=CHUNKS,
       rule="Raft paper, Figure 2, Rules for Servers, All Servers 2",
-      hint="Call election_saw_term(answer.term), as you do after every other "
-           "call.",
       about="steps-down")
 async def deposed_by_chunk(c):
     """A follower replies to a chunk with a higher term. The test tries several
@@ -213,9 +216,7 @@ async def deposed_by_chunk(c):
 
 
 @test("An interrupted transfer is restarted", part="B", points=1,
-      peers=[2, 3], config=CHUNKS, rule=INSTALL,
-      hint="After a failed call, continue from the offset that the follower "
-           "asks for. If you do not know that offset, start at offset 0.")
+      peers=[2, 3], config=CHUNKS, rule=INSTALL)
 async def transfer_broken_off(c):
     """The stream to the follower breaks in the middle of a transfer, and the
     follower loses the chunks that it had. The follower must receive the whole
@@ -242,7 +243,10 @@ async def transfer_broken_off(c):
                 "whole snapshot",
                 observed=f"node 3 received {len(have)} bytes but no final "
                          "chunk; the last request had offset "
-                         f"{frame.msg['offset']}")
+                         f"{frame.msg['offset']}",
+                hint="After a failed call, continue from the offset that the "
+                     "follower asks for. If you do not know that offset, start "
+                     "at offset 0.")
     finally:
         following.cancel()
 
@@ -267,15 +271,14 @@ async def check_pause(c: Any, three: Seat, answer: str) -> None:
                                     "heartbeat interval of "
                                     f"{CHUNKS['heartbeat_ms']} ms",
             observed="node 1 sent more chunks than that when node 3 replied "
-                     f"to each chunk with {answer}")
+                     f"to each chunk with {answer}",
+            hint="After an error, or a reply that makes no progress, wait for "
+                 "one heartbeat interval before you send the next chunk.")
 
 
 @test("A leader slows down when a follower accepts no chunks",
       part="B", points=1,
-      peers=[2, 3], rule=INSTALL, config=CHUNKS,
-      hint="If a reply makes no progress, wait for about one heartbeat "
-           "interval before you send the next chunk (docs/protocol.md, "
-           "InstallSnapshot).")
+      peers=[2, 3], rule=INSTALL, config=CHUNKS)
 async def patient_sender(c):
     """A follower keeps asking for the same chunk, asks for earlier bytes, or
     replies with errors. The test tries such replies at the first chunk of the
@@ -342,11 +345,7 @@ async def send_after_fault(c: Any, n: int, led: List[Any]) -> bool:
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A chunk matches the snapshot that it names, even if the file changes",
       part="B", points=1, peers=[2, 3], config=CHUNKS, worlds=("sim",),
-      rule=INSTALL, needs="send_in_chunks",
-      hint="Keep track of which snapshot the file holds after the rename, "
-           "and after each step that can fail. If the node cannot tell which "
-           "snapshot the file holds, the node must exit with an error "
-           "message.")
+      rule=INSTALL, needs="send_in_chunks")
 async def sends_what_it_names(c):
     """A follower accepts one byte of each chunk while the leader takes the
     next snapshot on a slow disk. In the second part of the test, one operation

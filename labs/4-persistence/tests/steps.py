@@ -22,6 +22,9 @@ ANY_STEP = ("labs/4-persistence/README.md, Task 11: if any step fails, the "
             "previous snapshot and the log are unchanged, and no partial file "
             "remains")
 
+EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a file "
+              "does not make up for an earlier sync that failed.")
+
 Fault = Dict[str, Any]
 
 
@@ -199,12 +202,7 @@ async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A failure at any step of a snapshot damages nothing else", part="B",
       points=1, peers=[2, 3], config={**CALM, "snapshot_log_bytes": 1 << 20},
-      worlds=("sim",), rule=ANY_STEP, needs="install_in_chunks",
-      hint="Every function in disk.h can fail, including removal. After a "
-           "failure, check that your state in memory still matches the files, "
-           "both for the previous snapshot and for a transfer. A failed sync "
-           "of the directory loses every name that was not durable, including "
-           "names that other coroutines created.")
+      worlds=("sim",), rule=ANY_STEP, needs="install_in_chunks")
 async def any_step_fails(c):
     """A follower takes or receives a snapshot, and the n-th disk operation
     fails, for every n. In other rounds, two operations fail in a row, or the
@@ -249,10 +247,7 @@ async def any_step_fails(c):
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("No failed sync of a large snapshot goes unnoticed", part="B", points=1,
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
-      worlds=("sim",), rule=DISK, needs="install_in_chunks",
-      hint="A successful last sync of a file does not make up for an earlier "
-           "sync that failed. Likewise, your sync of the directory does not "
-           "make up for a failed directory sync that the log code started.")
+      worlds=("sim",), rule=DISK, needs="install_in_chunks")
 async def large_on_bad_disk(c):
     """First, one sync of the directory covers both a log file and a snapshot
     file, and that sync fails. At that time, the log has no old files to reuse.
@@ -262,8 +257,11 @@ async def large_on_bad_disk(c):
     transfer continues, and then the power fails."""
     lead = await begin(c)
     for after_ms in BESIDE_MS:
-        await beside_the_log(lead, after_ms, 1000 * STEP_MS,
-                             c.rng.random() < 0.5)
+        with c.hint("If the log's sync of the directory fails, it can undo "
+                    "your new file or your rename, although your own sync then "
+                    "returns OK."):
+            await beside_the_log(lead, after_ms, 1000 * STEP_MS,
+                                 c.rng.random() < 0.5)
     lead.has_no_ops = True
     state = filled_state(1, LARGE)
     installs = await count_of(lead, "syncs", lead.finish(
@@ -273,9 +271,11 @@ async def large_on_bad_disk(c):
     for n in range(1, takes - 1):
         await lead.go_on()
         await with_fault(lead, {"fail_at": n}, lead.snapshot())
-        await lead.restart()
+        with c.hint(EVERY_SYNC):
+            await lead.restart()
     for n in range(1, installs - 1):
         it = lead.transfer(lead.top + 1, state, LARGE_CHUNKS)
         await with_fault(lead, {"fail_at": n}, until_it_stalls(lead, it))
         await lead.finish(it)
-        await lead.restart()
+        with c.hint(EVERY_SYNC):
+            await lead.restart()

@@ -7,6 +7,9 @@ from conclave import test
 from .words import (BRISK, EXPIRY, HOUR_MS, STATE, Lead, equal_states,
                     lead_of, leader, others, same_place, says)
 
+NO_WALL_CLOCK = ("A wall clock can be wrong and can jump. Take every timestamp "
+                 "from kv_now_ms().")
+
 # A node whose clock is three times too fast still waits as long as in BRISK.
 TRIPLED = {**BRISK, **{name: 3 * BRISK[name] for name in (
     "heartbeat_ms", "election_min_ms", "election_max_ms", "rpc_timeout_ms")}}
@@ -15,9 +18,7 @@ TRIPLED = {**BRISK, **{name: 3 * BRISK[name] for name in (
 @test("An expired key never comes back after a change of leader",
       part="B", points=1,
       nodes=3, config=TRIPLED, worlds=("sim",), clocks={1: 3.0},
-      needs="sets_and_gets", rule=EXPIRY,
-      hint="Do not read a clock when you apply an entry or read the state. "
-           "The state's time is the timestamp of the latest entry.")
+      needs="sets_and_gets", rule=EXPIRY)
 async def never_comes_back(c):
     """Node 1 becomes the leader because its clock runs three times as fast as
     the other clocks, and a key expires early. Then another node becomes the
@@ -30,7 +31,9 @@ async def never_comes_back(c):
     await says(c, first, None, "GET", "mortal", rule=EXPIRY)
     await c.kill(first)
     second = await lead_of(c)
-    await says(c, second, None, "GET", "mortal", rule=EXPIRY)
+    with c.hint("A read may report a key as expired only after a KV_TICK has "
+                "put that time into the log."):
+        await says(c, second, None, "GET", "mortal", rule=EXPIRY)
     await says(c, second, 0, "DEL", "mortal", rule=EXPIRY)
     await c.start(first)
     await equal_states(c)
@@ -46,13 +49,13 @@ async def never_comes_back(c):
     for node in rest:
         await c.restart(node)
     await c.sleep(4000)
-    await says(c, second, None, "GET", "mortal", rule=EXPIRY)
+    with c.hint("A node that restores a snapshot must also take the snapshot's "
+                "time."):
+        await says(c, second, None, "GET", "mortal", rule=EXPIRY)
 
 
 @test("A lock is held for its full time to live", part="B", points=1, nodes=3,
-      config=BRISK, worlds=("sim",), needs="sets_and_gets", rule=EXPIRY,
-      hint="A wall clock can be wrong and can jump. Use kv_now_ms(), which "
-           "adds the time since the last entry to the state's time.")
+      config=BRISK, worlds=("sim",), needs="sets_and_gets", rule=EXPIRY)
 async def lock_holds(c):
     """The followers' wall clocks are a minute slow, and the leader crashes.
     Later the new leader's wall clock jumps forward and backward."""
@@ -65,19 +68,20 @@ async def lock_holds(c):
     second = await lead_of(c)
     await says(c, second, b"me", "GET", "lock", rule=EXPIRY)
     await c.sleep(3000)
-    await says(c, second, None, "GET", "lock", rule=EXPIRY)
+    with c.hint(NO_WALL_CLOCK):
+        await says(c, second, None, "GET", "lock", rule=EXPIRY)
     for jump_ms in (HOUR_MS, -HOUR_MS):
         await says(c, second, b"OK", "SET", "lock", "me", "PX", 3000)
         await c.jump_wall(second.node, jump_ms)
-        await says(c, second, b"me", "GET", "lock", rule=EXPIRY)
+        with c.hint(NO_WALL_CLOCK):
+            await says(c, second, b"me", "GET", "lock", rule=EXPIRY)
         await c.sleep(3500)
-        await says(c, second, None, "GET", "lock", rule=EXPIRY)
+        with c.hint(NO_WALL_CLOCK):
+            await says(c, second, None, "GET", "lock", rule=EXPIRY)
 
 
 @test("Replicas with different clocks have the same state", part="B", points=2,
       nodes=3, config=BRISK, start=False, needs="sets_and_gets", rule=STATE,
-      hint="Compute a key's expiry once, from the leader's timestamp in the "
-           "entry.",
       about="snapshot-equal")
 async def clocks_differ(c):
     """One node's clock is an hour fast, and another node's clock is an hour

@@ -36,10 +36,7 @@ async def readers_at_once(c: Any, node: int) -> None:
 
 
 @test("A key disappears when it expires", part="A", points=3,
-      nodes=1, config=ALONE, needs="sets_and_gets", rule=EXPIRY,
-      hint="If a key has expired by the node's clock but not yet by the "
-           "state's time, a read must first put the current time into the "
-           "log (with a KV_TICK).")
+      nodes=1, config=ALONE, needs="sets_and_gets", rule=EXPIRY)
 async def expires(c):
     """The client uses SET with EX and PX, and TTL, and then lets time pass
     without writing anything. Finally, in the simulator only, many clients read
@@ -50,7 +47,8 @@ async def expires(c):
     left = await number(c, one, "PTTL", "long")
     c.check(0 < left <= 999_800, expected="'PTTL long' decreases even though "
                                           "nothing is written",
-            observed=f"{left} ms of 1,000,000 ms are left after 200 ms")
+            observed=f"{left} ms of 1,000,000 ms are left after 200 ms",
+            hint="KV_TTL counts from kv_now_ms(), not from the state's time.")
     await says(c, one, b"OK", "SET", "short", "1", "PX", 300)
     await says(c, one, b"OK", "SET", "stays", "1")
     left = await number(c, one, "TTL", "long")
@@ -60,7 +58,10 @@ async def expires(c):
     await says(c, one, -2, "TTL", "no")
     await says(c, one, 0, "EXPIRE", "no", 1000)
     await c.sleep(500)
-    await says(c, one, None, "GET", "short", rule=EXPIRY)
+    with c.hint("If a key has expired by the node's clock but not yet by the "
+                "state's time, a read must first put the current time into the "
+                "log (with a KV_TICK)."):
+        await says(c, one, None, "GET", "short", rule=EXPIRY)
     await says(c, one, -2, "TTL", "short", rule=EXPIRY)
     await says(c, one, [b"1", None, b"1"], "MGET", "long", "short", "stays")
     await says(c, one, 2, "EXISTS", "long", "short", "stays")
@@ -76,9 +77,7 @@ async def expires(c):
       points=1, nodes=1, start=False,
       # An election must fit into a timeout, even with several slow syncs.
       config=dict(ALONE, election_min_ms=300, election_max_ms=400),
-      needs="sets_and_gets", rule=EXPIRY,
-      hint="The time is part of the state, so include the time in the "
-           "snapshot.")
+      needs="sets_and_gets", rule=EXPIRY)
 async def time_kept(c):
     """The node's clock is an hour fast, and so are the timestamps in its log.
     The node restarts with a correct clock. Before the node has applied its
@@ -92,14 +91,18 @@ async def time_kept(c):
     await c.start(one)
     await c.kv.client().run("SET", "lock", "me", "PX", 60_000)
     await c.disk.set(one, sync_us=0)
-    await says(c, one, b"me", "GET", "lock", rule=EXPIRY)
+    with c.hint("expires_in_ms counts from the state's time, which can be "
+                "later than the entry's timestamp."):
+        await says(c, one, b"me", "GET", "lock", rule=EXPIRY)
     await says(c, one, b"OK", "SET", "mortal", "x", "PX", 200)
     await says(c, one, b"OK", "SNAPSHOT", rule=STATE)
     await c.kill(one)
     await c.start(one)
     await leader(c)
     await c.sleep(300)
-    await says(c, one, None, "GET", "mortal", rule=EXPIRY)
+    with c.hint("The time is part of the state, so include the time in the "
+                "snapshot."):
+        await says(c, one, None, "GET", "mortal", rule=EXPIRY)
 
 
 @test("Replacing a value clears its expiry, and modifying it keeps the "

@@ -48,9 +48,7 @@ async def pipelined(c):
 
 @test("A read waits for an uncommitted write on the same connection",
       part="B", points=1, peers=[2, 3], config=SLOW, needs="sets_and_gets",
-      worlds=("sim",), rule=WRITES,
-      hint="A connection's next command starts when await_kv returns. Check "
-           "that await_kv does not return before the write has been applied.")
+      worlds=("sim",), rule=WRITES)
 async def in_turn(c):
     """A client sends SET. Before any follower has stored the SET, the client
     sends GET in a separate packet. Then the followers store the SET. This test
@@ -73,7 +71,10 @@ async def in_turn(c):
         await c.sleep(50)
     c.check(not replies, expected="no reply until a follower has stored the "
                                   "SET",
-            observed=f"{replies!r}", node=1)
+            observed=f"{replies!r}", node=1,
+            hint="A connection's next command starts when await_kv returns. "
+                 "Check that await_kv does not return before the write has "
+                 "been applied.")
     await two.release()
     await three.release()
     await task

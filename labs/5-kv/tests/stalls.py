@@ -247,7 +247,11 @@ class Stalls:
         self.c.check(
             word_of(reply) in words, node=1, rule=ANSWERS,
             expected=f"{one.text()} returns {' or '.join(words)}: "
-            + why, observed=f"node 1 returned {describe_reply(reply)}")
+            + why, observed=f"node 1 returned {describe_reply(reply)}",
+            hint="MOVED means that the write was not executed. A client that "
+                 "receives MOVED retries at another node. If the first attempt "
+                 "also takes effect, the write is executed twice."
+                 if words == ("LOST",) else None)
 
 
 async def stalled(c: Any, prepare: Prepare, first: Sequence[Ask] = ()

@@ -49,8 +49,7 @@ async def keys(c):
 
 @test("Counters add correctly and refuse values that are not numbers",
       part="A", points=2,
-      nodes=1, config=ALONE, needs="sets_and_gets", rule=COMMANDS,
-      hint="A refused command must change nothing and create no key.")
+      nodes=1, config=ALONE, needs="sets_and_gets", rule=COMMANDS)
 async def counters(c):
     """The test uses INCR and INCRBY, up to the limits of a 64-bit integer."""
     one = await leader(c)
@@ -149,9 +148,7 @@ async def versions(c):
 
 
 @test("CAS compares versions, not values", part="A", points=3, nodes=1,
-      config=ALONE, needs="sets_and_gets", rule=VERSIONS,
-      hint="If a key's value is changed and then changed back, the key still "
-           "gets a new version.")
+      config=ALONE, needs="sets_and_gets", rule=VERSIONS)
 async def compare_and_set(c):
     """A value changes from A to B and back to A. A CAS with the version of the
     first A must fail. Version 0 means that the key does not exist. MSETNX must
@@ -166,7 +163,9 @@ async def compare_and_set(c):
     await says(c, one, "-VERSION", "CAS", "k", 0, "B")
     await says(c, one, b"OK", "SET", "k", "B")
     await says(c, one, b"OK", "SET", "k", "A")
-    await says(c, one, "-VERSION", "CAS", "k", fresh, "C", rule=VERSIONS)
+    with c.hint("If a key's value is changed and then changed back, the key "
+                "still gets a new version."):
+        await says(c, one, "-VERSION", "CAS", "k", fresh, "C", rule=VERSIONS)
     await says(c, one, b"A", "GET", "k")
     latest = await version_of(c, one, "k", b"A")
     refusal = await says(c, one, "-VERSION", "CAS", "k", latest + 1, "C")
@@ -195,9 +194,7 @@ async def compare_and_set(c):
 
 
 @test("A snapshot contains the whole state", part="A", points=2, nodes=1,
-      config=ALONE, needs="sets_and_gets", rule=STATE,
-      hint="Check that the snapshot includes last_version, and the value, "
-           "version and expiry of each key.")
+      config=ALONE, needs="sets_and_gets", rule=STATE)
 async def snapshot(c):
     """The client writes several keys; the first key has a 70 kB value. The
     client then deletes some keys, and deletes the newest key last. The node
@@ -230,16 +227,21 @@ async def snapshot(c):
                 observed=f"{len(wrong)} keys differ; GETM key "
                          f"{wrong[0] if wrong else 0} returned "
                          f"{before[wrong[0]]!r} before and returns "
-                         f"{after[wrong[0]]!r} now" if wrong else "")
+                         f"{after[wrong[0]]!r} now" if wrong else "",
+                hint="The snapshot must hold the value and the version of "
+                     "every key.")
         version = await version_of(c, one, "later", b"y")
         c.check(version == newest, expected="the key written after the "
                                             "snapshot still has version "
                                             f"{newest}",
-                observed=f"version {version}", rule=VERSIONS)
+                observed=f"version {version}", rule=VERSIONS,
+                hint="The snapshot must hold last_version, which can be higher "
+                     "than the version of every key.")
         left = await number(c, one, "TTL", "mortal")
         c.check(0 < left <= 5000, expected="the key 'mortal' still has an "
                                            "expiry",
-                observed=f"TTL {left}", rule=STATE)
+                observed=f"TTL {left}", rule=STATE,
+                hint="The snapshot must hold the expiry of every key.")
         await says(c, one, 40 - 14 + 6, "DBSIZE")
         if life == 0:
             await says(c, one, b"OK", "SNAPSHOT", rule=STATE)
@@ -268,10 +270,7 @@ async def _persist(c, node):
 
 @test("A snapshot shows a single moment while commands continue",
       part="A", points=1,
-      nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE,
-      hint="Entries are applied between the chunks of a snapshot. Put "
-           "everything that pairs_freeze does not preserve into the first "
-           "chunk, and call pair_change before you modify a pair.")
+      nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE)
 async def snapshot_of_one_moment(c):
     """Three things happen while the node is taking a 4 MB snapshot. A session
     increments a counter. A transaction watches keys, and those keys change
@@ -309,7 +308,11 @@ async def snapshot_of_one_moment(c):
         await c.restart(one)
         await leader(c)
         for key, last in (("count", count), ("turn", turn)):
-            await says(c, one, b"%d" % last, "GET", key, rule=STATE)
+            with c.hint("Entries are applied between the chunks of a snapshot. "
+                        "Put everything that pairs_freeze does not preserve "
+                        "into the first chunk, and call pair_change before you "
+                        "modify a pair."):
+                await says(c, one, b"%d" % last, "GET", key, rule=STATE)
         if stays.result() == 1:
             await says(c, one, b"x", "GET", "brief", rule=STATE)
         left_ms = await number(c, one, "PTTL", "lock", rule=STATE)
@@ -324,9 +327,7 @@ async def snapshot_of_one_moment(c):
 # In the simulated world only: a machine's disk is not full on demand.
 @test("An abandoned snapshot does not affect the next one", part="A",
       points=1, nodes=1, config=ALONE, needs="sets_and_gets", worlds=("sim",),
-      rule=PIECES,
-      hint="The first chunk must start a new snapshot, and discard any state "
-           "left by the previous snapshot.")
+      rule=PIECES)
 async def snapshot_given_up(c):
     """The disk has no space for a whole snapshot. After space is freed, keys
     are deleted, another snapshot is taken, and the node restarts from that
@@ -342,4 +343,6 @@ async def snapshot_given_up(c):
     await says(c, one, b"OK", "SNAPSHOT")
     await c.restart(one)
     await leader(c)
-    await says(c, one, 1, "EXISTS", *keys_, rule=PIECES)
+    with c.hint("The first chunk must start a new snapshot, and discard any "
+                "state left by the previous snapshot."):
+        await says(c, one, 1, "EXISTS", *keys_, rule=PIECES)

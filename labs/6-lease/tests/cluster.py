@@ -22,9 +22,7 @@ from .words import (LEASE, NO_ROUND, PROGRESS, PROMISE, appends,
 
 
 @test("A hundred reads cause no messages", part="C", points=2, nodes=3,
-      config=BRISK, worlds=("sim",), rule=NO_ROUND,
-      hint="Check that lab 5 calls lease_holds, and that lab 3 sends "
-           "AppendEntries with await_call (task 1).")
+      config=BRISK, worlds=("sim",), rule=NO_ROUND)
 async def no_messages(c):
     """There are no faults, and only heartbeats may be sent. This test runs
     only in the simulator, where heartbeats are punctual."""
@@ -44,13 +42,13 @@ async def no_messages(c):
                     expected="a hundred reads cause no AppendEntries other "
                              f"than at most {beats:.0f} heartbeats",
                     observed=f"{len(sent)} AppendEntries were sent to node "
-                             f"{node}")
+                             f"{node}",
+                    hint="Check that lab 5 calls lease_holds, and that lab 3 "
+                         "sends AppendEntries with await_call (task 1).")
 
 
 @test("A partitioned leader returns no stale value", part="C", points=2,
-      nodes=3, config=BRISK, needs="no_messages", rule=LEASE,
-      hint="The leader's lease must expire before its voters can elect "
-           "another leader.")
+      nodes=3, config=BRISK, needs="no_messages", rule=LEASE)
 async def cut_off(c):
     """The leader is partitioned three times, together with clients that keep
     reading. The other nodes write as soon as they have a new leader."""
@@ -61,9 +59,7 @@ async def cut_off(c):
 
 
 @test("A leader that resumes after a pause returns no stale value", part="C",
-      points=3, nodes=3, config=BRISK, needs="no_messages", rule=LEASE,
-      hint="Read the clock inside lease_holds, not earlier, and do not use "
-           "the wall clock.")
+      points=3, nodes=3, config=BRISK, needs="no_messages", rule=LEASE)
 async def stopped(c):
     """The leader serves reads under its lease, and is paused (SIGSTOP) while
     the other nodes write. The leader resumes with reads already queued, before
@@ -80,7 +76,9 @@ async def stopped(c):
                      for one in waiting]):
         c.check(word_of(reply) in ("MOVED", "CLUSTERDOWN") or reply == b"new",
                 expected="MOVED, CLUSTERDOWN, or the new value",
-                observed=f"node {old} returned {reply!r}", node=old)
+                observed=f"node {old} returned {reply!r}", node=old,
+                hint="Read the clock inside lease_holds, not earlier, and do "
+                     "not use the wall clock.")
 
 
 @test("A node that receives no messages cannot depose the leader",
@@ -117,9 +115,7 @@ async def deaf(c):
 
 
 @test("A crashed leader is replaced", part="C", points=3, nodes=3,
-      config=BRISK, needs="no_messages", rule=PROGRESS,
-      hint="Check that voters stop refusing candidates when the leader has "
-           "been silent for election_min_ms.")
+      config=BRISK, needs="no_messages", rule=PROGRESS)
 async def replaced(c):
     """The leader is killed twice. Then all followers are killed, and the
     leader receives a read. Finally the leader is killed too, and all nodes

@@ -92,9 +92,7 @@ async def no_majority(c):
 
 @test("A later read never returns an older value than an earlier read",
       part="C", points=4,
-      nodes=3, peers=[3], rule=ATOMIC,
-      hint="The first Get found the value on only one node. That Get must "
-           "not return until a majority has that value.")
+      nodes=3, peers=[3], rule=ATOMIC)
 async def new_then_old(c):
     """A Set at node 1 reaches only node 1's replica. Node 1 is then killed and
     restarted. A client reads at node 2, which hears from node 1. Then node 1
@@ -117,7 +115,9 @@ async def new_then_old(c):
     await _gives(c, kv, 2, b"new", "GET", "x")
     await c.isolate(1)
     await two.release()
-    await _gives(c, kv, 2, b"new", "GET", "x")
+    with c.hint("The first Get found the value on only one node. That Get must "
+                "not return until a majority has that value."):
+        await _gives(c, kv, 2, b"new", "GET", "x")
     await c.heal()
 
 

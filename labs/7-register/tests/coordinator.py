@@ -18,9 +18,7 @@ from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NO_COPY,
 
 
 @test("A Set's counter is higher than every counter that phase 1 saw", part="B",
-      points=1, nodes=3, peers=[2, 3], rule=UNIQUE,
-      hint="Phase 1 finds the newest timestamp, and phase 2 must write with a higher "
-      "counter.")
+      points=1, nodes=3, peers=[2, 3], rule=UNIQUE)
 async def above_all(c):
     """The peers have a value with counter 41, and then an empty value whose counter
     needs more than 32 bits. Next, one peer already has the value that is being set.
@@ -40,17 +38,16 @@ async def above_all(c):
                 expected=f"node 1 sends LocalWrite with a counter above {counter}",
                 observed=f"node 1 sent the timestamps {sorted(set(sent))}"
                 if sent else "none",
-                node=1)
+                node=1,
+                hint="Phase 1 finds the newest timestamp, and phase 2 must "
+                     "write with a higher counter.")
     for words in itertools.product(("SET", "GET"), repeat=2):
         await overtaken(c, seats, *words)
 
 
 @test("Three of four nodes have a value before the client gets a reply",
       part="B", points=2, nodes=4, peers=[2, 3, 4],
-      config={"store_sync_ms": 50}, rule=MAJORITY,
-      hint="Wait for majority(node_count) replies. The coordinator's own "
-           "replica counts once, and only when that replica's copy is "
-           "durable.")
+      config={"store_sync_ms": 50}, rule=MAJORITY)
 async def majority(c):
     """Two of the three peers do not reply to LocalWrite, and then one of those
     two replies. This is repeated with LocalRead. Node 1 loses power as soon as
@@ -99,14 +96,14 @@ async def majority(c):
                                                              "majority "
                                                              "included node "
                                                              "1",
-                observed=shown(cell), node=1)
+                observed=shown(cell), node=1,
+                hint="Wait for majority(node_count) replies. The coordinator's "
+                     "own replica counts once, and only when that replica's "
+                     "copy is durable.")
 
 
 @test("A Get returns the newest value only after a majority has it", part="B",
-      points=3, nodes=5, peers=[2, 3, 4, 5], rule=ATOMIC,
-      hint="The newest value may be on only one node, written by an "
-           "unfinished or failed Set. Write that value back, because the "
-           "next Get may hear from other nodes.")
+      points=3, nodes=5, peers=[2, 3, 4, 5], rule=ATOMIC)
 async def writes_back(c):
     """Only node 2 has the newest value, and nodes 4 and 5 are silent. Node 3
     replies to LocalRead but not to LocalWrite, so two Gets must wait. Nodes 1
@@ -138,7 +135,10 @@ async def writes_back(c):
             or reply == two.cells["x"].value == four.cells["x"].value,
             expected="GET returns 'new', 'later', or the value that the majority of "
             "nodes 1, 2 and 4 has",
-            observed=repr(reply), node=1)
+            observed=repr(reply), node=1,
+            hint="The newest value may be on only one node, written by an "
+                 "unfinished or failed Set. Write that value back, because the "
+                 "next Get may hear from other nodes.")
     reply = await second.reply()
     c.check(reply in (b"later", b"newest"), node=1, observed=repr(reply),
             expected="the last GET returns 'later', which a majority had "
@@ -163,9 +163,7 @@ async def writes_back(c):
 @test("A Get writes nothing if all replies agree", part="B", points=1, nodes=3,
       peers=[2, 3],
       rule="labs/7-register/README.md, Task 5: a Get of an idle register takes one "
-      "phase",
-      hint="If a majority returned the same timestamp, that majority already has the "
-      "value. Return it without phase 2.")
+      "phase")
 async def quiet_read(c):
     """The test reads a key that has the same value on all three nodes, and then a
     key that none of them has."""
@@ -180,16 +178,14 @@ async def quiet_read(c):
         c.check(before == after, expected="ten GETs send no LocalWrite",
                 observed=f"the GETs sent {sum(after) - sum(before)} "
                          "LocalWrite requests",
-                node=1)
+                node=1,
+                hint="If a majority returned the same timestamp, that majority "
+                     "already has the value. Return it without phase 2.")
 
 
 @test("The coordinator retries a replica that has not replied",
       part="B", points=2, nodes=3,
-      peers=[2, 3], rule=TRIES,
-      hint="Retry a failed call: the message may have been lost, or the node "
-           "may be restarting. await_group_quorum does not retry: it counts "
-           "a failed call as a \"no\". Also retry if a reply does not "
-           "decode.")
+      peers=[2, 3], rule=TRIES)
 async def asks_again(c):
     """Node 3 is silent. In each phase, node 2 ignores the first request,
     refuses the second, fails the third, and then works normally. Node 2 also
@@ -209,17 +205,18 @@ async def asks_again(c):
         have = two.cells.get(words[1], Cell())
         c.check(have.value == b"1", expected="node 2 has the value, because node 3 is "
                 "silent and two of three nodes are needed",
-                observed=shown(have), node=1)
+                observed=shown(have), node=1,
+                hint="Retry a failed call: the message may have been lost, or "
+                     "the node may be restarting. await_group_quorum does not "
+                     "retry: it counts a failed call as a \"no\". Also retry if "
+                     "a reply does not decode.")
 
 
 # What is not sent, and what a node has left to do, can be counted where nothing
 # else happens: in the simulated world.
 
 @test("Retries stop when the client has its reply", part="B", points=1, nodes=3,
-      peers=[2, 3], worlds=("sim",), rule=TRIES,
-      hint="When a phase ends, use a cancel scope to end the coroutine that "
-           "is still calling a dead node. Otherwise each SET leaks a "
-           "coroutine, until the node reaches MAX_COROUTINES.")
+      peers=[2, 3], worlds=("sim",), rule=TRIES)
 async def stops_asking(c):
     """Node 3 is silent. Node 1 is left idle for ten seconds after ten SETs, and
     again after thirty more."""
@@ -233,19 +230,22 @@ async def stops_asking(c):
         before, left = len(three.asked_for), await coroutines(c, 1)
         c.check(left == at_rest, expected=f"node 1 has {at_rest} coroutines, as it did "
                 "before the first SET",
-                observed=f"after {count} more SETs node 1 has {left}", node=1)
+                observed=f"after {count} more SETs node 1 has {left}", node=1,
+                hint="When a phase ends, use a cancel scope to end the "
+                     "coroutine that is still calling a dead node. Otherwise "
+                     "each SET leaks a coroutine, until the node reaches "
+                     "MAX_COROUTINES.")
         await c.sleep(10_000)
         c.check(len(three.asked_for) == before, expected="node 3 receives no more "
                 "requests once the client has its reply",
                 observed=f"node 3 received {len(three.asked_for) - before} "
-                         "more requests", node=1)
+                         "more requests", node=1,
+                hint="When a phase ends, cancel the calls that are still in "
+                     "flight.")
 
 
 @test("Concurrent coordinators choose different timestamps", part="B", points=2,
-      ids=(1, 2, 5, 9, 11), worlds=("sim",), rule=UNIQUE, about="one_stamp",
-      hint="All nodes saw the same timestamp in phase 1. Check that the "
-           "timestamp's writer field differs for every combination of node "
-           "ID and incarnation number.")
+      ids=(1, 2, 5, 9, 11), worlds=("sim",), rule=UNIQUE, about="one_stamp")
 async def two_nodes_at_once(c):
     """Five nodes set the same register concurrently. Links are slow, so all
     nodes finish phase 1 before any of them writes. All nodes must end up with
@@ -263,7 +263,10 @@ async def two_nodes_at_once(c):
         seen = [await c.cmd(node, "GET", "x") for node in (5, 1, 2)]
         c.check(seen in ([value] * 3 for value in values),
                 expected="every node returns the same one of the written values",
-                observed=repr(seen))
+                observed=repr(seen),
+                hint="All nodes saw the same timestamp in phase 1. Check that "
+                     "the timestamp's writer field differs for every "
+                     "combination of node ID and incarnation number.")
 
 
 async def live_on(c, node: int, life: int) -> None:
@@ -273,10 +276,7 @@ async def live_on(c, node: int, life: int) -> None:
 
 
 @test("Concurrent Sets at one node get different timestamps", part="B", points=2,
-      nodes=3, peers=[2, 3], rule=UNIQUE,
-      hint="These Sets saw the same timestamp in phase 1. Check that the "
-           "timestamp's writer field differs between Sets at the same "
-           "node.", about="one_stamp")
+      nodes=3, peers=[2, 3], rule=UNIQUE, about="one_stamp")
 async def two_at_once(c):
     """The peers hold their replies while twenty Sets of one register start, so
     that all twenty see the same timestamp. A Set of another register runs
@@ -300,7 +300,10 @@ async def two_at_once(c):
         values.setdefault(stamp_of(msg), set()).add(msg["value"])
     c.check(values and all(len(one) == 1 for one in values.values()),
             expected="each value is sent to the peers with a different timestamp",
-            observed=f"{values}", node=1)
+            observed=f"{values}", node=1,
+            hint="These Sets saw the same timestamp in phase 1. Check that the "
+                 "timestamp's writer field differs between Sets at the same "
+                 "node.")
     cell = await seats[0].read("x")
     c.check(cell.stamp >= (900, 7),
             expected="node 1 keeps the value that it acknowledged, or a newer one",
@@ -319,10 +322,7 @@ async def sent_with(c: Any, seat: Replica, value: str) -> Stamp:
 
 @test("A timestamp is not reused after a restart", part="B", points=2, nodes=3,
       peers=[2, 3], config={"store_sync_ms": 2000}, worlds=("sim",),
-      rule=UNIQUE,
-      hint="A restarted node does not remember the Sets that it had started. "
-           "Include node_incarnation() or a random number in the timestamp's "
-           "writer field.", about="one_stamp")
+      rule=UNIQUE, about="one_stamp")
 async def after_restart(c):
     """Node 1 sends a value to its peers, and loses power before any replica,
     including its own, has stored the value. After the restart, node 1 sees the
@@ -340,7 +340,10 @@ async def after_restart(c):
         c.node(1).lives = life - 1
         await power_cut(c, *seats)
     c.check(len(set(seen)) == len(seen), observed=f"the timestamps are {seen}", node=1,
-            expected=f"{len(seen)} values have {len(seen)} different timestamps")
+            expected=f"{len(seen)} values have {len(seen)} different timestamps",
+            hint="A restarted node does not remember the Sets that it had "
+                 "started. Include node_incarnation() or a random number in "
+                 "the timestamp's writer field.")
     c.check(min(seen)[0] > 2**62, node=1, observed=f"the timestamps are {seen}",
             expected=f"all counters are above {2 ** 62}, the counter that "
                      "every peer returned",

@@ -20,9 +20,7 @@ from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
 @test("A replica keeps its promises under random requests and power failures",
       part="A", points=2, nodes=2, peers=[2], config={"store_sync_ms": 100},
       worlds=("sim",), seeds=4, needs="survives", rule=REPLICA,
-      about=("replica_keeps", "one_stamp"),
-      hint="Handlers run concurrently. Check what happens if a request "
-      "arrives while another one is waiting for the disk.")
+      about=("replica_keeps", "one_stamp"))
 async def requests_at_any_time(c):
     """Random reads and writes of two registers arrive while a slow disk is
     busy. Some are duplicates, and one register has an empty name. In some

@@ -14,9 +14,7 @@ from .words import (NEWER, REPLICA, SLOW_DISK, SYNC_MS, Cell, check_copy,
 
 
 @test("A replica returns exactly the bytes that it was given", part="A", points=1,
-      nodes=2, peers=[2], rule=REPLICA,
-      hint="Use register_msg.h to decode requests and encode replies, and cells.h to "
-      "store the copies.")
+      nodes=2, peers=[2], rule=REPLICA)
 async def stores(c):
     """The test reads a register that was never written. It then writes and reads
     values of various lengths with every byte value, under keys that differ in one
@@ -34,9 +32,6 @@ async def stores(c):
 
 @test("A late write is acknowledged and changes nothing", part="A", points=2,
       nodes=2, peers=[2], needs="stores", rule=REPLICA,
-      hint="Acknowledge an older write too. The coordinator only needs to "
-           "know that your copy is at least as new, and the coordinator "
-           "retries until you reply.",
       about="replica_keeps")
 async def late_write(c):
     """A newer value arrives first, followed by an older value and a duplicate of
@@ -71,8 +66,7 @@ async def ties(c):
 
 
 @test("An acknowledged write survives a power failure", part="A", points=3, nodes=2,
-      peers=[2], config={"store_sync_ms": 100}, needs="stores", rule=REPLICA,
-      hint="Call await_cells_sync before you reply.", about="replica_keeps")
+      peers=[2], config={"store_sync_ms": 100}, needs="stores", rule=REPLICA, about="replica_keeps")
 async def survives(c):
     """The node loses power three times, each time right after it acknowledges a
     write. A sync takes 100 ms."""
@@ -81,7 +75,8 @@ async def survives(c):
         value = b"value %d" % counter
         await two.write("x", counter, 7, value)
         await power_cut(c, two)
-        await check_copy(c, two, "x", Cell((counter, 7), value))
+        with c.hint("Call await_cells_sync before you reply."):
+            await check_copy(c, two, "x", Cell((counter, 7), value))
 
 
 # The next two look at what a disk has not written yet: in the simulated world,
@@ -90,8 +85,6 @@ async def survives(c):
 @test("A late write is acknowledged only when the newer value is durable",
       part="A", points=3, nodes=2, peers=[2], config=SLOW_DISK,
       worlds=("sim",), needs="survives", rule=REPLICA,
-      hint="Sync even if the write changed nothing. The newer value may be only in "
-      "memory, and after a power failure the node would have neither value.",
       about="replica_keeps")
 async def late_waits(c):
     """An older value arrives while the newer one is being written to a slow disk.
@@ -107,7 +100,10 @@ async def late_waits(c):
         cell = await two.read("x")
         c.check(cell.stamp >= (late, 7), expected="the copy is at least as new as the "
                 f"acknowledged write (counter {late}, writer 7)",
-                observed=f"the copy's timestamp is {cell.stamp}", node=1)
+                observed=f"the copy's timestamp is {cell.stamp}", node=1,
+                hint="Sync even if the write changed nothing. The newer value "
+                     "may be only in memory, and after a power failure the "
+                     "node would have neither value.")
 
 
 async def writes_on(c, seat, counter):
@@ -121,9 +117,6 @@ async def writes_on(c, seat, counter):
       part="A", points=3, nodes=2,
       peers=[2], config=SLOW_DISK, worlds=("sim",), needs="survives",
       rule=REPLICA,
-      hint="LocalRead must return only a durable value. A Get skips its "
-           "write-back if a majority agrees. If that majority's copies are "
-           "then lost, the next Get returns an older value.",
       about="replica_keeps")
 async def shown_stays(c):
     """LocalRead arrives while a value is being written to a slow disk, and
@@ -146,4 +139,8 @@ async def shown_stays(c):
         after = await two.read("x")
         c.check(after.stamp >= before.stamp, expected="the copy is at least as new as "
                 f"the one that LocalRead returned (timestamp {before.stamp})",
-                observed=f"the copy's timestamp is {after.stamp}", node=1)
+                observed=f"the copy's timestamp is {after.stamp}", node=1,
+                hint="LocalRead must return only a durable value. A Get skips "
+                     "its write-back if a majority agrees. If that majority's "
+                     "copies are then lost, the next Get returns an older "
+                     "value.")

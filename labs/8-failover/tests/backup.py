@@ -26,9 +26,7 @@ async def written(c, three, value):
 
 
 @test("A late checkpoint does not roll a backup back", part="C",
-      points=1, nodes=3, peers=[1, 3], config=dict(CALM, checkpoint_ms=50), rule=ORDER,
-      hint="Ignore a checkpoint that is older than the one you have: compare the view "
-      "and then the number. Also read the view again after waiting for checkpoint_ms.")
+      points=1, nodes=3, peers=[1, 3], config=dict(CALM, checkpoint_ms=50), rule=ORDER)
 async def late_checkpoint(c):
     """Node 2 is deposed while it waits to make its next checkpoint. Node 2
     accepts a checkpoint from node 3, and then node 3's previous checkpoint
@@ -72,14 +70,15 @@ async def late_checkpoint(c):
             expected="node 2, the primary again, sends its current state",
             observed="node 2 sent the checkpoint from its earlier time as "
                      "primary")
-    await says(c, 2, b"new", "GET", "x", rule=ORDER)
+    with c.hint("Ignore a checkpoint that is older than the one you have: "
+                "compare the view and then the number. Also read the view "
+                "again after waiting for checkpoint_ms."):
+        await says(c, 2, b"new", "GET", "x", rule=ORDER)
     await asked
 
 
 @test("A deposed primary cannot change a backup's state", part="C", points=1, nodes=4,
-      peers=[1, 3, 4], config={"detect_ms": 1000}, rule=ORDER,
-      hint="Compare views before update numbers. The old primary's number can be the "
-      "higher one.")
+      peers=[1, 3, 4], config={"detect_ms": 1000}, rule=ORDER)
 async def old_primary(c):
     """The test creates random views. Their primaries, nodes 3 and 4, send
     updates of old and new views in random order. Some updates are addressed to
@@ -122,7 +121,9 @@ async def old_primary(c):
         c.check(taken == wanted or has_later, node=2, observed="taken" if taken else "refused",
                 expected=f"the update is {'taken' if wanted else 'refused'}; "
                          f"node 2's latest update is update {stamp[1]} of "
-                         f"view {stamp[0]}")
+                         f"view {stamp[0]}",
+                hint="Compare views before update numbers. The old primary's "
+                     "number can be the higher one.")
         if wanted and (view.number, number) > stamp:
             value, stamp = brings, (view.number, number)
     await two_primaries(c, three, four, monitor.view.number + 2, states)
@@ -153,9 +154,7 @@ async def next_view(c, monitor):
 
 
 @test("A request executes once if the primary dies before replying", part="C",
-      points=1, nodes=3, peers=[1, 3], config=CALM, rule=ONCE,
-      hint="Include the table of replies in each checkpoint, so that the next primary "
-      "recognizes the retry.")
+      points=1, nodes=3, peers=[1, 3], config=CALM, rule=ONCE)
 async def answer_lost(c):
     """The primary sends an update and dies before it replies to the client. A
     server that accepted the update becomes the primary, and the client
@@ -188,7 +187,9 @@ async def answer_lost(c):
     await three.release()
     reply = await one.reply()
     c.check(reply == 12, node=2, observed=repr(reply),
-            expected="the retry gets the original reply, 12")
+            expected="the retry gets the original reply, 12",
+            hint="Include the table of replies in each checkpoint, so that the "
+                 "next primary recognizes the retry.")
     monitor.silent = True
     three.view = await monitor.set(me)
     await says(c, 2, b"12", "GET", "x", rule=ONCE)
@@ -198,9 +199,7 @@ async def answer_lost(c):
 
 
 @test("A re-elected primary does not reply from a state that was replaced", part="C",
-      points=1, nodes=3, peers=[1, 3], config=CALM, rule=HELD,
-      hint="If the state is replaced while a reply is held back, the request's effect "
-      "may be lost. Check server.restored after each wait.")
+      points=1, nodes=3, peers=[1, 3], config=CALM, rule=HELD)
 async def leads_again(c):
     """Node 2 executes a request that no backup has, and is paused. Meanwhile,
     node 3 becomes the primary and is then removed. When node 2 resumes, two
@@ -229,4 +228,7 @@ async def leads_again(c):
     reply = await one.reply()
     c.check(reply == 7, node=2, expected="the request returns the value 7",
             observed=repr(reply))
-    await says(c, 2, b"7", "GET", "n")
+    with c.hint("If the state is replaced while a reply is held back, the "
+                "request's effect may be lost. Check server.restored after "
+                "each wait."):
+        await says(c, 2, b"7", "GET", "n")

@@ -54,9 +54,7 @@ async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float 
                       "coroutines are waiting for.")
 
 
-@test("Any node accepts any command", part="C", points=1, nodes=4, rule=ONCE,
-      hint="await_group_execute must send the command to the primary from every node, "
-      "including the monitor and the primary itself.")
+@test("Any node accepts any command", part="C", points=1, nodes=4, rule=ONCE)
 async def words(c):
     """Clients send commands to every node, including the monitor. In the simulator,
     this is repeated with a delay of 160 ms on all links. Then a server restarts and
@@ -127,9 +125,7 @@ async def ask_twice(c: Any) -> None:
 
 
 @test("A partitioned primary serves no reads", part="C", points=1, nodes=4,
-      needs="words", rule=HELD,
-      hint="A partitioned primary does not know that it was deposed. Hold reads back "
-      "until all members have acknowledged an update.")
+      needs="words", rule=HELD)
 async def reads_too(c):
     """The primary is partitioned while clients keep reading from that primary.
     The other servers continue and accept a write."""
@@ -147,11 +143,7 @@ async def reads_too(c):
 
 
 @test("A primary that restarts quickly is treated as a new, empty server", part="C",
-      points=1, nodes=4, needs="words", rule=HELD, about="patient",
-      hint="No timeout has expired, so compare incarnations: the restarted "
-           "node is not the member that is listed in the view. Also check "
-           "that the reply to a retry waits until all members have the "
-           "request.")
+      points=1, nodes=4, needs="words", rule=HELD, about="patient")
 async def fast_restart(c):
     """The primary is killed and immediately restarted three times, the last time
     together with the first backup. Then, in the simulator, all servers restart at
@@ -167,7 +159,10 @@ async def fast_restart(c):
         with explained(c, not_accused):
             value = await kv.get("x")
         c.check(value == f"mark {turn}".encode(), rule=HELD,
-                expected=f"x is still 'mark {turn}'", observed=repr(value))
+                expected=f"x is still 'mark {turn}'", observed=repr(value),
+                hint="No timeout has expired, so compare incarnations: the "
+                     "restarted node is not the member that is listed in the "
+                     "view.")
         count = await kv.incr("n", 0)
         c.check(count == turn, expected=f"n is {turn}", observed=repr(count))
     if c.proxy.name == "sim":

@@ -78,8 +78,7 @@ async def beat_on(c: Any, among: Sequence[int]) -> None:
 
 
 @test("No node is suspected during twenty seconds without faults",
-      part="A", points=1, nodes=3, worlds=("sim",), rule=ACCURATE,
-      hint="Send heartbeats to every node several times per detect_ms.")
+      part="A", points=1, nodes=3, worlds=("sim",), rule=ACCURATE)
 async def trusts(c):
     """The cluster runs without faults, in the simulator, where no node is ever
     late. Each node must also know the incarnation of every other node."""
@@ -88,14 +87,14 @@ async def trusts(c):
         for other, one in (await beliefs(c, node)).items():
             c.check(one.trusted and one.suspected == 0, node=node,
                     expected=f"node {node} has never suspected node {other}",
-                    observed=f"the number of suspicions was {one.suspected}")
+                    observed=f"the number of suspicions was {one.suspected}",
+                    hint="Send heartbeats to every node several times per "
+                         "detect_ms.")
             check_life(c, node, other, one.life, 1)
 
 
 @test("All nodes suspect a dead node and still trust each other", part="A",
-      points=2, nodes=NODES, rule=COMPLETE,
-      hint="Check for silence on a timer, even if no message arrives. Also suspect a "
-      "node that was never heard from.")
+      points=2, nodes=NODES, rule=COMPLETE)
 async def notices_death(c):
     """Node 3 is killed. Node 2 then restarts, so it never hears from node 3."""
     rest = [node for node in c.ids if node != 3]
@@ -111,7 +110,10 @@ async def notices_death(c):
                 return False
         return True
 
-    await c.until(is_noticed, what="all nodes suspect node 3 and no other node")
+    await c.until(is_noticed, what="all nodes suspect node 3 and no other node",
+                  hint="Check for silence on a timer, even if no message "
+                       "arrives. Also suspect a node that was never heard "
+                       "from.")
     await c.sleep(2000)
     for node in rest:
         one = (await beliefs(c, node))[3]
@@ -124,9 +126,7 @@ async def notices_death(c):
 
 
 @test("A quick restart is detected as a new incarnation", part="A",
-      points=1, nodes=NODES, rule=LIVES, about="newest_told",
-      hint="The node was never silent for long enough to be suspected. Use the "
-      "incarnation number in its heartbeats.")
+      points=1, nodes=NODES, rule=LIVES, about="newest_told")
 async def notices_restart(c):
     """Node 3 is killed and restarted twice. Then, in the simulator, node 3 is
     killed several more times. It alternately stays down until it is suspected,
@@ -203,9 +203,7 @@ async def former_life(c):
 @test("Messages from an earlier incarnation do not show that a node is alive",
       part="A", points=1,
       nodes=3, peers=[1, 3], config={"detect_ms": 400}, worlds=("sim",),
-      needs="former_life", rule="labs/8-failover/README.md, Task 2",
-      hint="Compare the incarnation first. A message from an earlier "
-           "incarnation must not reset the silence timer or end a suspicion.")
+      needs="former_life", rule="labs/8-failover/README.md, Task 2")
 async def last_words(c):
     """Node 3 dies in incarnation 7 and is suspected. Then messages from incarnation
     6 arrive. Node 3 restarts and dies again while those messages continue."""
@@ -228,14 +226,14 @@ async def last_words(c):
             c.check(await is_suspected(), node=2, observed="node 2 trusts "
                                                            "node 3 again",
                     expected=f"node 3, which died in incarnation {life}, remains "
-                    "suspected when messages from incarnation 6 arrive")
+                    "suspected when messages from incarnation 6 arrive",
+                    hint="Compare the incarnation first. A message from an "
+                         "earlier incarnation must not reset the silence timer "
+                         "or end a suspicion.")
 
 
 @test("The timeout grows after a false suspicion", part="A", points=1, nodes=3,
-      worlds=("sim",), needs="trusts", rule=ACCURATE,
-      hint="If a suspected node is heard from in the same incarnation, "
-           "double the timeout for that node. Also check that a late message "
-           "counts as hearing from the node.")
+      worlds=("sim",), needs="trusts", rule=ACCURATE)
 async def learns_patience(c):
     """All links take up to 500 ms, which the nodes do not know. The test runs in
     the simulator, where that bound is exact."""
@@ -247,15 +245,17 @@ async def learns_patience(c):
                 expected="each node is falsely suspected at most "
                          f"{MOST_MISTAKES} times in fifty seconds, because "
                          "the timeout for that node doubles each time",
-                observed=f"node {node} suspected one peer {count} times")
+                observed=f"node {node} suspected one peer {count} times",
+                hint="If a suspected node is heard from in the same "
+                     "incarnation, double the timeout for that node. Also "
+                     "check that a late message counts as hearing from the "
+                     "node.")
     await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust each other")
 
 
 @test("The timeout has an upper limit", part="A", points=1, nodes=3, worlds=("sim",),
       config={"detect_ms": 250}, clocks={node: HASTE for node in (1, 2, 3)},
-      needs="trusts", rule=COMPLETE,
-      hint="Limit the timeout to at most 100 seconds. A link that was cut for a minute "
-      "also looks like a false suspicion.")
+      needs="trusts", rule=COMPLETE)
 async def limited_patience(c):
     """A link is cut repeatedly until one end suspects the other, and once for
     a minute. Then a different node dies. That node was never falsely
@@ -271,7 +271,10 @@ async def limited_patience(c):
         await c.sleep(60_000 / HASTE * (turn == 1))
         await c.until(is_suspected,
                       what=f"node 2 suspects node 3 within {LONGEST_S:g} s of silence",
-                      limit_s=LONGEST_S / HASTE)
+                      limit_s=LONGEST_S / HASTE,
+                      hint="Limit the timeout to at most 100 seconds. A link "
+                           "that was cut for a minute also looks like a false "
+                           "suspicion.")
         await c.heal()
         await until_trusted(c, [3], [2], ACCURATE, "node 2 trusts node 3 again")
     if not c.kit_at_least("1.3"):   # one timeout for all peers was allowed
@@ -284,8 +287,7 @@ async def limited_patience(c):
 
 
 @test("A node that was only slow is trusted again", part="A", points=1,
-      nodes=3, rule=ACCURATE,
-      hint="End the suspicion when you hear from the node again.")
+      nodes=3, rule=ACCURATE)
 async def trusts_again(c):
     """Three times, node 2 is paused until the others suspect it, and is then
     resumed."""
@@ -301,7 +303,8 @@ async def trusts_again(c):
         if turn == 2:
             await beat_on(c, [1, 3])
         await c.resume(2)
-        await until_trusted(c, [2], [1, 3], ACCURATE, "node 2 is trusted again")
+        with c.hint("End the suspicion when you hear from the node again."):
+            await until_trusted(c, [2], [1, 3], ACCURATE, "node 2 is trusted again")
         count = await mistakes(c, 1)
         c.check(count >= turn, node=1, observed=f"TRUSTS counts {count} suspicions",
                 expected=f"TRUSTS counts {turn} suspicions, because "
@@ -310,9 +313,7 @@ async def trusts_again(c):
 
 
 @test("A node suspects no peer because of its own pause", part="A",
-      points=1, nodes=3, worlds=("sim",), needs="trusts", rule=ACCURATE,
-      hint="If the detector's own timer fires late, this node was paused. Do not count "
-      "that time as silence of the peers.")
+      points=1, nodes=3, worlds=("sim",), needs="trusts", rule=ACCURATE)
 async def own_sleep(c):
     """Node 2 is paused for slightly longer than detect_ms, and then for up to ten
     seconds. The test runs in the simulator, where no other node is late."""
@@ -326,4 +327,6 @@ async def own_sleep(c):
     count = await mistakes(c, 2)
     c.check(count == 0, expected="node 2 has suspected no peer",
             observed=f"node 2 suspected one peer {count} times",
-            node=2)
+            node=2,
+            hint="If the detector's own timer fires late, this node was "
+                 "paused. Do not count that time as silence of the peers.")

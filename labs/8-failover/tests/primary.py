@@ -41,9 +41,7 @@ async def comes_again(c, first, *words):
 
 
 @test("A reply is sent only when every member has its update", part="C",
-      points=1, nodes=4, peers=[1, 3, 4], config=CALM, rule=HELD,
-      hint="Wait for all members, because any of them can become the next primary. A "
-      "duplicate request must wait too.")
+      points=1, nodes=4, peers=[1, 3, 4], config=CALM, rule=HELD)
 async def held_back(c):
     """Node 3 acknowledges an update, but node 4 does not yet. Meanwhile, the client
     retries. Then a second client sends a request while an update is in flight."""
@@ -60,7 +58,9 @@ async def held_back(c):
     first.check_waits("node 4 does not have the update")
     c.check(not again.done(), expected="the retry of the request has no reply yet",
             observed="the retry was answered from the table of replies "
-                     "although node 4 does not have the update", node=2)
+                     "although node 4 does not have the update", node=2,
+            hint="A duplicate request must also wait until all members have "
+                 "the update.")
     await four.release()
     reply = await first.reply()
     c.check(reply == 7, expected="the request then returns the value "
@@ -92,10 +92,7 @@ async def held_back(c):
 
 @test("Acknowledgments from an earlier view do not count in a later one", part="C",
       points=1, nodes=5, peers=[1, 3, 4, 5], config=CALM, worlds=("sim",),
-      needs="held_back", rule=HELD,
-      hint="Compare the view as well as the update number. A new primary continues "
-      "from the last update that it accepted, so it can reuse numbers from an earlier "
-      "view.")
+      needs="held_back", rule=HELD)
 async def in_office_again(c):
     """Node 3 accepts an update in each of seven views, and node 4 accepts
     none. Node 4 then becomes the primary and sends an update with a lower
@@ -181,11 +178,7 @@ async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
 
 @test("A joining server gets the state first, and then counts as a member",
       part="C", points=1, nodes=4, peers=[1, 3, 4],
-      config={"detect_ms": 1000, "checkpoint_ms": 100}, rule=JOINING,
-      hint="Until the monitor's reply arrives, the primary cannot know "
-           "whether the new server is a member. Wait for the new server's "
-           "acknowledgments, because that server could become the next "
-           "primary.")
+      config={"detect_ms": 1000, "checkpoint_ms": 100}, rule=JOINING)
 async def state_first(c):
     """Node 3 asks to join and is slow to accept the state. The monitor then
     adds node 3, but the monitor's reply is lost, and node 3 is silent for a
@@ -284,9 +277,7 @@ async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
 
 @test("The primary waits for a dead backup until the monitor removes it", part="C",
       points=1, nodes=5, peers=[1, 3, 4, 5], config={"detect_ms": 1000},
-      rule=LEAVING,
-      hint="Wait until a view excludes the backup. The backup may be alive "
-           "and become the next primary.")
+      rule=LEAVING)
 async def removal_last(c):
     """Node 3 falls silent, and node 2 asks the monitor to remove node 3. The
     monitor is slow, and reports the new view only in its reply to that

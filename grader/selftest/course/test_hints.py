@@ -1,0 +1,102 @@
+"""A report's task, starting place and hint are right or absent."""
+
+import pathlib
+import tempfile
+import unittest
+from dataclasses import replace
+
+from conclave import Failure, test
+from conclave.common.failure import CRASHED
+from conclave.course import discover, tasks
+from conclave.language.cluster import Cluster
+from paths import ROOT
+
+README = """# Lab 0
+
+## Part A: votes (4 points)
+
+**Task 1: Grant votes.** Implement `grant` in `vote.c`. Leave `count` for Task 2.
+
+Check: `grader/grade fake --only vote`. After Task 2, `late` also tests this
+code. So does `plain`.
+
+**Task 2: Count votes.** Read `grant`. In `tally.c`, implement the rest.
+
+Check: `grader/grade fake --only fake/A`. This task's test is `vote_count`.
+"""
+SOURCE = "static bool grant(int node)\n{\n}\n\nint count(void)\n{\n}\n"
+
+
+class Tasks(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.lab = pathlib.Path(directory.name, "0-fake")
+        self.lab.mkdir()
+        self.readme = self.lab / "README.md"
+        self.readme.write_text(README)
+        (self.lab / "vote.c").write_text(SOURCE)
+        (self.lab / "tally.c").write_text("")
+
+    def title(self, name):
+        return tasks.section_of(self.readme, f"fake/{name}", "A").title
+
+    def test_a_check_of_a_whole_part_claims_no_test(self):
+        self.assertEqual(self.title("unnamed"), "Part A: votes")
+
+    def test_an_exact_name_beats_an_earlier_pattern(self):
+        self.assertEqual(self.title("vote_once"), "Task 1: Grant votes")
+        self.assertEqual(self.title("vote_count"), "Task 2: Count votes")
+
+    def test_a_test_needs_the_task_that_its_sentence_names(self):
+        for name, wanted in ("late", (0, 1)), ("plain", (0, 0)), ("x", (2, 2)):
+            self.assertEqual(tasks.positions(self.readme, f"fake/{name}", "A"),
+                             wanted, name)
+
+    def test_only_code_that_the_task_implements_is_a_place(self):
+        self.assertEqual(
+            [tasks.places(one, self.lab) for one in tasks.sections(self.readme)],
+            [["vote.c:1  grant"], ["tally.c"], []])
+
+
+class Hints(unittest.TestCase):
+    def test_a_default_hint_explains_only_the_rule_of_its_test(self):
+        @test("Claim", points=1, rule="own", hint="default")
+        async def claim(c):
+            pass
+
+        spec = claim.conclave_test
+        for more, wanted in (({}, "default"), ({"rule": "own"}, "default"),
+                             ({"hint": "exact"}, "exact"), ({"rule": "x"}, ""),
+                             ({"status": CRASHED}, ""), ({"broken": "x"}, "")):
+            self.assertEqual(spec.hint_for(Failure("", "", **more)), wanted, more)
+        self.assertEqual(replace(spec, hint="").hint_for(Failure("", "")), "")
+
+    def test_a_block_gives_its_hint_to_a_failed_check_without_one(self):
+        for more, wanted in (({}, "block"), ({"hint": "exact"}, "exact"),
+                             ({"status": CRASHED}, None), ({"broken": "x"}, None)):
+            with self.assertRaises(Failure) as raised:
+                with Cluster.hint(None, "block"):
+                    raise Failure("", "", **more)
+            self.assertEqual(raised.exception.hint, wanted, more)
+
+
+class Labs(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.courses = discover.load_all(ROOT / "labs")
+
+    def test_the_raft_labs_give_hints_only_to_checks(self):
+        self.assertEqual([one.name for course in self.courses
+                          if 2 <= course.lab.number <= 5
+                          for one in course.tests if one.hint], [])
+
+    def test_every_task_of_a_core_lab_with_tests_has_a_place(self):
+        for course in self.courses[:5]:
+            directory = ROOT / "labs" / course.lab.folder
+            for one in course.tests:
+                section = tasks.section_of(
+                    directory / "README.md", discover.test_id(course.lab, one),
+                    one.part)
+                self.assertEqual(bool(tasks.places(section, directory)),
+                                 section.number >= 0, section.title)
