@@ -4,19 +4,11 @@
 #include "app.h"
 #include "boot.h"
 #include "kv.h"
-#include "kv_backup.h"
 #include "kv_clock.h"
-#include "kv_front.h"
-#include "kv_text.h"
+#include "kv_node.h"
 
 void app_start(void)
 {
-    kv_front_start();
-    kv_multi_start();
-    kv_keyspace_start();
-    kv_object_start();
-    kv_text_start();
-    kv_backup_start(BACKUP_OF_STORE, NULL);
-    kv_start();
+    kv_node_start(BACKUP_OF_STORE, NULL);
     boot_start(kv_clock_watch(&kv_machine));
 }
