@@ -57,6 +57,11 @@ static int await_op(struct disk_op op, struct buf *out, uint64_t *size)
     return (int)wait.done.value;
 }
 
+bool disk_is_idle(void)
+{
+    return list_empty(&pending);
+}
+
 void disk_on_done(uint64_t token, int outcome, const void *data, size_t len,
                   uint64_t size)
 {

@@ -6,6 +6,9 @@
  *     BACKUP NEXT    the next bytes of the backup file (backup_file.h); an empty
  *                    string after the last
  *
+ * A backup postpones snapshots. The node abandons it before the log becomes too long
+ * for the log's files or for the disk; BACKUP NEXT then returns the reason.
+ *
  * A restore runs the node offline (enum node_task in host.h), so that lab 4's own
  * code reads and writes the data directory, whatever its formats are.
  */
