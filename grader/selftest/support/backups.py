@@ -11,10 +11,11 @@ class BackupCluster(RealCluster):
     config = {"heartbeat_ms": 50, "election_min_ms": 250,
               "election_max_ms": 500, "rpc_timeout_ms": 45, "pre_vote": 1}
 
-    def run_node(self, *words, config="cluster.conf"):
+    def run_node(self, *words, config="cluster.conf", under=(), **more):
         return subprocess.run(
-            [str(self.node), "--config", config, *map(str, words)],
-            cwd=self.where, text=True, capture_output=True, timeout=LIMIT_S)
+            [*under, str(self.node), "--config", config, *map(str, words)],
+            cwd=self.where, text=True, capture_output=True, timeout=LIMIT_S,
+            **more)
 
     def succeeds(self, *words, **more):
         done = self.run_node(*words, **more)

@@ -1,0 +1,166 @@
+"""--backup and --restore report success only for a whole result, and can be
+repeated after any interruption."""
+
+import itertools
+import os
+import shutil
+import signal
+import socketserver
+import stat
+import subprocess
+import threading
+import unittest
+
+from backups import BackupCluster
+from conclave.common import ports
+from store_client import Store, wait_until
+
+SLOW = ("handout/uv/tool", "handout/apps/kv/kv_backup",
+        "solution/4-persistence/wal")
+KEYS = 12
+
+
+class Restore(BackupCluster):
+    nodes = 1
+    config = {**BackupCluster.config, "segment_bytes": 4096}
+
+    def setUp(self):
+        super().setUp()
+        with self.cluster:
+            self.ask("SET", "early", 1)
+            self.ask("SNAPSHOT")
+            for at in range(1, KEYS):
+                self.ask("SET", at, "x" * 1000)
+            self.succeeds("--backup", "good")
+            self.logs = wait_until(self.whole_log, "the next file exists")
+
+    def whole_log(self):
+        logs = sorted((self.where / "1").glob("wal.*"))
+        return logs[-1].read_bytes() == bytes(4096) and logs
+
+    def restored_keys(self, source):
+        self.restore(source)
+        with self.cluster:
+            return self.ask("DBSIZE")
+
+    def copy(self):
+        shutil.rmtree(self.where / "copy", ignore_errors=True)
+        return shutil.copytree(self.where / "1", self.where / "copy")
+
+    def test_every_unfinished_copy_is_refused(self):
+        names = ["snapshot", *(one.name for one in self.logs)]
+        self.assertGreater(len(names), 4)
+        for kept in range(1, len(names)):
+            copy = self.copy()
+            for name in names[kept:]:
+                (copy / name).unlink()
+            self.fails("incomplete copy", "--restore", copy, "--data", "new")
+        for name, size in itertools.product(names, (0, 30, 2000)):
+            copy = self.copy()
+            if size < (copy / name).stat().st_size:
+                os.truncate(copy / name, size)
+                with self.subTest(name=name, size=size):
+                    self.fails("", "--restore", copy, "--data", "new")
+        for name in names[1:]:
+            (self.copy() / name).unlink()
+            with self.subTest(missing=name):
+                self.fails("", "--restore", "copy", "--data", "new")
+        self.assertFalse((self.where / "new").exists())
+        self.assertEqual(self.restored_keys(self.copy()), KEYS)
+
+    def test_an_incomplete_copy_is_restored_on_request(self):
+        (self.copy() / self.logs[-1].name).unlink()
+        done = self.run_node("--restore", "copy", "--data", "forced",
+                             "--allow-incomplete")
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("may lack acknowledged writes", done.stderr)
+        self.assertEqual(self.restored_keys("forced/node-1"), KEYS)
+
+    def test_a_failure_is_seen_while_sigchld_is_ignored(self):
+        def ignore():
+            signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+
+        (self.where / "empty").mkdir()
+        self.fails("cannot restore empty", "--restore", "empty",
+                   "--data", "new", preexec_fn=ignore)
+        self.succeeds("--restore", "good", "--data", "new", preexec_fn=ignore)
+
+    def test_permissions_are_those_of_the_source(self):
+        for source, mode, modes in (("good", 0o600, {0o600, 0o700}),
+                                    ("good", 0o640, {0o640, 0o750}),
+                                    ("1", 0o700, {0o600, 0o700})):
+            (self.where / source).chmod(mode)
+            new = self.where / f"new-{mode}"
+            self.succeeds("--restore", source, "--data", new)
+            self.assertEqual({stat.S_IMODE(one.stat().st_mode)
+                              for one in [new, *new.rglob("*")]}, modes)
+
+    @unittest.skipUnless(shutil.which("strace"), "strace is missing")
+    def test_a_restore_can_be_repeated_after_a_fault_at_any_sync(self):
+        new = self.where / "new"
+        for fault in "signal=KILL", "signal=TERM", "error=EIO":
+            for count in itertools.count(1):
+                shutil.rmtree(new, ignore_errors=True)
+                done = self.run_node("--restore", "1", "--data", new, under=[
+                    "strace", "-o", os.devnull, "-e", "trace=fsync", "-e",
+                    f"inject=fsync:{fault}:when={count}"])
+                if done.returncode == 0:
+                    break
+                if not (new / "cluster.conf").exists():
+                    self.succeeds("--restore", "1", "--data", new)
+                self.assertTrue((new / "node-1" / "snapshot").exists())
+            self.assertGreater(count, 8, fault)
+            self.fails("never overwrites", "--restore", "1", "--data", new)
+        self.assertEqual(self.restored_keys(shutil.move(new / "node-1",
+                                                        self.where / "last")),
+                         KEYS)
+
+    def test_the_file_of_a_killed_backup_is_removed(self):
+        def partials():
+            return list(self.where.glob("good.partial-*"))
+
+        good = (self.where / "good").read_bytes()
+        with subprocess.Popen([self.node, "--config", "cluster.conf",
+                               "--backup", "good"], cwd=self.where) as tool:
+            wait_until(partials, "the backup has started")
+            tool.kill()
+        self.assertEqual((self.where / "good").read_bytes(), good)
+        with self.cluster:
+            self.succeeds("--backup", "good")
+        self.assertEqual(partials(), [])
+
+    def test_a_backup_gives_up_on_a_busy_leader(self):
+        is_over = threading.Event()
+        with self.cluster, Store(self.cluster.clients[1]) as holder:
+            def hold():
+                while not is_over.wait(1):
+                    holder("PING")
+
+            self.ask("GET", "early")
+            self.assertEqual(holder("BACKUP", "START"), "+OK")
+            thread = threading.Thread(target=hold)
+            thread.start()
+            try:
+                self.fails("stayed busy", "--backup", "second")
+            finally:
+                is_over.set()
+                thread.join()
+        self.assertEqual(list(self.where.glob("second*")), [])
+
+    def test_a_backup_gives_up_on_transfers_that_never_finish(self):
+        class Leader(socketserver.StreamRequestHandler):
+            def handle(self):
+                for reply in b"+OK\r\n", error:
+                    self.rfile.readline()
+                    self.wfile.write(reply)
+
+        class Server(socketserver.TCPServer):
+            allow_reuse_address = True
+
+        with Server((ports.HOST, self.cluster.clients[1]), Leader) as server:
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            for error, message in (
+                    (b"-ERR backup abandoned: why\r\n", "abandoned: why"),
+                    (b"$100\r\nshort", "broke off again and again")):
+                self.fails(message, "--backup", "second")
+            server.shutdown()
