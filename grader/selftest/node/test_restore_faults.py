@@ -111,9 +111,8 @@ class Restore(BackupCluster):
                 self.assertTrue((new / "node-1" / "snapshot").exists())
             self.assertGreater(count, 8, fault)
             self.fails("never overwrites", "--restore", "1", "--data", new)
-        self.assertEqual(self.restored_keys(shutil.move(new / "node-1",
-                                                        self.where / "last")),
-                         KEYS)
+        new.rename(self.where / "last")
+        self.assertEqual(self.restored_keys("last/node-1"), KEYS)
 
     def test_the_file_of_a_killed_backup_is_removed(self):
         def partials():
