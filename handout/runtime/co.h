@@ -93,6 +93,12 @@ void co_each_stack(void (*fn)(void *arg, const char *from, const char *to,
                               void *asan_frames),
                    void *arg);
 
+/*
+ * For the simulator's report of an endless loop; safe in a signal handler. Calls
+ * fn once, on the stack of the first coroutine that suspends 1,000 more times.
+ */
+void co_catch_busy(void (*fn)(void));
+
 /* Whether an address lies in the guard page below a stack: then a fault there
  * is a stack overflow. Signal-safe. */
 bool co_is_guard(const void *address);

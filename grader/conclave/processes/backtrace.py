@@ -50,6 +50,17 @@ def place(texts: Sequence[str], program: pathlib.Path) -> str:
     return ""
 
 
+def student_calls(program: pathlib.Path, addresses: Sequence[int]) -> List[str]:
+    """The lines of lab code among some return addresses, innermost first."""
+    if not addresses or not shutil.which("addr2line"):
+        return []
+    try:
+        return list(filter(_STUDENTS.search,
+                           _lines(program, *(one - 1 for one in addresses))))
+    except (OSError, subprocess.SubprocessError):
+        return []
+
+
 def _places(texts: Sequence[str], program: pathlib.Path
             ) -> Dict[str, List[str]]:
     """Line of a log -> "function, file:line", inlined ones first."""
@@ -109,10 +120,10 @@ def _symbols(program: pathlib.Path) -> Dict[str, int]:
     return found
 
 
-def _lines(program: pathlib.Path, address: int) -> List[str]:
-    """"function, file:line" of an address, inlined callees first."""
+def _lines(program: pathlib.Path, *addresses: int) -> List[str]:
+    """"function, file:line" of each address, inlined callees first."""
     lines = _run(["addr2line", "-f", "-i", "-e", str(program),
-                  hex(max(address, 0))])
+                  *(hex(max(one, 0)) for one in addresses)])
     return [f"{function}, {_short(where)}"
             for function, where in zip(lines[::2], lines[1::2])
             if re.search(r"\.[chS]:[0-9]", where)]

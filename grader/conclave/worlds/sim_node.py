@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Callable, Dict, List
 from ..common.failure import CRASHED, FAILED, Failure
 from ..common.patience import PROGRESS_LIMIT_S, within
 from ..common.resp import Connection
-from ..language.node import GAVE_UP, HOUSE_RULE, START_RULE, Node, at_its_start
+from ..language.node import (GAVE_UP, HOUSE_RULE, START_RULE, Node,
+                             at_its_start, fatal_exit)
 from ..processes.process import LogLine
 from . import sim_end
 from .real_node import no_end_after_sigterm
@@ -21,6 +22,18 @@ STOPPED_STATUS = 0   # of a node that was told to stop, and did
 KILLED_STATUS = -9   # as the real world's
 _ENDS = ("stopped", "killed")  # that may be asked for
 _CRASHES = re.compile(r"crashed|endless loop|abort\(\)|assertion|overflow")
+
+
+def ending(end: str, how: str) -> str:
+    """How a node ended, from the simulator's X line; it follows "node 1 "."""
+    text = sim_end.lines_of(how)[0]
+    if end == "fatal":
+        return fatal_exit(text)
+    if end == "stopped":
+        return "exits on request"
+    if end == "killed":
+        return "is killed" if text == end else text.replace("crashed", "crashes")
+    return f"is stopped ({text})"
 
 
 class SimLife:
@@ -129,9 +142,7 @@ class SimNode(Node):
         life = self.process
         if life is None:
             return
-        status = STOPPED_STATUS if end == "stopped" else KILLED_STATUS
-        life.end(status)
-        self.ends.append((asyncio.get_running_loop().time(), status))
+        life.end(STOPPED_STATUS if end == "stopped" else KILLED_STATUS)
         if end == "fatal" and self.may_give_up:
             self.last_words = sim_end.lines_of(how)[0]
             return
@@ -160,7 +171,7 @@ class SimNode(Node):
         fatal = how.startswith(GAVE_UP)
         crashed = not fatal and bool(_CRASHES.search(sim_end.lines_of(how)[0]))
         hint = sim_end.hint_for(how) or None  # None: the test's own
-        observed = sim_end.in_words(how)
+        observed = "is in an " * how.startswith("endless") + sim_end.in_words(how)
         return Failure(
             "a node runs until the test stops it" if self.serves else
             "a node starts and serves requests",

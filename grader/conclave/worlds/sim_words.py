@@ -12,6 +12,8 @@ import re
 from dataclasses import dataclass, field
 from typing import Dict, List, NamedTuple, Sequence, Tuple
 
+from ..language.disk_settings import setting_text
+
 _CONFIG = "# config "  # begins lines of the configuration
 
 
@@ -72,18 +74,23 @@ def parse(text: str) -> Schedule:
 
 def tell(actions: Sequence[Action]) -> List[str]:
     """All of them in words, what heals everything in one line."""
-    lines: List[str] = []
+    return [timed(*step) for step in steps(actions)]
+
+
+def steps(actions: Sequence[Action]) -> List[Tuple[int, str]]:
+    """The same as (time_us, text)."""
+    found: List[Tuple[int, str]] = []
     for number, action in enumerate(actions):
         if action.order.split(" ")[0] in ("heal", "clients") and all(
                 _heals(one) for one in actions[number:]):
-            lines.append(_timed(action.at_us, "all faults end, and every node "
-                                "that is down starts"))
+            found.append((action.at_us, "all faults end, and every node that "
+                          "is down starts"))
             break
-        lines.append(_timed(action.at_us, words(action.order)))
-    return lines
+        found.append((action.at_us, words(action.order)))
+    return found
 
 
-def _timed(at_us: int, text: str) -> str:
+def timed(at_us: int, text: str) -> str:
     return f"{at_us / 1e6:8.3f} s  {text}"
 
 
@@ -197,42 +204,7 @@ def _propose(rest: List[str]) -> str:
 
 def _disk(rest: List[str]) -> str:
     node, *settings = rest
-    return f"the disk of {_node(node)}: " + ", ".join(map(_setting, settings))
-
-
-def _setting(word: str) -> str:
-    name, _, value = word.partition("=")
-    first, _, second = value.partition(",")
-    if name == "full":
-        return "free space is back to normal" if int(value) >= 1 << 30 \
-            else f"capacity is {value} bytes"
-    if name == "fail_at":
-        return "no sync will fail" if value == "0" \
-            else f"sync #{value} from now will fail"
-    if name == "fail_shared":
-        return ("no" if value == "0" else "the next") \
-            + " directory sync that covers several new files will fail"
-    if name == "error_at":
-        return "no operation will fail" if "0" in (first, second) \
-            else f"{second} operations in a row will fail, starting at " \
-                 f"#{first}"
-    if name == "torn_at":
-        return "crashes do not tear writes" if value == "-1" \
-            else f"the next crash tears the last write after {value} bytes"
-    if name == "slow":
-        return "no sync is slow" if float(first) == 0 \
-            else f"{float(first):.0%} of syncs take up to {second} ms more"
-    if name == "stay" and float(first) in (0, 1):
-        return "a crash is a power failure" if float(first) == 0 else \
-            ("a crash kills only the process: unsynced writes stay readable "
-             "until the power fails")
-    if name in ("torn", "stay", "fail"):
-        told = {"torn": "{} of crashes keep part of the unsynced data",
-                "stay": "{} of crashes kill only the process, and keep its "
-                        "unsynced writes",
-                "fail": "{} of syncs fail"}[name]
-        return told.format(f"{float(first):.0%}")
-    return {"room": f"{value} more bytes fit on the disk"}.get(name, word)
+    return f"the disk of {_node(node)}: " + ", ".join(map(setting_text, settings))
 
 
 _TELLS = {

@@ -11,7 +11,6 @@ from xml.etree import ElementTree
 from conclave.diagnosis import compiler, explain, memory, valgrind
 from conclave.diagnosis.bug import Bug
 from conclave.diagnosis.sources import Sources
-from conclave.engine.evidence import in_short
 from conclave.reports.hints import hint_of
 from conclave.submissions.build import Recipe
 from conclave.submissions.memcheck import MemcheckBuild
@@ -66,7 +65,7 @@ def failure(observed: str, *lines: int) -> mock.Mock:
     """An explained failure whose backtrace has these lines of OWN_CODE."""
     frames = [f"    at labs/1-rpc/rpc.c:{line} (make)" for line in lines]
     test = mock.Mock(observed=f"{observed} ({frames[0].strip()})",
-                     logs={"1": frames[-16:]}, hint="general")
+                     logs={"1": frames[-16:]}, hint="general", disk=[])
     explain.explain(test, OWN_CODE)
     return test
 
@@ -179,14 +178,6 @@ class Reports(unittest.TestCase):
             self.assertLessEqual(len(lines), most)
             self.assertRegex("\n".join(lines), r"(?s)rpc\.c:7 .*rpc\.c:20.*"
                              r"also: use after free at \S*:8\n.*own\.h:3")
-
-    def test_waits_in_lab_code_come_first(self):
-        self.assertEqual(in_short([
-            "client   waits for bytes since 90 ms",
-            "ask waits for x since 5 ms at labs/1-rpc/rpc.c:3 (ask)",
-            "ask waits for x since 7 ms at labs/1-rpc/rpc.c:3 (ask)"]), [
-            "waits: ask waits for x since 7 ms at labs/1-rpc/rpc.c:3 (ask)",
-            "waits: client waits for bytes since 90 ms"])
 
 
 class Checks(unittest.TestCase):

@@ -7,7 +7,10 @@
 
 #include <string.h>
 
-#define MAX_DESCRIPTION (64u << 10) /* bytes of a node's description */
+#include "../world/disk_record.h"
+#include "../world/raft_state.h"
+
+#define MAX_DESCRIPTION (256u << 10) /* bytes of a node's description */
 
 static void begin(struct lines *lines, char kind)
 {
@@ -67,6 +70,42 @@ void lines_describe(struct lines *lines, int id)
     while ((line = strsep(&at, "\n")) != NULL)
         if (*line != '\0')
             fprintf(lines->out, "W %d %s\n", id, line);
+}
+
+/* Runs in a copy of this process. */
+static void on_raft_state(void *arg, int id, const char *line)
+{
+    struct lines *lines = arg;
+
+    begin(lines, 'Z');
+    fprintf(lines->out, "%d ", id);
+    put_text(lines->out, line);
+    fflush(lines->out);
+}
+
+void lines_inspect(struct lines *lines)
+{
+    const int *ids;
+    int count = world_ids(lines->world, &ids);
+
+    if (!lines->is_watching)
+        return;
+    begin(lines, 'I');
+    fputc('\n', lines->out);
+    for (int i = 0; i < count; i++)
+        disk_record_unsynced(world_disk(lines->world, ids[i]));
+    fflush(lines->out); /* or the copy would write the buffer too */
+    raft_state_each(lines->world, on_raft_state, lines);
+}
+
+static void on_disk(void *arg, int id, const char *line)
+{
+    struct lines *lines = arg;
+
+    if (!lines->is_watching)
+        return;
+    begin(lines, 'K');
+    fprintf(lines->out, "%d %s\n", id, line);
 }
 
 static void on_sent(void *arg, const struct seen_frame *seen)
@@ -138,6 +177,10 @@ static void on_violation(void *arg, const struct violation *violation)
     fprintf(lines->out, "%d %s %s | ", violation->node, violation->rule,
             violation->expected);
     put_text(lines->out, violation->observed);
+    /* The test hears of it only later, when the nodes have moved on. */
+    if (!lines->has_violation)
+        lines_inspect(lines);
+    lines->has_violation = true;
 }
 
 static void on_ended(void *arg, int id, enum world_end end, const char *how)
@@ -306,6 +349,7 @@ struct world_watch lines_watch(struct lines *lines)
         .restored = on_restored,
         .log = on_log,
         .act = on_act,
+        .disk = on_disk,
         .advice = on_advice,
     };
 }

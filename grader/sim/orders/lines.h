@@ -18,6 +18,7 @@ struct lines {
     bool has_logs;       /* the nodes' logs are shown */
     bool has_acts;       /* acts at the door are shown */
     bool is_awaited;     /* something has come that a test waits for */
+    bool has_violation;  /* this world's first violation has been printed */
 };
 
 /* A watcher that prints. The lines must outlive the world. */
@@ -29,6 +30,9 @@ void lines_note(struct lines *lines, const char *node, const char *text);
 
 /* What a node's coroutines wait for: its W lines. */
 void lines_describe(struct lines *lines, int id);
+
+/* The state of all nodes and their disks: an I line, then Z and K lines. */
+void lines_inspect(struct lines *lines);
 
 /* A node has crashed the program: its X line. */
 void lines_crashed(struct lines *lines, int id, const char *how);

@@ -6,6 +6,7 @@
  * had done everything in order, names and cuts included, up to some byte.
  */
 #include "disk_file.h"
+#include "disk_record.h"
 
 /* Changes of a file vanish, but for those that had reached the disk by chance:
  * the first few, the last of them torn, or any. */
@@ -91,6 +92,7 @@ void disk_crash(struct disk *disk)
 {
     bool is_lost = !all_stays(disk);
 
+    disk_record_crash(disk, is_lost);
     if (is_lost && disk->faults.is_torn_at)
         crash_at_byte(disk);
     else if (is_lost)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "../../net/alloc.h"
+#include "disk_record.h"
 
 /* ---- Contents ---------------------------------------------------------- */
 
@@ -96,6 +97,8 @@ void file_settle(struct file *file, uint64_t covers, bool is_kept)
     while (file->changes != NULL && file->changes->number <= covers) {
         if (is_kept)
             make_change(&file->durable, file->changes, file->changes->len);
+        else
+            disk_record_lost(file->disk, file->changes->number, 0);
         drop_first_change(file);
     }
     if (is_kept)
@@ -109,6 +112,8 @@ void file_take_first(struct file *file, bool is_kept, size_t part)
 {
     if (is_kept)
         make_change(&file->durable, file->changes, part);
+    if (!is_kept || part < file->changes->len)
+        disk_record_lost(file->disk, file->changes->number, is_kept ? part : 0);
     drop_first_change(file);
 }
 
@@ -224,6 +229,7 @@ static struct file *add_file(struct disk *disk)
 {
     struct file *file = alloc_new(sizeof(*file));
 
+    file->disk = disk;
     file->number = ++disk->last_number;
     file->next = disk->files;
     disk->files = file;
@@ -311,6 +317,8 @@ void files_settle(struct disk *disk, uint64_t covers, bool is_kept)
     while (disk->steps != NULL && disk->steps->number <= covers) {
         if (is_kept)
             take_step(&disk->durable, disk->steps);
+        else
+            disk_record_lost(disk, disk->steps->number, 0);
         drop_first_step(disk);
     }
     if (!is_kept) {
@@ -364,6 +372,8 @@ void files_take_first(struct disk *disk, bool is_kept)
 {
     if (is_kept)
         take_step(&disk->durable, disk->steps);
+    else
+        disk_record_lost(disk, disk->steps->number, 0);
     drop_first_step(disk);
 }
 

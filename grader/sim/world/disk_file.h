@@ -27,6 +27,7 @@ struct change {
 /* A file, whatever its names. */
 struct file {
     struct file *next;      /* among all of the disk */
+    struct disk *disk;      /* which holds it */
     uint64_t number;        /* its own; never used twice */
     struct content live;    /* what the node sees */
     struct content durable; /* what a crash leaves */
@@ -69,6 +70,9 @@ struct disk {
     uint64_t last_number;      /* of files */
     uint64_t busy_us;          /* when the folder's last sync ends */
     uint64_t last_us;          /* when the last other operation ends */
+
+    void (*record)(void *arg, const char *line); /* disk_record.h; or NULL */
+    void *record_arg;                            /* for `record` */
 };
 
 struct file *files_find(const struct disk *disk, const char *name);

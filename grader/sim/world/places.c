@@ -229,11 +229,38 @@ static void describe(const struct code *code, uintptr_t offset,
                  (unsigned long long)offset, code->path);
 }
 
+/* Appends the frames of a coroutine that are in lab code. */
+static void expand_lab(const struct code *code, const struct marker *marker,
+                       char *text, size_t size_bytes)
+{
+    bool has_lab_frame = false;
+    bool is_from_kit = false;
+
+    for (int i = 0; i < marker->count; i++) {
+        char lines[MAX_ENTRY_BYTES];
+        char *rest = lines;
+        const char *place;
+
+        describe(code, marker->offsets[i], lines);
+        while ((place = strsep(&rest, "\n")) != NULL) {
+            if (is_lab_code(place)) {
+                append(text, size_bytes, " at %s", place);
+                has_lab_frame = true;
+                is_from_kit = false;
+            } else if (strstr(place, ".c:") != NULL &&
+                       strstr(place, "runtime/co") == NULL) {
+                is_from_kit = true;
+            }
+        }
+    }
+    if (has_lab_frame && is_from_kit)
+        append(text, size_bytes, " from the kit");
+}
+
 static void expand(const struct code *code, const struct marker *marker,
                    char *text, size_t size_bytes)
 {
-    bool needs_lab = strcmp(marker->label, "lab") == 0;
-    bool is_single = needs_lab || strcmp(marker->label, "line") == 0;
+    bool is_single = strcmp(marker->label, "line") == 0;
     bool is_stack = strcmp(marker->label, "stack") == 0;
     char first[MAX_ENTRY_BYTES] = "";
 
@@ -252,7 +279,7 @@ static void expand(const struct code *code, const struct marker *marker,
             } else if (is_lab_code(place)) {
                 append(text, size_bytes, " at %s", place);
                 return;
-            } else if (first[0] == '\0' && !needs_lab) {
+            } else if (first[0] == '\0') {
                 snprintf(first, sizeof(first), "%s", place);
             }
         }
@@ -276,7 +303,10 @@ void places_resolve(const struct code *code, char *text, size_t size_bytes)
     text[0] = '\0';
     for (; next_marker(at, &marker); at = marker.end) {
         append(text, size_bytes, "%.*s", (int)(marker.begin - at), at);
-        expand(code, &marker, text, size_bytes);
+        if (strcmp(marker.label, "lab") == 0)
+            expand_lab(code, &marker, text, size_bytes);
+        else
+            expand(code, &marker, text, size_bytes);
     }
     append(text, size_bytes, "%s", at);
     free(copy);

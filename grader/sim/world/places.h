@@ -9,7 +9,8 @@
  *     <<freed:1a2b,3c4d>>   the same with a label: "\n   freed at FILE:LINE ..."
  *     <<line:1a2b,3c4d>>    " at FILE:LINE (FUNCTION)" for the innermost frame
  *                           in lab code, or else the innermost frame
- *     <<lab:1a2b,3c4d>>     the same, but nothing if no frame is in lab code
+ *     <<lab:1a2b,3c4d>>     the same for every frame in lab code, followed by
+ *                           " from the kit" if given code made the outermost call
  *
  * Without addr2line, a place reads "at offset 0x1a2b of NODE.so".
  */
@@ -22,6 +23,8 @@
 #include "loader.h"
 
 #define PLACES_MAX_FRAMES 32 /* in one marker */
+
+#define PLACES_MAX_MARKER_BYTES (PLACES_MAX_FRAMES * 18 + 24)
 
 /*
  * Creates the cache of resolved lines. If it is shared, forked children fill it

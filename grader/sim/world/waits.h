@@ -9,8 +9,8 @@
 struct host;
 
 /*
- * Writes one line per coroutine, with a marker (places.h) for the line of lab
- * code that waits. Call it as the node, inside guest_run.
+ * Writes one line per coroutine, with a marker (places.h) for its calls in
+ * lab code. Call it as the node, inside guest_run.
  */
 void waits_describe(struct host *host, char *text, size_t size_bytes);
 

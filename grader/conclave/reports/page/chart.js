@@ -54,6 +54,7 @@ function paintGutter(ctx) {
       14, barY(place) + 17);
     if (node.is_seat)
       ctx.fillText("(the test)", 14, barY(place) - 15);
+    else if (hasDisks) ctx.fillText("disk", 14, diskY(place) + DISK_H / 2 + 1);
   });
   ctx.fillStyle = colour.dim;
   ctx.font = SMALL;
@@ -143,6 +144,7 @@ function paintBase(ctx) {
   paintSides(ctx);
   paintBars(ctx);
   paintClients(ctx);
+  if (hasDisks) paintDisks(ctx);
   const count = paintArrows(ctx);
   paintBarTexts(ctx);
   paintLives(ctx);

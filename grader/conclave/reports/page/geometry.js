@@ -11,6 +11,7 @@ const GUTTER = IS_BIG ? 10 : 104;          /* names of the nodes, at the left */
 const AXIS_H = IS_BIG ? 28 : 24, STEPS_H = IS_BIG ? 28 : 22;
 const BAND_H = IS_BIG ? 24 : 18, BAR_H = IS_BIG ? 24 : 16;
 const LANE_MIN = IS_BIG ? 44 : 72, LANE_MAX = 230;
+const DISK_H = 20;                         /* the disk's lane, below a node's */
 const MANY = 900;                          /* arrows, drawn thinner from here */
 const MANY_STEPS = 60;                     /* marked without a line from here */
 const LINES_A_PATH = 24;
@@ -35,7 +36,7 @@ function readColours() {
   colour = {};
   for (const name of ["page", "panel", "ink", "dim", "line", "faint", "accent",
     "bad", "good", "lane", "lane-other", "follower", "candidate", "leader",
-    "up", "down", "pause", "cut", "fault", "client", "on-role", "vote",
+    "up", "down", "pause", "cut", "fault", "client", "disk", "on-role", "vote",
     "append", "snapshot", "alive", "m0", "m1", "m2", "m3", "m4", "side0",
     "side1", "side2", "side3"])
     colour[name] = style.getPropertyValue(`--${name}`).trim();
@@ -49,6 +50,7 @@ const OTHERS = []; /* in the order in which they were asked for */
 function kindVariable(kind) {
   if (kind in KNOWN) return KNOWN[kind];
   if (kind === CLIENT) return "client";
+  if (kind === DISK) return "disk";
   if (kind === WRONG) return "bad";
   if (NO_METHODS.includes(kind)) return "dim";
   if (!OTHERS.includes(kind)) OTHERS.push(kind);
@@ -75,7 +77,7 @@ function measure(width, height) {
   view.width = Math.max(320, width);
   view.laneTop = AXIS_H + STEPS_H + (bandCount ? bandCount * BAND_H + 6 : 0);
   const room = (height - view.laneTop - 4) / NODES.length;
-  view.laneH = Math.max(LANE_MIN, Math.min(LANE_MAX, Math.floor(room)));
+  view.laneH = Math.max(LANE_MIN + diskH(), Math.min(LANE_MAX, Math.floor(room)));
   view.height = Math.max(height, view.laneTop + view.laneH * NODES.length + 4);
 }
 
@@ -85,7 +87,9 @@ const xOf = (time) => GUTTER + (time - view.from) * scale();
 const timeOf = (x) => view.from + (x - GUTTER) / scale();
 const laneY = (place) => view.laneTop + place * view.laneH;
 const barY = (place) => laneY(place)
-  + Math.round(view.laneH / 2 - BAR_H / 2 + 4);
+  + Math.round((view.laneH - diskH()) / 2 - BAR_H / 2 + 4);
+const diskH = () => hasDisks ? DISK_H : 0;
+const diskY = (place) => barY(place) + BAR_H + 18;
 const clamp = (x) => Math.max(GUTTER - 4, Math.min(view.width + 4, x));
 
 function prepare(canvas, width, height) {

@@ -134,9 +134,9 @@ function paintBars(ctx) {
       if (one.role === "down") {
         hatch(ctx, x1, y, width, BAR_H, colour.down, 5);
       } else {
-        const isThin = one.role === "follower" || one.role === "up";
+        const isThin = one.role !== "leader" && one.role !== "candidate";
         const inset = isThin ? 4 : 0;
-        ctx.fillStyle = colour[one.role];
+        ctx.fillStyle = colour[one.role] || colour.line; /* a spare */
         ctx.globalAlpha = node.is_seat ? 0.45 : 1;
         ctx.fillRect(x1, y + inset, width, BAR_H - 2 * inset);
         if (one.role === "candidate")
@@ -167,7 +167,7 @@ function paintBars(ctx) {
 /* A stretch's role and term: on a leader's bar, above a follower's. */
 function barText(ctx, one, x, y, width) {
   const term = one.term === null ? "" : ` · term ${one.term}`;
-  const isThin = one.role === "follower" || one.role === "up";
+  const isThin = one.role !== "leader" && one.role !== "candidate";
   if (one.role === "up") return;
   ctx.font = SMALL;
   const from = Math.max(x, GUTTER) + 5;
@@ -278,4 +278,43 @@ function paintClients(ctx) {
       boxes.push([x - 3, barY(PLACE.get(event.from)), 6, BAR_H, event]);
     }
   }
+}
+
+/* Each node's disk: a tick for a change, a bar for a sync, and a cross for a
+ * failed operation or a crash that undid changes. */
+function paintDisks(ctx) {
+  ctx.fillStyle = colour.faint;
+  NODES.forEach((node, place) => {
+    if (!node.is_seat) ctx.fillRect(GUTTER - 6, diskY(place), view.width, DISK_H);
+  });
+  const events = between(shown, view.from, view.to).filter((event) =>
+    event.what === "disk" && event.end >= view.from && event.time <= view.to);
+  const faults = events.filter((event) => event.does === "fault");
+  ctx.font = SMALL;
+  for (const event of [...events.filter((one) => one.does !== "fault"), ...faults]) {
+    const y = diskY(PLACE.get(event.nodes[0])), x = clamp(xOf(event.time));
+    const width = Math.max(1.5, clamp(xOf(event.end)) - x);
+    const top = y + (event.does === "change" ? 2 : 9);
+    const height = event.does === "change" ? 6 : 10;
+    ctx.fillStyle = event === selected ? colour.accent
+      : event.does === "fault" ? colour.bad : colour.disk;
+    ctx.fillRect(x, top, width, height);
+    ctx.fillStyle = colour.panel;
+    if (event.does !== "change") ctx.fillRect(x - 1, top, 1, height);
+    if (width > 40) ctx.fillText(fitText(ctx, event.words, width - 6), x + 3, y + 14.5);
+    boxes.push([x - 1, top - 1, width + 2, height + 2, event]);
+  }
+  ctx.strokeStyle = colour.bad;
+  ctx.lineWidth = 2.5;
+  for (const event of faults) {
+    const y = diskY(PLACE.get(event.nodes[0])) + DISK_H / 2, x = xOf(event.end);
+    ctx.beginPath();
+    ctx.moveTo(x - 6, y - 6);
+    ctx.lineTo(x + 6, y + 6);
+    ctx.moveTo(x + 6, y - 6);
+    ctx.lineTo(x - 6, y + 6);
+    ctx.stroke();
+    boxes.push([x - 7, y - 8, 14, 16, event]);
+  }
+  ctx.lineWidth = 1;
 }

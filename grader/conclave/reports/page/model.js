@@ -22,13 +22,13 @@ let shown = [];                 /* events that pass the filters */
 let beginUs = 0, endUs = 1;     /* what there is to see */
 let isLive = false;             /* it goes on */
 let wrongEvent = null, wrongFrame = null; /* where a test failed */
-let hasSteps = false;
+let hasSteps = false, hasDisks = false;
 let usualUs = 1000;  /* a frame's way: how far a lost one is drawn */
 let longestUs = 1000; /* how long before its end an event may begin */
 
 /* Kinds that are no method of a frame; a method's name is a kind too. */
 const CLIENT = "client", STEP = "steps", LIFE = "nodes", OUTPUT = "output",
-  STREAM = "streams", WRONG = "wrong", KEEPALIVE = "keepalive";
+  STREAM = "streams", WRONG = "wrong", KEEPALIVE = "keepalive", DISK = "disk";
 const NO_METHODS = [STEP, LIFE, OUTPUT, STREAM];
 
 /* A frame in two or three words, to stand on its arrow. */
@@ -73,7 +73,7 @@ function readFrame(row) {
 }
 
 const GROWS = ["frames", "operations", "steps", "lives", "logs", "streams",
-  "garbage", "roles"];
+  "garbage", "roles", "disks"];
 
 /* Events of all rows but frames. */
 function readOthers(data) {
@@ -93,6 +93,9 @@ function readOthers(data) {
     add("life", LIFE, time, [node], `node ${node} ${text}`, { does });
   for (const [time, node, text] of data.logs || [])
     add("log", OUTPUT, time, [node], `node ${node} logs: ${text}`);
+  for (const [time, ended, node, does, words] of data.disks || [])
+    add("disk", DISK, time, [node], `node ${node}'s disk: ${words}`,
+      { end: ended === null ? time : ended, does, words });
   for (const [time, from, to, does] of data.streams || [])
     add("stream", STREAM, time, [from, to], `stream ${from} → ${to} ${does}`,
       { from, to, does });
@@ -144,6 +147,7 @@ function learn(data) {
     CALLS.set(key, frame.calls);
   }
   hasSteps = hasSteps || events.some((event) => event.what === "step");
+  hasDisks = hasDisks || events.some((event) => event.what === "disk");
   if (frames.length) {
     const times = FRAMES.slice(-500).filter((one) => one.arrivals.length)
       .map((one) => one.arrivals[0] - one.time).sort((a, b) => a - b);

@@ -100,7 +100,7 @@ function makeFilters() {
     counts.set(event.kind, (counts.get(event.kind) || 0) + 1);
     if (event.type === "REPLY") replies++;
   }
-  const order = (kind) => [CLIENT, STEP, LIFE, STREAM, OUTPUT].indexOf(kind);
+  const order = (kind) => [DISK, CLIENT, STEP, LIFE, STREAM, OUTPUT].indexOf(kind);
   const kinds = document.getElementById("kinds");
   for (const kind of [...counts.keys()].sort((a, b) => order(a) - order(b)
     || counts.get(b) - counts.get(a)))

@@ -91,7 +91,7 @@ function describe(event, isLong) {
       what.append(make("p", "quiet", `inferred from frame ${frame}`));
   } else {
     const titles = { step: `step ${event.number}`, log: "output",
-      life: "node", stream: "stream",
+      life: "node", stream: "stream", disk: "disk",
       wrong: DATA.wrong && DATA.wrong.is_event ? "first wrong event"
         : "the test failed here" };
     what.append(make("h2", event.what === "wrong" ? "lost" : "",

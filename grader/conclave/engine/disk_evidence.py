@@ -1,0 +1,43 @@
+"""Adds what the simulated disks did to the result of a failed test."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Callable
+
+from ..course.results import TestResult
+from ..language.scene import Scene
+from ..observed.disk_events import Change, DiskHistory
+from ..observed.record import Moment
+from ..processes import backtrace
+from ..reports import disk_text
+
+DISK_LINES = 8  # the last operations of a node, among its log lines
+_ABOUT_DURABILITY = re.compile(r"\b(disks?|sync\w*|durabl\w+|power)\b")
+
+
+def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
+              binary_of: Callable[[int], pathlib.Path]) -> None:
+    """Shows the disks if they had a fault, or if `demand`, the text of what
+    the test expected, is about durability."""
+    history = DiskHistory(scene.record.disk_lines[:moment.disk_lines])
+    is_demanded = bool(_ABOUT_DURABILITY.search(demand))
+
+    def stack_text(change: Change) -> str:
+        return "; ".join(backtrace.student_calls(binary_of(change.node),
+                                                 change.stack))
+
+    unsynced = [history.changes[key] for key in moment.unsynced if is_demanded]
+    result.disk = disk_text.summary(history, scene.ends, scene.culprit,
+                                    unsynced,
+                                    stack_text)
+    if not (result.disk or is_demanded) or not history.is_complete:
+        return
+    lines = disk_text.timed_lines(history)
+    for number in scene.ids if scene.culprit is None else [scene.culprit]:
+        last = [f"disk: {time_us / 1e6:.6f}  {text}"
+                for time_us, node, text in lines
+                if node == number][-DISK_LINES:]
+        if last:
+            result.logs.setdefault(str(number), []).extend(last)

@@ -1,0 +1,134 @@
+"""What the simulated disks did, parsed from the simulator's K lines.
+
+grader/sim/world/disk_record.h describes the lines. They are parsed only when a
+report needs them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Dict, Iterable, List, Optional, Tuple, Union
+
+DIRECTORY = 0  # in place of a file's number
+_NO_NAME = "/"
+
+
+@dataclass
+class Change:
+    """A change to a file or the directory. Only a sync makes it durable."""
+
+    time_us: int
+    node: int
+    number: int    # rises with each change of this disk
+    file: int      # stays the same across renames
+    kind: str      # "write", "truncate", "create", "rename" or "remove"
+    name: str
+    to: str        # the new name of a rename
+    offset: int
+    size: int
+    stack: Tuple[int,
+                 ...] = ()  # return addresses in the node, innermost first
+    has_sync: bool = False       # a sync that covers it was issued
+
+
+@dataclass(frozen=True)
+class Loss:
+    """A change that a crash or a failed sync undid."""
+
+    change: Change
+    kept_bytes: int  # of a torn write
+
+
+@dataclass
+class Sync:
+    time_us: int
+    node: int
+    name: str                       # "": the directory
+    ended_us: Optional[int] = None  # None: it never completed
+    has_failed: bool = False
+    losses: List[Loss] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class Error:
+    """An operation, other than a sync, that the test made fail."""
+
+    time_us: int
+    node: int
+    kind: str
+    name: str      # "": the directory
+    is_full: bool  # otherwise an I/O error
+
+
+@dataclass
+class Crash:
+    """The end of a node's process."""
+
+    time_us: int
+    node: int
+    loses_power: bool  # otherwise unsynced changes stay visible
+    losses: List[Loss] = field(default_factory=list)
+
+
+Event = Union[Change, Sync, Error, Crash]
+
+
+class DiskHistory:
+    """The events of all disks, in the order in which they began."""
+
+    def __init__(self, lines: Iterable[str]):
+        self.events: List[Event] = []
+        self.changes: Dict[Tuple[int, int], Change] = {}  # by node and number
+        self.is_complete = True  # False: there were too many to record
+        self._syncs: Dict[Tuple[int, str], Sync] = {}     # by node and id
+        self._uncovered: Dict[Tuple[int, int], List[Change]] = {}  # by file
+        self._losses: List[Loss] = []  # of the latest crash or failed sync
+        for line in lines:
+            time, node, what, *words = line.split()
+            self._add(int(time), int(node), what, words)
+
+    def _add(self, time_us: int, node: int, what: str,
+             words: List[str]) -> None:
+        if what == "change":
+            number, file, kind, name, to, offset, size, *marker = words
+            change = Change(time_us, node, int(number), int(file), kind, name,
+                            _name(to), int(offset), int(size),
+                            _addresses("".join(marker)))
+            self.changes[node, change.number] = change
+            self._uncovered.setdefault((node, change.file), []).append(change)
+            self.events.append(change)
+        elif what == "sync":
+            for change in self._uncovered.pop((node, int(words[1])), []):
+                change.has_sync = True
+            self._syncs[node, words[0]] = Sync(time_us, node, _name(words[3]))
+            self.events.append(self._syncs[node, words[0]])
+        elif what == "synced":
+            sync = self._syncs.pop((node, words[0]))
+            sync.ended_us, sync.has_failed = time_us, words[1] == "failed"
+            self._losses = sync.losses
+        elif what == "error":
+            self.events.append(Error(time_us, node, words[0], _name(words[1]),
+                                     words[2] == "full"))
+        elif what == "crash":
+            crash = Crash(time_us, node, words[0] == "power")
+            self.events.append(crash)
+            self._losses = crash.losses
+        elif what == "lost":
+            self._lose(self.changes[node, int(words[0])], int(words[1]))
+        elif what == "overflow":
+            self.is_complete = False
+
+    def _lose(self, change: Change, kept_bytes: int) -> None:
+        self._losses.append(Loss(change, kept_bytes))
+        if not change.has_sync:  # and no later sync will cover it
+            self._uncovered.pop((change.node, change.file), None)
+
+
+def _name(word: str) -> str:
+    return "" if word == _NO_NAME else word
+
+
+def _addresses(marker: str) -> Tuple[int, ...]:
+    """Those of "<<stack:1a2b,3c4d>>"."""
+    listed = marker.strip("<>").partition(":")[2]
+    return tuple(int(one, 16) for one in listed.split(",") if one)

@@ -1,0 +1,150 @@
+"""The table of the nodes' Raft state at a failure.
+
+    node      role      term  vote   commit  applied  log (* = self-reported)
+    1         follower  3     none*  2*      2        1-2:t1 3:t2*
+    2 (test)  leader    3            2                sent 2:t1 3-4:t3
+    initial log of node 1: 1-2:t1 3:t2
+
+A value without a mark comes from the record. If the node contradicts the
+record, the cell has both values.
+"""
+
+from __future__ import annotations
+
+from typing import Dict, List, Mapping, Optional, Sequence
+
+from ..language.scene import Scene
+from ..observed import raft_state
+from ..observed.frames import Method
+from ..observed.raft_state import NO_VOTE, RaftState, Run, runs_of
+from ..observed.record import Moment
+
+WIDTH = 88
+_COLUMNS = ("node", "role", "term", "vote", "commit", "applied", "log")
+_LEGEND = " (* = self-reported)"
+_MAX_RUNS = 4  # of one log
+_EMPTY = ("", "0", "0*")  # a column that has nothing else is left out
+
+Row = Dict[str, str]
+
+
+def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]]
+          ) -> List[str]:
+    """The lines of the table; `given` has the terms of the initial logs."""
+    rows = [row for node in scene.ids for row in [_row(scene, moment, node)]
+            if row]
+    if not any(row.get("term") for row in rows):
+        return []
+    columns = [name for name in _COLUMNS if name in ("node", "term") or any(
+        row.get(name, "") not in _EMPTY for row in rows)]
+    cells = [columns,
+             *([row.get(name, "") for name in columns] for row in rows)]
+    widths = [max(len(line[at]) for line in cells)
+              for at in range(len(columns))]
+    lines = ["  ".join(map(str.ljust, line, widths)).rstrip()
+             for line in cells]
+    lines[0] += _LEGEND * any("*" in line for line in lines)
+    return lines + _given_logs(given)
+
+
+def _given_logs(given: Mapping[int, Sequence[int]]) -> List[str]:
+    nodes: Dict[str, List[str]] = {}
+    for node, terms in sorted(given.items()):
+        if terms:
+            nodes.setdefault(_runs(runs_of(enumerate(terms, 1))),
+                             []).append(str(node))
+    lines: List[str] = []
+    for log, ids in nodes.items():
+        text = f"node{'s' * (len(ids) > 1)} {', '.join(ids)}: {log}"
+        if lines and len(lines[-1]) + len(text) + 2 <= WIDTH:
+            lines[-1] += f"; {text}"
+        else:
+            lines.append(f"initial log of {text}")
+    return lines
+
+
+def _row(scene: Scene, moment: Moment, node: int) -> Row:
+    """The cells of a node; none if it has taken no part."""
+    record = scene.record
+    notes = [(time_us, text.partition(" ")[0]) for time_us, who, text
+             in record.notes[:moment.notes] if who == str(node)]
+    starts = [time_us for time_us, what in notes if what == "start"]
+    seen = raft_state.recorded(
+        node, record.frames[:moment.frames],
+        record.acts.get(node, [])[:moment.acts.get(node, 0)]
+        if scene.is_virtual else [],
+        max(starts, default=0), node in scene.seats)
+    if not starts:
+        return {} if seen.term is None else \
+            {**_cells(seen, None), "node": f"{node} (test)"}
+    said = raft_state.self_reported(moment.reports.get(node, ""))
+    row = {**_cells(seen, said), "node": str(node)}
+    ends = sum(who == node and time_us <= moment.time_us
+               for time_us, who, _ in scene.ends)
+    if said is None and ends >= len(starts):
+        row["role"] = f"down (was {seen.role})" if seen.role else "down"
+    return row
+
+
+def _cells(seen: RaftState, said: Optional[RaftState]) -> Row:
+    if said is None:
+        return {**{name: _text(getattr(seen, name))
+                   for name in _COLUMNS[1:-1]},
+                "log": _shown_log(seen)}
+    # The record lags if the node has sent nothing since its term changed.
+    if seen.term is None or (said.term or 0) > seen.term:
+        seen = RaftState(applied=seen.applied)
+    return {
+        "role": _cell(seen.role if seen.role == said.role
+                      else None, said.role),
+        "term": _cell(seen.term, said.term),
+        "vote": _cell(seen.vote, said.vote),
+        "commit": _cell(seen.commit if (seen.commit or 0) >= (said.commit or 0)
+                        else None, said.commit),
+        "applied": _cell(seen.applied, said.applied),
+        "log": _own_log(said)}
+
+
+def _text(value: object) -> str:
+    return "" if value is None else "none" if value == NO_VOTE else str(value)
+
+
+def _cell(seen: object, said: object) -> str:
+    if seen == said:
+        return _text(seen)
+    return f"{_text(seen)}, says " * (seen is not None) + f"{_text(said)}*"
+
+
+def _runs(runs: Sequence[Run], first: Optional[int] = None) -> str:
+    """The last runs: "1-3:t1 4:t2". `first` is where the whole log begins."""
+    shown = runs[-_MAX_RUNS:]
+    is_cut = shown[0].first > (runs[0].first if first is None else first)
+    return "... " * is_cut + " ".join(
+        f"{run.first}{f'-{run.last}' * (run.last > run.first)}:t{run.term}"
+        for run in shown)
+
+
+def _own_log(said: RaftState) -> str:
+    parts = [f"snapshot to {said.base}"] * bool(said.base)
+    if said.log:
+        parts.append(_runs(said.log, said.base + 1))
+    return f"{', '.join(parts)}*" if parts else "empty*"
+
+
+def _shown_log(seen: RaftState) -> str:
+    """What a node's messages show of its log."""
+    frame = seen.last_frame
+    if frame is None or frame.msg is None:
+        return ""
+    msg = frame.msg
+    if frame.type == "REPLY":
+        return f"acknowledged up to {msg['match_index']}" if msg["success"] \
+            else "rejected the last AppendEntries"
+    if frame.method == Method.REQUEST_VOTE:
+        return f"ends with {msg['last_log_index']}:t{msg['last_log_term']}" \
+            if msg["last_log_index"] else "empty"
+    if frame.method == Method.INSTALL_SNAPSHOT:
+        return (f"sent a snapshot to {msg['last_included_index']}"
+                f":t{msg['last_included_term']}")
+    sent = runs_of(sorted(seen.sent.items()))
+    return f"sent {_runs(sent)}" if sent else ""

@@ -1,0 +1,42 @@
+/*
+ * disk_record.h - reports what a simulated disk does, one line per event.
+ *
+ *     change N FILE KIND NAME TO OFFSET LEN
+ *                        change number N is visible, but not durable yet. KIND
+ *                        is write, truncate, create, rename or remove.
+ *     error KIND NAME WHY   an operation failed; WHY is injected or full
+ *     sync ID FILE N NAME   a sync was issued; it covers changes up to N
+ *     synced ID ok|failed   it has completed
+ *     crash power|process   the node has ended; `process` loses nothing
+ *     lost N KEPT           the failed sync or crash above has undone change N,
+ *                           except for its first KEPT bytes
+ *     unsynced N            change N is not durable (disk_record_unsynced)
+ *     overflow              nothing more will be recorded
+ *
+ * FILE identifies a file across renames; 0 is the directory. "/" stands for a
+ * missing name. Recording changes nothing on the disk and draws no random number.
+ */
+#ifndef CONCLAVE_SIM_DISK_RECORD_H
+#define CONCLAVE_SIM_DISK_RECORD_H
+
+#include "disk.h"
+
+#define DISK_RECORD_MAX_LINE       256    /* bytes, with the NUL */
+#define DISK_RECORD_MAX_OPERATIONS 100000 /* of one disk */
+
+/* Sends every later event to fn. */
+void disk_record_start(struct disk *disk,
+                       void (*fn)(void *arg, const char *line), void *arg);
+
+/* Reports every change that a power failure could undo now. */
+void disk_record_unsynced(const struct disk *disk);
+
+/* For the disk itself. `before` is the number of the last earlier change. */
+void disk_record_issued(struct disk *disk, const struct disk_op *op,
+                        const struct disk_work *work, uint64_t before);
+void disk_record_synced(const struct disk *disk, const struct disk_work *work);
+void disk_record_crash(const struct disk *disk, bool is_power_failure);
+void disk_record_lost(const struct disk *disk, uint64_t number,
+                      size_t kept_bytes);
+
+#endif

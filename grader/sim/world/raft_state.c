@@ -1,0 +1,62 @@
+/*
+ * raft_state.c - see raft_state.h.
+ */
+#define _GNU_SOURCE
+
+#include "raft_state.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "inside.h"
+#include "report.h"
+
+#define MAX_LINE_BYTES 512
+
+static char line[MAX_LINE_BYTES]; /* the answer of the node that was asked */
+
+static void *question_of(const struct host *host)
+{
+    if (host->state == HOST_DOWN || host->is_seat || host->apart != NULL)
+        return NULL;
+    return image_symbol(host->image, "conclave_raft_state");
+}
+
+static void ask(struct host *host, const void *unused)
+{
+    void *symbol = question_of(host);
+    void (*write_state)(char *, size_t);
+
+    memcpy(&write_state, &symbol, sizeof(write_state));
+    write_state(line, sizeof(line));
+}
+
+void raft_state_each(struct world *world,
+                     void (*fn)(void *arg, int id, const char *line), void *arg)
+{
+    int first = 0;
+    pid_t child;
+
+    while (first < world->count && question_of(&world->hosts[first]) == NULL)
+        first++;
+    if (first == world->count || (child = fork()) < 0)
+        return;
+    if (child > 0) {
+        while (waitpid(child, NULL, 0) < 0 && errno == EINTR)
+            ;
+        return;
+    }
+    /* A crash or an endless loop ends this copy, and nothing is recorded. */
+    report_start(NULL);
+    world->watch = (struct world_watch){0};
+    for (int i = first; i < world->count; i++) {
+        struct host *host = &world->hosts[i];
+
+        if (question_of(host) != NULL && guest_run(host, ask, NULL) &&
+            line[0] != '\0')
+            fn(arg, host->id, line);
+    }
+    _exit(0);
+}

@@ -1,0 +1,22 @@
+/*
+ * raft_state.h - asks a node for its Raft variables, for a failure report.
+ */
+#ifndef CONCLAVE_SIM_RAFT_STATE_H
+#define CONCLAVE_SIM_RAFT_STATE_H
+
+#include "world.h"
+
+/*
+ * Calls fn for each running Raft node, with the line that conclave_raft_state
+ * (handout/node/raft_status.c) writes.
+ *
+ * The log is read through the student's store, which may crash or change its
+ * state. So the nodes are asked in a forked copy of the simulator, and fn runs
+ * there too: it must flush what it writes. Nodes in separate processes cannot be
+ * copied, and are not asked.
+ */
+void raft_state_each(struct world *world,
+                     void (*fn)(void *arg, int id, const char *line),
+                     void *arg);
+
+#endif
