@@ -1,0 +1,122 @@
+"""What instructors and students did with a released kit still works: test
+files in its layout, relative paths, and its seeds."""
+
+import argparse
+import json
+import os
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+from conclave import cli
+from conclave.common.failure import GraderError
+from conclave.course import discover, kit, official
+from conclave.submissions.older import Kits
+from paths import ROOT
+
+RELEASED = sorted(path.parent.name
+                  for path in ROOT.glob("handout/older/*/tests"))
+SECRET = b"a secret that is long enough"
+MINE = '''from conclave import test
+from .tests_words import BRISK
+from . import tests_voter
+
+
+@test("A leader is elected", part="C", points=2, config=BRISK)
+async def our_own(c):
+    """No fault."""
+    await c.wait_for_leader()
+'''
+LISTING = '''from . import tests_voter, tests_mine
+FILES = (tests_voter,  # not tests_draft
+         tests_mine)
+'''
+APPENDED = "from . import tests_mine\nFILES += (tests_mine,)\n"
+
+
+class Scratch(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(tempfile.mkdtemp(prefix="cv-test-"))
+        self.addCleanup(shutil.rmtree, self.top)
+
+
+class TestFiles(Scratch):
+    def setUp(self):
+        super().setUp()
+        for name in "1-rpc", "2-election":
+            shutil.copytree(ROOT / "labs" / name, self.top / "labs" / name)
+        self.lab = self.top / "labs" / "2-election"
+        self.addCleanup(discover.load_all, ROOT / "labs", ["election"])
+
+    def names(self):
+        course = discover.load_all(self.top / "labs")[-1]
+        return [test.name for test in course.tests]
+
+    def test_a_file_that_tests_py_names_is_added_to_the_kits_tests(self):
+        before = self.names()
+        (self.lab / "tests_mine.py").write_text(MINE)
+        (self.lab / "tests.py").write_text(LISTING)
+        self.assertEqual(self.names(), [*before, "our_own"])
+        (self.lab / "tests_draft.py").write_text(MINE)
+        with self.assertRaisesRegex(GraderError, "tests_draft.py .* not load"):
+            self.names()
+
+    def test_the_file_may_be_named_in_todays_list_and_be_in_either_place(self):
+        with open(self.lab / "tests" / "__init__.py", "a") as file:
+            file.write(APPENDED)
+        for directory in self.lab, self.lab / "tests":
+            (directory / "tests_mine.py").write_text(MINE)
+            self.assertEqual(self.names().count("our_own"), 1)
+            (directory / "tests_mine.py").unlink()
+
+    def test_files_that_an_update_left_in_a_students_copy_are_ignored(self):
+        (self.lab / "tests_mine.py").write_text(MINE)
+        (self.lab / "tests.py").write_text(LISTING)
+        (self.top / "VERSION").write_text("1.4+0123456789\n")
+        (self.top / ".kit").write_text("")
+        self.assertNotIn("our_own", self.names())
+
+    def test_hidden_tests_load_through_a_relative_path_or_a_link(self):
+        path = self.top / "hidden" / "2-election" / "tests.py"
+        path.parent.mkdir(parents=True)
+        path.write_text(
+            MINE.replace("from .tests_words",
+                         "from conclave_lab_2_election.tests_words").replace(
+                             "from . import tests_voter", ""))
+        (self.top / "link").symlink_to("hidden")
+        courses = discover.load_all(self.top / "labs")
+        for directory in (os.path.relpath(self.top / "hidden"),
+                          self.top / "labs" / ".." / "link"):
+            found = official.with_hidden(pathlib.Path(directory), courses)
+            self.assertEqual(found[-1].tests[-1].name, "our_own")
+
+
+class Seeds(Scratch):
+    def seeds(self, **given):
+        options = argparse.Namespace(**{"secret": None, "kit": None, **given})
+        return cli._first_seeds(options), options.kit
+
+    def test_a_secret_gives_the_seeds_that_the_named_kit_derived(self):
+        path = self.top / "secret"
+        path.write_bytes(SECRET)
+        for name in "1.2", "1.2+0123456789":
+            self.assertEqual(
+                self.seeds(secret=path, kit=name)[0].first("rpc/echo"),
+                260992857826427)  # computed by kit 1.2
+
+    def test_published_seeds_cover_every_test_of_their_kit(self):
+        courses = discover.load_all(ROOT / "labs")
+        path = self.top / "seeds.json"
+        for number in set(RELEASED) - {kit.number(ROOT)}:
+            names = (ROOT / "handout/older" / number / "tests").read_text()
+            path.write_text(json.dumps({"kit": number, "seeds": {
+                line.split()[0]: 7 for line in names.splitlines()}}))
+            kits = Kits(ROOT, self.top, number)
+            for given in None, number:
+                seeds, chosen = self.seeds(published_seeds=path, kit=given)
+                self.assertEqual(chosen, number)
+                self.assertEqual({
+                    seeds.first(discover.test_id(one.lab, test))
+                    for one in courses if kits.of(one.lab) == number
+                    for test in kits.asked(one.lab, one.tests)}, {7})
