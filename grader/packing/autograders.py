@@ -8,14 +8,16 @@ At a package's top lie conclave.json, which says what is graded and for how long
 
 from __future__ import annotations
 
+import io
 import json
 import pathlib
 import re
+import tarfile
 import uuid
 from typing import Callable, Dict, List, NamedTuple, Optional, Sequence
 
 from classroom.drive import SECRET, SETTINGS, Settings
-from conclave.course import kit, official, syllabus
+from conclave.course import kit
 from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.spec import HUNTING
@@ -23,7 +25,8 @@ from conclave.course.spec import HUNTING
 from . import hunting
 from .archive import Entry, Files, tar_bytes, tar_gz_bytes
 from .course import files as course_files
-from .files import TEMPLATES, package, read_all, surroundings
+from .course import graded
+from .files import TEMPLATES, package, stamp, surroundings
 from .tracked import Trouble, tracked
 
 # What a package for the staff holds, besides the reference solution and the
@@ -32,6 +35,7 @@ _DRIVER = tuple(f"grader/classroom/{name}" for name in (
     "__init__.py", "drive.py", "common/", "results/", "intake/", "grading/"))
 _FOR_STAFF = (*kit.GRADING, "grader/packing/instructor.mk")
 _OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/.+\.py)")
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 _FOR_PROCESSES = 5  # minutes a lab, on two processors
 _FOR_ALL = 12        # the same, with all schedules
 _SPACE = uuid.UUID("6d6dd0fc-8d2c-5a58-9c55-0b2e3a7f1c11")  # of our names
@@ -46,12 +50,9 @@ class Asked(NamedTuple):
     secret: Optional[bytes]
     plan: CourseFile = CourseFile()
 
-    def graded(self, hidden: Optional[pathlib.Path] = None) -> List[Course]:
-        """The labs as the course grades them, with the tests in `hidden`."""
-        courses = self.courses if hidden is None else \
-            official.with_hidden(hidden, self.courses)
-        return [one for one in
-                syllabus.apply(self.plan, courses, hidden is not None)
+    def graded(self, hidden: bool = False) -> List[Course]:
+        """The labs as the course grades them."""
+        return [one for one in graded(ROOT, self.plan, self.courses, hidden)
                 if one.lab.name in self.labs
                 or not (self.labs or one.lab.elective)]
 
@@ -80,14 +81,26 @@ def make(root: pathlib.Path, name: str, asked: Asked) -> Files:
     return kind.make(root, asked, asked.minutes or kind.minutes)
 
 
+def version_of(files: Files) -> str:
+    """The VERSION in a package, which may be inside an archive."""
+    for name in kit.VERSION, f"serverFilesCourse/conclave/{kit.VERSION}":
+        if name in files:
+            return files[name].content.decode().strip()
+    archive = files.get("autograde.tar") or files["kit.tar.gz"]
+    with tarfile.open(fileobj=io.BytesIO(archive.content)) as tar:
+        found = tar.extractfile(min(
+            (name for name in tar.getnames() if name.endswith(kit.VERSION)), key=len))
+        assert found is not None
+        return found.read().decode().strip()
+
+
 def _template(name: str, program: bool = False) -> Entry:
     return Entry((TEMPLATES / name).read_bytes(), program)
 
 
 def _settings(root: pathlib.Path, asked: Asked, minutes: float) -> Entry:
     """conclave.json: all that can be changed afterwards."""
-    courses = asked.graded(root / "solution" / "hidden" if asked.secret
-                           else None)
+    courses = asked.graded(asked.secret is not None)
     return Entry((json.dumps({
         "labs": list(asked.labs), "minutes": minutes,
         **_what_fits(minutes, len(courses)),
@@ -103,6 +116,12 @@ def _what_fits(minutes: float, labs: int) -> Dict[str, str]:
     runs in the simulated world, so none is left out."""
     return {"world": "both" if minutes >= _FOR_PROCESSES * labs else "sim",
             "seeds": "" if minutes >= _FOR_ALL * labs else "10%"}
+
+
+def options(asked: Asked, minutes: float) -> List[str]:
+    """The options with which a package calls grader/grade."""
+    return [arg for name, value in _what_fits(minutes, len(asked.graded())).items()
+            if value for arg in (f"--{name}", value)]
 
 
 def left_out(asked: Asked, minutes: float) -> List[str]:
@@ -124,9 +143,6 @@ def _for_students(root: pathlib.Path, asked: Asked) -> Dict[str, Entry]:
 
 def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
     """The part of this tree that grading needs."""
-    everything = read_all(root)
-    version = kit.version_of({name: entry.content
-                              for name, entry in everything.items()})
     files = _read(root, lambda name: bool(
         name.startswith(_FOR_STAFF + _DRIVER) and not name.startswith(kit.HUNT)
         or _OURS.fullmatch(name)))
@@ -136,8 +152,8 @@ def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
         if course.lab.name in (asked.labs or asked.plan.labs) and \
                 course.tests[0].kind == HUNTING:
             hunting.add(files, root, course, has_hidden=asked.secret is not None)
-    files[kit.VERSION] = Entry((version + "\n").encode())
     files[SETTINGS] = _settings(root, asked, minutes)
+    stamp(files)  # Students see the version, so it must not depend on the secret.
     if asked.secret is not None:
         files[SECRET] = Entry(asked.secret + b"\n")
     return files

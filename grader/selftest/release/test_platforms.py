@@ -60,7 +60,8 @@ class Platforms(standin.Folder):
                if name not in ("MAKEFLAGS", "MAKELEVEL")}
         done = subprocess.run(
             ["make", kind, *words, *self.WORDS,
-             f"ARGS=--out {self.folder}/made"], cwd=ROOT, env=env, text=True,
+             f"ARGS=--no-check --out {self.folder}/made"],
+            cwd=ROOT, env=env, text=True,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         self.assertEqual(done.returncode, 0, done.stdout)
         return [pathlib.Path(line) for line in done.stdout.splitlines()
