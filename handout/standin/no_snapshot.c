@@ -6,7 +6,7 @@
  * sends an InstallSnapshot without a state, which only a scripted peer accepts.
  */
 #include "client.h"
-#include "event.h"
+#include "co.h"
 #include "machine.h"
 #include "node.h"
 #include "raft_msg.h"
