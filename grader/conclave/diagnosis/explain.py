@@ -7,32 +7,26 @@ import re
 import textwrap
 from typing import Dict, List, Optional, Sequence, Tuple
 
-from ..common.failure import TIMEOUT
 from ..course.results import TestResult
 from ..course.spec import REAL
 from ..worlds import sim_end
-from . import compiler
-from .bug import LEAK, RECURSION, UNINITIALIZED, WIDTH, Bug, show
+from . import compiler, stacks
+from .bug import LEAK, RECURSION, UNINITIALIZED, WIDTH, Bug
 from .sources import Place, Sources
 
 MAX_DIAGNOSIS_ROWS = 9
-MAX_WAITS = 3
 WARNING_ROWS = 14            # if the warnings end the report
 WARNING_ROWS_BEFORE_FAILURE = 8
 
-_WAITED = re.compile(r"no progress|no answer|no reply|did not|has not|"
-                     r"within \d|still (wait|run)|never |timed out|TIMEOUT")
-_WAIT = re.compile(r"waits: (?P<name>.*?) waits for (?P<what>.*?) since "
-                   r"(?P<ms>\d+) ms at ")
 _IS_FRAME = re.compile(r"\s+(\w+ )?at ")
 
 
 def explain(test: TestResult, sources: Sources) -> None:
     """From what the graded run itself showed."""
+    test.disk = stacks.disk_sites(test.disk, sources)
     observed = sources.places(test.observed)
     if not observed:
-        if test.status == TIMEOUT or _WAITED.search(test.observed):
-            test.diagnosis = _waits(test, sources)
+        test.diagnosis = stacks.unanswered(test, sources)
         return
     # The log of a node that crashed ends with its backtrace.
     frames = [line for lines in test.logs.values() for line in lines
@@ -43,7 +37,10 @@ def explain(test: TestResult, sources: Sources) -> None:
             observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
         bug.stack = observed[:1]
     test.location = str(bug.stack[0])
-    test.diagnosis = [bug.title] * recurses + bug.lines(MAX_DIAGNOSIS_ROWS)
+    loops = stacks.loops(bug.stack,
+                         sources) if bug.kind == "endless loop" else []
+    test.diagnosis = [*[bug.title] * recurses, *loops,
+                      *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops))]
     if test.world == REAL:  # the simulator has chosen its hint already
         test.hint = bug.hint or test.hint
 
@@ -56,25 +53,6 @@ def blame(test: TestResult, bug: Bug) -> None:
     test.diagnosis = textwrap.wrap(bug.title, WIDTH)
     test.diagnosis += bug.lines(MAX_DIAGNOSIS_ROWS - len(test.diagnosis))
     test.hint = bug.hint or test.hint
-
-
-def _waits(test: TestResult, sources: Sources) -> List[str]:
-    """The lines of lab code at which coroutines have waited longest."""
-    waits: Dict[Place, Tuple[int, str]] = {}
-    for node, lines in test.logs.items():
-        for line in lines:
-            found = _WAIT.match(line)
-            if found is None or found["what"] == "sleep":
-                continue  # a sleep needs no wake-up
-            for place in sources.places(line):
-                waits[place] = max(waits.get(place, (-1, "")), (
-                    int(found["ms"]), f"'{found['name']}' on node {node} is "
-                    f"still waiting for {found['what']}"))
-    longest = sorted(waits, key=lambda place: -waits[place][0])[:MAX_WAITS]
-    return ["the longest waits follow; a wake-up may be missing, or the node "
-            "may just be slow:"
-            ] * bool(longest) + [line for place in longest for line
-                                 in (waits[place][1], *show("at", place))]
 
 
 def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:

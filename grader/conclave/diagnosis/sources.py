@@ -56,6 +56,11 @@ class Sources:
             found.append(Place(path, number, function, _line(content, number)))
         return found
 
+    def text(self, path: str) -> str:
+        """The contents of the file of a Place."""
+        return next(content for one, content in self._files.values()
+                    if one == path).decode(errors="replace")
+
     def local_array(self, place: Place) -> Optional[Place]:
         """The array that looks largest in the function around a line."""
         arrays = self._in_function(place, _ARRAY)

@@ -1,0 +1,93 @@
+"""Quotes the student's lines in call stacks that the run recorded: unanswered
+requests, endless loops, and disk changes that were lost."""
+
+from __future__ import annotations
+
+import re
+from typing import List, Optional, Sequence, Tuple
+
+from ..common.failure import TIMEOUT
+from ..course.results import TestResult
+from ..observed import waits
+from .bug import show
+from .sources import Place, Sources
+
+MAX_REQUESTS = 2
+MAX_LOOPS = 2
+MIN_WAIT_MS = 100  # a younger request is probably just in flight
+
+_WAITED = re.compile(r"no progress|no answer|no reply|did not|has not|"
+                     r"within \d|still (wait|run)|never |timed out|TIMEOUT")
+_LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")
+
+
+def unanswered(test: TestResult, sources: Sources) -> List[str]:
+    """Where requests wait in lab code, if the test waited in vain."""
+    if test.status != TIMEOUT and not _WAITED.search(test.observed):
+        return []
+    found: List[Tuple[waits.Wait, str, List[Place]]] = []
+    for node, log in test.logs.items():
+        for line in log:
+            wait = waits.Wait.parse(line[len(waits.PREFIX):]) \
+                if line.startswith(waits.PREFIX) else None
+            stack = _calls(sources.places(wait.stack)) if wait else []
+            if wait and stack and wait.ms >= MIN_WAIT_MS and \
+                    all(stack[0] != other[0] for _, _, other in found):
+                found.append((wait, node, stack))
+    found.sort(key=lambda one: -one[0].ms)
+    lines: List[str] = []
+    for wait, node, stack in found[:MAX_REQUESTS]:
+        lines += [f"after {wait.ms / 1000:.1f} s, '{wait.name}' on node "
+                  f"{node} is still waiting for {wait.what}",
+                  *show("at", stack[0])]
+        if len(found) == 1:
+            lines += [line for caller in stack[1:2]
+                      for line in show("called from", caller, quotes=False)]
+    return lines
+
+
+def loops(stack: Sequence[Place], sources: Sources) -> List[str]:
+    """The loops that were running: the outermost one of each function."""
+    found = [loop for place in stack for loop in [_loop_around(place, sources)]
+             if loop]
+    return [line for loop in found[:MAX_LOOPS]
+            for line in show("in the loop at", loop)]
+
+
+def _loop_around(place: Place, sources: Sources) -> Optional[Place]:
+    """Goes by indentation, from a line up to the head of its function."""
+    lines = sources.text(place.path).expandtabs().split("\n")[:place.line]
+    loop, depth = None, None
+    for number, line in reversed(list(enumerate(lines, 1))):
+        indent = len(line) - len(line.lstrip())
+        if not line.strip() or line.startswith("#") or re.fullmatch(r"\w+:\s*",
+                                                                    line):
+            continue
+        if depth is None or indent < depth:
+            if line.strip() != "{" or not indent:
+                depth = indent
+            if _LOOP.match(line):
+                loop = place._replace(line=number, code=" ".join(line.split()))
+        if depth == 0:
+            break
+    return loop
+
+
+def disk_sites(lines: Sequence[str], sources: Sources) -> List[str]:
+    """The disk summary, with call stacks reduced to the student's lines."""
+    result = []
+    for line in lines:
+        if not line.startswith(" "):
+            result.append(line)
+            continue
+        label, _, stack = line.partition(" at ")
+        for prefix, place in zip((f"{label} at", "  called from"),
+                                 _calls(sources.places(stack))):
+            result += show(prefix, place, quotes=False)
+    return result
+
+
+def _calls(stack: Sequence[Place]) -> List[Place]:
+    """One place for each function; the optimizer may split a function."""
+    return [place for at, place in enumerate(stack)
+            if not at or place.function != stack[at - 1].function]
