@@ -16,6 +16,7 @@ from ..common import ports
 from ..common.patience import within
 from ..common.resp import BadReply, Connection, RespError
 from .lab import LabDemo
+from .overview import NodeReport, Overview
 
 ANSWER_LIMIT_S = 10.0     # until we tell that nobody answers, unless told else
 _ATTEMPT_S = 1.5          # one node's chance
@@ -182,6 +183,7 @@ class Health:
     told: Dict[str, Any] = field(default_factory=dict)  # of the lab's columns
     commit: int = 0                # entries; 0: it has no log
     took_ms: float = 0.0           # its answer to the lab's probe
+    report: Optional[NodeReport] = None
 
 
 @dataclass
@@ -192,6 +194,7 @@ class Watch:
     lab: LabDemo
     is_up: Callable[[int], bool]   # whether a node can answer at all
     health: Dict[int, Health] = field(default_factory=dict)
+    overview: Overview = field(default_factory=Overview)
 
     def __post_init__(self) -> None:
         self._lines = {node: Line(address)
@@ -200,6 +203,9 @@ class Watch:
 
     async def look(self) -> None:
         await asyncio.gather(*(self._look(node) for node in self.addresses))
+        self.overview = self.lab.overview(
+            {node: health.report for node, health in self.health.items()
+             if health.answers and health.report})
 
     async def _look(self, node: int) -> None:
         health = self.health[node]
@@ -209,6 +215,8 @@ class Watch:
             return
         try:
             told = _pairs(await self._lines[node].ask(_STATUS_S, "STATUS"))
+            replies = [await self._lines[node].ask(_STATUS_S, *words)
+                       for words in self.lab.overview_commands]
         except BROKEN:
             health.answers = False
             return
@@ -221,7 +229,10 @@ class Watch:
             {one.name: answer if one.is_probe
              else told.get(one.field or one.name)
              for one in self.lab.columns},
-            _number(told.get("commit")), 1000 * (loop.time() - began_s))
+            _number(told.get("commit")), 1000 * (loop.time() - began_s),
+            NodeReport(_number(told.get("group")), _number(told.get("applied")),
+                       serves, replies)
+            if all(isinstance(one, list) for one in replies) else None)
 
     async def _serves(self, node: int, told: Dict[str, Any]
                       ) -> Tuple[bool, Optional[int]]:

@@ -12,13 +12,15 @@ from ..observed.frames import method_name
 from ..reports.lanes import Faults
 from .client import Health
 from .lab import Column
+from .overview import Overview
 
 LEAST_WIDTH = 20          # columns of a terminal that a view makes sense in
 _FULL_ROOM = 5            # rows that a full view leaves for what is typed
 _LEAST_ROOM = 3           # that any view leaves
 
 _COLOURS = {"leader": "1;32", "candidate": "33", "down": "31",
-            "paused": "35", "silent": "33", "title": "1", "faint": "2"}
+            "paused": "35", "silent": "33", "title": "1", "faint": "2",
+            "spare": "2", "removed": "2"}
 
 
 @dataclass
@@ -35,13 +37,18 @@ class Scene:
     load: str = ""                         # how the load goes, if there is one
     hint: str = ""                         # what to type elsewhere
     authors: Dict[int, str] = field(default_factory=dict)  # if they differ
+    overview: Overview = field(default_factory=Overview)
 
     def role(self, node: int) -> str:
         """One word."""
         if self.states[node] != "up":
             return self.states[node]
         health = self.health[node]
-        return health.role if health.answers else "silent"
+        if not health.answers:
+            return "silent"
+        if health.role == "follower":
+            return self.overview.roles.get(node, health.role)
+        return health.role
 
 
 _NODE, _CLIENTS, _ROLE, _LINKS = (
@@ -127,6 +134,15 @@ def table(scene: Scene, width: int, paint: Paint) -> List[str]:
     return lines
 
 
+def panels(scene: Scene, width: int, paint: Paint) -> List[str]:
+    """The lab's own tables."""
+    lines: List[str] = []
+    for panel in scene.overview.panels:
+        header, *rows = (line[:width] for line in panel.lines())
+        lines += ["", paint("faint", header), *rows]
+    return lines
+
+
 def _row(columns: Sequence[Column], cells: Sequence[str], width: int) -> str:
     parts = []
     for column, cell in zip(columns, cells):
@@ -156,6 +172,9 @@ def view(scene: Scene, width: int, height: int, paint: Paint) -> List[str]:
     if height < rows + 3 + _FULL_ROOM:
         return table(scene, width, paint)
     lines = [paint("title", scene.title[:width]), *table(scene, width, paint)]
+    more = panels(scene, width, paint)
+    if height >= rows + 3 + len(more) + _FULL_ROOM:
+        lines += more
     lines.append((scene.load or scene.hint)[:width])
     return lines + [paint("faint", "-" * width)]
 

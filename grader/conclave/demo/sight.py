@@ -39,6 +39,7 @@ class Sight:
         self._ids = ids
         self._record = record
         self._turns: Dict[int, lanes.Turn] = {}
+        self._labels: Dict[int, str] = {}     # shown instead of "follower"
         self._orders: List[lanes.Order] = []
         self._under_way: Dict[int, Row] = {}  # frames without a fate
         self._past: Dict[str, Deque[Row]] = {
@@ -61,14 +62,16 @@ class Sight:
             if name not in self._last or self._last[name] != value:
                 self._last[name] = self._fresh[name] = value
 
-    def note_follower(self, node: int, term: int) -> None:
-        """A node reports that it follows. A leader that is cut off steps down
-        without a message that would show it."""
+    def note_follower(self, node: int, term: int, label: str) -> None:
+        """A node reports that it follows. No message shows that a leader has
+        stepped down while it is cut off, or that a follower has no vote."""
         last = self._turns.get(node)
-        if last is not None and term > last.term:
+        is_relabelled = label != self._labels.get(node, lanes.FOLLOWER)
+        self._labels[node] = label
+        if last is not None and (term > last.term or is_relabelled):
             now_us = self.now_us()
             self._turns[node] = lanes.Turn(now_us, lanes.FOLLOWER, term, 0)
-            self.add("roles", [node, now_us, lanes.FOLLOWER, term, None])
+            self.add("roles", [node, now_us, label, term, None])
 
     def said(self, name: str) -> Any:
         """The last word on something; None if there is none."""
@@ -114,7 +117,9 @@ class Sight:
         turn = lanes.next_turn(self._turns.get(frame.frm), frame)
         if turn is not None:
             self._turns[frame.frm] = turn
-            self.add("roles", [frame.frm, turn.time_us, turn.role, turn.term,
+            role = self._labels.get(frame.frm, turn.role) \
+                if turn.role == lanes.FOLLOWER else turn.role
+            self.add("roles", [frame.frm, turn.time_us, role, turn.term,
                                turn.frame])
         row = timeline.frame_row(frame)
         self.add("frames", row)

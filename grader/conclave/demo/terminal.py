@@ -19,7 +19,7 @@ from collections import deque
 from typing import Any, Callable, Deque, List, Optional
 
 from .editor import MAX_LINE, Editor
-from .screen import LEAST_WIDTH, Paint, Scene, fold, table, view
+from .screen import LEAST_WIDTH, Paint, Scene, fold, panels, table, view
 
 PROMPT = "> "
 _KEEP_LINES = 500         # of what was said
@@ -99,7 +99,8 @@ class Front:
         """The table, because somebody asked for it."""
         width = shutil.get_terminal_size().columns \
             if sys.stdout.isatty() else _FILE_WIDTH
-        self.say("\n".join(table(scene, width, Paint(False))))
+        self.say("\n".join(table(scene, width, Paint(False))
+                           + panels(scene, width, Paint(False))))
 
     def wants(self) -> None:
         """The next line may be typed."""

@@ -160,6 +160,9 @@ class Page(unittest.TestCase):
         self.demo.until("^OK ")
         self.browser.until("document.querySelector('#keys').innerText"
                            ".includes('blue')")
+        legend = self.browser.run("document.querySelector('#arrows').innerText")
+        for kind in "reply", "AppendEntries", "RequestVote":
+            self.assertIn(kind, legend)
         said = self.browser.run("document.querySelector('#said').innerText")
         for line in (f"partition {first}", "> set colour blue",
                      f"node {second} leads in term"):

@@ -31,7 +31,8 @@ def environment(**more):
 class Demo:
     """A demo that is driven through pipes."""
 
-    def __init__(self, data, *words, **env):
+    def __init__(self, data, *words, is_patient=True, **env):
+        """is_patient: it types `patience`, so that no timeout ends a test."""
         self.said = []
         self._lines = queue.Queue()
         self.process = subprocess.Popen(
@@ -39,7 +40,8 @@ class Demo:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, start_new_session=True)
         threading.Thread(target=self._read, daemon=True).start()
-        self.type(f"patience {LIMIT_S:g}")
+        if is_patient:
+            self.type(f"patience {LIMIT_S:g}")
 
     def _read(self):
         for line in self.process.stdout:

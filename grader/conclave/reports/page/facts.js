@@ -1,6 +1,6 @@
 /*
- * facts.js - beside and below the lanes: each node's log, the keys, the curves of
- * throughput and latency, and the story that plays.
+ * facts.js - beside and below the lanes: each node's log, the keys, the lab's own
+ * tables, the arrows' legend, the curves of throughput and latency, and the story.
  */
 "use strict";
 
@@ -52,18 +52,75 @@ function showLogs() {
 
 const known = new Map();   /* a key's version the last time */
 
+const tableRow = (tag, cells, kind = "") =>
+  make("tr", kind, ...cells.map((text) => make(tag, "", text)));
+
+/* DATA.keys: rows of key, value, version and, with several groups, the group. */
 function showKeys() {
-  const rows = DATA.keys.map(([key, value, version]) => {
-    const row = make("tr", known.has(key) && known.get(key) !== version
-      ? "new" : "", make("td", "", key), make("td", "", value),
-    make("td", "", version));
+  const width = Math.max(0, ...DATA.keys.map((row) => row.length));
+  const rows = DATA.keys.map((cells) => {
+    const [key, , version] = cells;
+    const isNew = known.has(key) && known.get(key) !== version;
     known.set(key, version);
-    return row;
+    return tableRow("td", [...cells, ""].slice(0, width), isNew ? "new" : "");
   });
   document.querySelector("#keys table").replaceChildren(...rows.length
-    ? [make("tr", "", make("th", "", "key"), make("th", "", "value"),
-      make("th", "", "version")), ...rows] : []);
+    ? [tableRow("th", ["key", "value", "version", "group"].slice(0, width)),
+      ...rows] : []);
   if (known.size > 1000) known.clear();
+}
+
+/* ---- The lab's own tables ------------------------------------------------ */
+
+/* DATA.panels: for each table, its header and then its rows. */
+function showPanels() {
+  document.getElementById("panels").replaceChildren(...DATA.panels.map(
+    ([header, ...rows]) => make("table", "", tableRow("th", header),
+      ...rows.map((cells) => {
+        const row = tableRow("td", cells);
+        row.lastChild.dataset.text = cells[cells.length - 1];
+        return row;
+      }))));
+}
+
+/* ---- The legend of the arrows -------------------------------------------- */
+
+const PURPOSES = {
+  AppendEntries: "log entries, or a heartbeat",
+  RequestVote: "a candidate asks for a vote",
+  InstallSnapshot: "a snapshot for a follower that is far behind",
+  PreVote: "asks whether an election could succeed; a leader uses it to check "
+    + "that a majority still answers",
+  History: "compares a node's history with the leader's",
+  Recall: "a starting node asks what it has acknowledged before",
+  TimeoutNow: "a stopping leader asks a follower to take over",
+  Release: "a stopping leader gives up its lease",
+  Propose: "asks another group to commit an entry",
+};
+const listedKinds = new Set();
+
+/* Adds the message types that have appeared for the first time. */
+function showArrows(frames) {
+  const parent = document.getElementById("arrows");
+  const add = (text, title, ...paths) => {
+    const item = make("span", "", picture(...paths), text);
+    item.setAttribute("role", "listitem");
+    item.title = title;
+    parent.append(item);
+  };
+  const arrow = (paint, width) => [["M2 8H28", paint, width],
+    ["M37 8l-10 -5v10z", paint, 0, "", true]];
+  if (!parent.childElementCount) {
+    add("request", "a filled dot in the ring", ...arrow("dim", 3.5));
+    add("reply", "a hollow dot in the ring", ...arrow("dim", 1.2));
+    add("lost", "the message did not arrive", ["M2 8H24", "bad", 2],
+      ["M24 3l10 10M34 3l-10 10", "bad", 2.5]);
+  }
+  for (const { kind } of frames) {
+    if (kind === KEEPALIVE || listedKinds.has(kind)) continue;
+    listedKinds.add(kind);
+    add(kind, PURPOSES[kind] || "", ...arrow(kindVariable(kind), 3.5));
+  }
 }
 
 /* ---- Stories ------------------------------------------------------------ */
