@@ -55,7 +55,7 @@ class MemoryChecks:
     on_step: Callable[[str], None]
     bugs: List[Bug] = field(default_factory=list)
     notices: List[str] = field(default_factory=list)  # what was not checked
-    _unavailable: List[str] = field(default_factory=list)  # ASAN, VALGRIND
+    unavailable: List[str] = field(default_factory=list)  # ASAN, VALGRIND
 
     def check(self, job: Job) -> Optional[Bug]:
         """Adds to bugs. Returns the bug in the failure's own run, if any."""
@@ -70,12 +70,12 @@ class MemoryChecks:
     def _attempt(self, tool: str, run: Callable[[], Optional[Rerun]]
                  ) -> Optional[Rerun]:
         """A tool that does not work is reported once and then left out."""
-        if tool in self._unavailable:
+        if tool in self.unavailable:
             return None
         try:
             return run()
         except (Unavailable, valgrind.DidNotRun, GraderError, OSError) as why:
-            self._unavailable.append(tool)
+            self.unavailable.append(tool)
             what = "Memory errors and leaks were" if tool == ASAN else \
                 "Uninitialized memory was"
             self._notice(f"{what} not checked: {why}")
