@@ -30,7 +30,8 @@
  * A Prepare takes effect in a shard that is served here. Appends one of the
  * votes of txn_entry.h:
  *   - prepared already, and not ended: the same vote and answers as before;
- *   - not above the highest stamp that has ended in this shard: VOTE_OLD;
+ *   - not above the highest stamp that has ended in this shard, unless
+ *     txn_is_first_prepare: VOTE_OLD;
  *   - another transaction has locked one of its keys: VOTE_LOCKED;
  *   - a command is refused: VOTE_REFUSED, and the shard is as it was before;
  *   - else VOTE_YES. Its commands are executed, and all its keys are locked,
@@ -52,6 +53,10 @@ void txn_forget(int shard, struct stamp stamp);
 /* The lock in the way of a command, which a transaction holds on one of its
  * keys; NULL: there is none. Valid until the next entry is applied. */
 const struct lock *lock_of(const struct kv_command *command);
+
+/* Provided in participant.c. It tells the kit that txn_prepare calls
+ * txn_is_first_prepare. */
+bool txn_uses_lanes(void);
 
 /* ---- coordinator.c: what you write in parts B and C ---------------------- */
 
@@ -80,9 +85,19 @@ int await_resolve(const struct lock *lock);
 /* ---- Given --------------------------------------------------------------- */
 
 /*
+ * For txn_prepare: true if this shard has certainly never executed the
+ * transaction, so the Prepare is not a late duplicate. False if it may be one.
+ * All nodes of the group get the same result.
+ */
+bool txn_is_first_prepare(const struct txn_entry *entry);
+
+/*
  * Has a shard take a step, whichever group serves it by now, and appends what
  * it answers. The step is sent until there is an answer: so it may be taken
  * several times, and late. OK or CANCELLED.
+ *
+ * Send Prepares from the coroutine that called await_transaction. The kit then
+ * claims the transaction, and queues the Prepare behind older ones.
  */
 int await_shard(const struct txn_entry *step, struct buf *answer);
 
@@ -94,8 +109,8 @@ struct waiting {
 
 /*
  * Waits a few milliseconds for a lock. If its transaction has been in the way
- * for lock_ms (config.h), calls await_resolve instead. Then ask again. OK or
- * CANCELLED.
+ * for lock_ms (config.h) and no coordinator claims it, calls await_resolve. Then
+ * ask again. OK or CANCELLED.
  */
 int await_lock(struct waiting *waiting, const struct lock *lock);
 

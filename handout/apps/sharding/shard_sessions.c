@@ -5,7 +5,8 @@
  * forgotten when there are more than sessions_max, or than can travel. A table
  * as bytes: length u32, then for each session its number u64, sequence u64, and
  * last answer (length u32, bytes). What transactions have locked in the shard
- * goes with it, as a span of its own.
+ * goes with it, as a span of its own. Their lanes, if there are any, are stored as
+ * the answer of session 0, a number that no client gets.
  */
 #include "shard_sessions.h"
 
@@ -17,6 +18,7 @@
 #include "sharding_app.h"
 
 #define MOST_SESSIONS 1000 /* of a shard: with its keys they fit into a frame */
+#define LANES_SESSION 0
 
 /* What a shard knows of a client. */
 struct writer {
@@ -114,7 +116,15 @@ void shard_session_remember(int shard, uint64_t session, uint64_t sequence,
 void put_shard_sessions(int shard, struct buf *out)
 {
     struct buf table = {0};
+    struct buf lanes = {0};
 
+    txn_lanes_put(shard, &lanes);
+    if (lanes.len > 0) {
+        put_u64(&table, LANES_SESSION);
+        put_u64(&table, 0);
+        put_span(&table, buf_span(&lanes));
+    }
+    buf_free(&lanes);
     list_each(at, writers_of(shard)) {
         const struct writer *writer = list_entry(at, struct writer, order);
         put_u64(&table, writer->session);
@@ -136,9 +146,16 @@ void get_shard_sessions(int shard, struct wire_in *in)
     shard_count_anew(shard); /* all that it holds is replaced */
     shard_drop_sessions(shard);
     while (table.left > 0 && !table.bad) {
-        struct writer *writer = add(shard, get_u64(&table));
-        writer->last = get_u64(&table);
-        put_bytes(&writer->told, get_span(&table));
+        uint64_t session = get_u64(&table);
+        uint64_t last = get_u64(&table);
+        struct bytes told = get_span(&table);
+        if (session == LANES_SESSION) {
+            table.bad |= !txn_lanes_get(shard, told);
+            continue;
+        }
+        struct writer *writer = add(shard, session);
+        writer->last = last;
+        put_bytes(&writer->told, told);
     }
     locks_get(shard, &locks);
     in->bad |= table.bad || locks.bad;
@@ -163,4 +180,5 @@ void shard_drop_sessions(int shard)
     while (!list_empty(writers_of(shard)))
         drop_first(shard);
     locks_drop(shard);
+    txn_lanes_get(shard, bytes_of(NULL, 0));
 }

@@ -11,12 +11,18 @@
 #include "node.h"
 #include "shard.h"
 #include "sharding_app.h"
+#include "txn_claims.h"
+#include "txn_lanes.h"
+#include "txn_queue.h"
 
 void app_start(void)
 {
     shard_ask_start();
     shard_route_start();
     shard_words_start();
+    txn_claims_start();
+    txn_lanes_start();
+    txn_queue_start();
     txn_front_start();
     txn_words_start();
     kv_front_start();

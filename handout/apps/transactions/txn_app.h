@@ -12,8 +12,33 @@
 void put_txn_entry(struct buf *out, const struct txn_entry *step);
 bool get_txn_entry(struct bytes entry, struct txn_entry *step);
 
+/* A lane (txn_lanes.h) is its node's id times LANES_PER_NODE, plus a number. */
+#define LANES_PER_NODE 256
+#define MAX_LANES      (MAX_NODES * LANES_PER_NODE)
+#define NO_LANE        (-1)
+
+/* A step, and what the provided code sends with a Prepare. */
+struct txn_request {
+    struct txn_entry step; /* what lab code sees */
+    int lane;              /* or NO_LANE */
+    bool may_wait;   /* in the leader's queue (txn_queue.h); not in the log */
+    uint64_t age_us; /* if so: the time since the transaction started */
+};
+
+/* txn_entry.c: get_txn_request returns false unless the bytes are a valid step.
+ * It changes no state. */
+void put_txn_request(struct buf *out, const struct txn_request *request);
+bool get_txn_request(struct bytes entry, struct txn_request *request);
+
+/* In place of a vote: an older request waits for one of the keys. await_shard
+ * resends the Prepare, so lab code never sees this. */
+#define VOTE_QUEUED 4
+
 /* txn_machine.c: the elective sharding's state machine, with transactions. */
 const struct machine *txn_machine(void);
+
+/* txn_ask.c: await_shard, for a request that already has its lane. */
+int await_txn_request(const struct txn_request *request, struct buf *answer);
 
 /* txn_front.c: what clients ask waits for locks, and may need a transaction. */
 void txn_front_start(void);

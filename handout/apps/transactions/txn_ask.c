@@ -12,20 +12,28 @@
 #include "node.h"
 #include "sharding_app.h"
 #include "txn_app.h"
+#include "txn_claims.h"
+#include "txn_queue.h"
 
-#define PAUSE_MS 5    /* between two looks at a lock, or for a shard */
+#define PAUSE_MS 5    /* between two looks for a shard */
 #define LOOK_MS  2000 /* a group that is silent for so long may have no shards */
 
+#define MAX_LOOK_MS 16000 /* LOOK_MS doubles, in case the group is only slow */
+#define RESEND_MS   100 /* the least time between two Prepares that are queued */
+
 /* Asks one group. Whether it has the shard, and has answered. */
-static bool await_holder(int group, struct bytes entry, struct buf *answer)
+static bool await_holder(int group, struct bytes entry, uint32_t *look_ms,
+                         struct buf *answer)
 {
     struct buf told = {0};
     struct cancel scope;
 
     cancel_open(&scope);
-    cancel_after(&scope, LOOK_MS);
+    cancel_after(&scope, *look_ms);
     int outcome = await_group(group, entry, &told);
     cancel_close(&scope);
+    if (outcome != OK && *look_ms < MAX_LOOK_MS)
+        *look_ms *= 2;
     struct wire_in in = wire_in(buf_span(&told));
     bool is_here = outcome == OK && get_bool(&in);
     if (is_here)
@@ -34,36 +42,92 @@ static bool await_holder(int group, struct bytes entry, struct buf *answer)
     return is_here;
 }
 
-int await_shard(const struct txn_entry *step, struct buf *answer)
+int await_txn_request(const struct txn_request *request, struct buf *answer)
 {
+    int shard = request->step.shard;
     struct shard_map map = *known_map();
-    int group = map.to[step->shard];
+    int group = map.to[shard];
+    uint32_t look_ms = LOOK_MS;
     struct buf entry = {0};
     uint64_t version;
     int outcome = OK;
 
-    put_txn_entry(&entry, step);
-    while (outcome == OK && !await_holder(group, buf_span(&entry), answer)) {
+    put_txn_request(&entry, request);
+    while (outcome == OK &&
+           !await_holder(group, buf_span(&entry), &look_ms, answer)) {
         outcome = await_sleep(PAUSE_MS);
         if (outcome == OK)
             outcome = await_map(&map, &version);
-        group = group == map.to[step->shard] ? map.from[step->shard]
-                                             : map.to[step->shard];
+        group = group == map.to[shard] ? map.from[shard] : map.to[shard];
     }
     buf_free(&entry);
     return outcome == OK ? OK : CANCELLED;
 }
 
+int await_shard(const struct txn_entry *step, struct buf *answer)
+{
+    size_t start = answer->len;
+
+    for (;;) {
+        struct txn_request request = txn_claim_request(step);
+        uint64_t resend_us = node_now_us() + RESEND_MS * 1000;
+        if (await_txn_request(&request, answer) != OK)
+            return CANCELLED;
+        txn_claim_renew();
+        struct wire_in in = wire_in(bytes_after(buf_span(answer), start));
+        int first_byte = get_u8(&in);
+        if (step->act == TXN_END && step->commits && first_byte == 0)
+            txn_claim_note_abort();
+        if (!request.may_wait || first_byte != VOTE_QUEUED)
+            return OK;
+        answer->len = start;
+        uint64_t now_us = node_now_us();
+        if (now_us < resend_us && await_sleep_us(resend_us - now_us) != OK)
+            return CANCELLED;
+    }
+}
+
+/* ---- Waiting for locks --------------------------------------------------- */
+
+/* A lock whose holder a coroutine of this node is checking or resolving. */
+struct check {
+    struct list link; /* in checks */
+    struct lock lock; /* a copy */
+};
+
+static struct list checks = {&checks, &checks};
+
+static bool is_being_checked(const struct lock *lock)
+{
+    list_each(at, &checks) {
+        const struct lock *other = &list_entry(at, struct check, link)->lock;
+        if (other->shard == lock->shard &&
+            stamp_compare(other->stamp, lock->stamp) == 0)
+            return true;
+    }
+    return false;
+}
+
 int await_lock(struct waiting *waiting, const struct lock *lock)
 {
-    const struct lock held = *lock; /* it may go while we wait */
+    struct check check = {.lock = *lock}; /* the lock may go while we wait */
     uint64_t patience_us = (uint64_t)node_config()->lock_ms * 1000;
 
-    if (stamp_compare(waiting->stamp, held.stamp) != 0)
-        *waiting = (struct waiting){held.stamp, node_now_us()};
-    if (await_sleep(PAUSE_MS) != OK)
+    if (stamp_compare(waiting->stamp, check.lock.stamp) != 0)
+        *waiting = (struct waiting){check.lock.stamp, node_now_us()};
+    if (await_txn_queue_wake(check.lock.shard) != OK)
         return CANCELLED;
-    return node_now_us() - waiting->since_us < patience_us
-               ? OK
-               : await_resolve(&held);
+    if (node_now_us() - waiting->since_us < patience_us ||
+        is_being_checked(&check.lock))
+        return OK;
+    list_add(&checks, &check.link);
+    bool is_claimed = await_txn_is_claimed(&check.lock);
+    int outcome = cancel_reason(co_token()) == 0 ? OK : CANCELLED;
+    txn_claim_renew();
+    if (is_claimed)
+        waiting->since_us = node_now_us();
+    else if (outcome == OK)
+        outcome = await_resolve(&check.lock);
+    list_remove(&check.link);
+    return outcome;
 }

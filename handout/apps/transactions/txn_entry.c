@@ -3,14 +3,18 @@
  *
  *     format u8 (4) | stamp_ms u64 | act u8 | shard u8 | counter u64 | writer u64 |
  *         Prepare: home u8, commands      End: commits u8      Forget: nothing
+ *         Prepare in a lane: home u8, lane u16, commands
  *
  * stamp_ms is the entry's time, and stands where a command's entry has it:
  * whoever proposes the entry for another node puts its own there (shard_ask.c).
+ * Until then it is 0, or MAY_WAIT plus the transaction's age in microseconds.
  */
 #include "node.h"
 #include "txn_app.h"
 
-#define TXN_FORMAT 4
+#define TXN_FORMAT      4
+#define PREPARE_IN_LANE 4 /* an act */
+#define MAY_WAIT        (UINT64_C(1) << 63)
 
 int stamp_compare(struct stamp a, struct stamp b)
 {
@@ -73,41 +77,71 @@ bool is_refusal(struct bytes answer)
 
 /* ---- Entries ------------------------------------------------------------- */
 
+void put_txn_request(struct buf *out, const struct txn_request *request)
+{
+    const struct txn_entry *step = &request->step;
+    bool has_lane = request->lane != NO_LANE;
+
+    put_u8(out, TXN_FORMAT);
+    put_u64(out, request->may_wait ? MAY_WAIT | request->age_us : 0);
+    put_u8(out, has_lane ? PREPARE_IN_LANE : (uint8_t)step->act);
+    put_u8(out, (uint8_t)step->shard);
+    put_stamp(out, step->stamp);
+    if (step->act == TXN_PREPARE) {
+        put_u8(out, (uint8_t)step->home);
+        if (has_lane)
+            put_u16(out, (uint16_t)request->lane);
+        put_bytes(out, step->commands);
+    }
+    if (step->act == TXN_END)
+        put_u8(out, step->commits);
+}
+
 void put_txn_entry(struct buf *out, const struct txn_entry *entry)
 {
-    put_u8(out, TXN_FORMAT);
-    put_u64(out, 0);
-    put_u8(out, (uint8_t)entry->act);
-    put_u8(out, (uint8_t)entry->shard);
-    put_stamp(out, entry->stamp);
-    if (entry->act == TXN_PREPARE) {
-        put_u8(out, (uint8_t)entry->home);
-        put_bytes(out, entry->commands);
+    put_txn_request(out,
+                    &(struct txn_request){.step = *entry, .lane = NO_LANE});
+}
+
+bool get_txn_request(struct bytes entry, struct txn_request *request)
+{
+    struct wire_in in = wire_in(entry);
+    struct txn_entry *step = &request->step;
+
+    if (get_u8(&in) != TXN_FORMAT)
+        return false;
+    uint64_t time = get_u64(&in);
+    int act = get_u8(&in);
+    *request = (struct txn_request){.lane = NO_LANE};
+    step->act = act == PREPARE_IN_LANE ? TXN_PREPARE : (enum txn_act)act;
+    step->shard = get_u8(&in);
+    step->stamp = get_stamp(&in);
+    if (step->act == TXN_PREPARE) {
+        request->may_wait = time >= MAY_WAIT;
+        request->age_us = request->may_wait ? time - MAY_WAIT : 0;
+        step->home = get_u8(&in);
+        if (act == PREPARE_IN_LANE)
+            request->lane = get_u16(&in);
+        step->commands = get_rest(&in);
     }
-    if (entry->act == TXN_END)
-        put_u8(out, entry->commits);
+    if (step->act == TXN_END)
+        step->commits = get_bool(&in);
+    return wire_end(&in) == OK && step->shard < SHARDS && step->home < SHARDS &&
+           act >= TXN_PREPARE && act <= PREPARE_IN_LANE &&
+           request->lane < MAX_LANES;
 }
 
 bool get_txn_entry(struct bytes entry, struct txn_entry *step)
 {
     struct wire_in in = wire_in(entry);
+    struct txn_request request;
 
-    if (entry.len == 0 || get_u8(&in) != TXN_FORMAT)
+    if (get_u8(&in) != TXN_FORMAT)
         return false;
-    uint64_t stamp_ms = get_u64(&in);
-    *step = (struct txn_entry){.act = (enum txn_act)get_u8(&in)};
-    step->shard = get_u8(&in);
-    step->stamp = get_stamp(&in);
-    if (step->act == TXN_PREPARE) {
-        step->home = get_u8(&in);
-        step->commands = get_rest(&in);
-    }
-    if (step->act == TXN_END)
-        step->commits = get_bool(&in);
-    if (wire_end(&in) != OK || step->shard >= SHARDS || step->home >= SHARDS ||
-        step->act < TXN_PREPARE || step->act > TXN_FORGET)
+    if (!get_txn_request(entry, &request))
         node_fatal("the log holds an invalid transaction step; it may have "
                    "been written by a newer kit");
-    pairs_advance(stamp_ms);
+    *step = request.step;
+    pairs_advance(get_u64(&in));
     return true;
 }

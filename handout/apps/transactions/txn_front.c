@@ -14,6 +14,8 @@
 #include "shard.h"
 #include "sharding_app.h"
 #include "txn_app.h"
+#include "txn_claims.h"
+#include "txn_queue.h"
 
 /* ---- Waiting for locks --------------------------------------------------- */
 
@@ -40,27 +42,53 @@ static uint32_t take(const struct kv_command commands[], uint32_t count,
     return taken;
 }
 
+/* Waits until a command that met a lock has its turn, or the leadership ends. */
+static int await_command_turn(const struct kv_command *command,
+                              struct place *place, struct waiting *waiting)
+{
+    int outcome = OK;
+
+    while (outcome == OK && raft.role == LEADER) {
+        bool is_first = txn_queue_renew(place);
+        const struct lock *lock = lock_of(command);
+        if (is_first && !lock)
+            break;
+        outcome = is_first ? await_lock(waiting, lock)
+                           : await_txn_queue_wake(shard_of(command->keys[0]));
+    }
+    return outcome;
+}
+
 /* As await_shard_kv, for commands that may meet locks. */
 static enum proposed await_unlocked(const struct kv_command commands[],
                                     uint32_t count, struct buf *answers)
 {
     struct waiting waiting = {0};
     enum proposed proposed = PROPOSED_OK;
+    struct place *place = NULL; /* of commands[done] */
     uint32_t done = 0;
 
     while (done < count && proposed == PROPOSED_OK) {
         struct buf told = {0};
-        const struct lock *lock;
+        uint32_t before = done;
         proposed = await_own_shards(commands + done, count - done, &told);
         if (proposed == PROPOSED_OK)
             done += take(commands + done, count - done, buf_span(&told),
                          answers);
         buf_free(&told);
-        while (done < count && proposed == PROPOSED_OK && raft.role == LEADER &&
-               (lock = lock_of(&commands[done])))
-            if (await_lock(&waiting, lock) != OK)
-                proposed = PROPOSED_CANCELLED;
+        if (done > before) {
+            txn_queue_leave(place);
+            place = NULL;
+        }
+        if (done == count || proposed != PROPOSED_OK ||
+            shards_of(&commands[done]) == 0)
+            continue;
+        if (!place)
+            place = txn_queue_join(&commands[done]);
+        if (await_command_turn(&commands[done], place, &waiting) != OK)
+            proposed = PROPOSED_CANCELLED;
     }
+    txn_queue_leave(place);
     /* What was done before may not be called undone. */
     bool is_partly_done = done > 0 && !kv_is_read(commands, count);
     return proposed != PROPOSED_OK && is_partly_done ? PROPOSED_LOST : proposed;
@@ -109,7 +137,7 @@ static enum proposed await_together(const struct kv_command commands[],
             all[i].amount = 0;
     }
     await_app_begun();
-    enum transacted transacted = await_transaction(all, count, answers);
+    enum transacted transacted = await_claimed_transaction(all, count, answers);
     free(all);
     if (transacted == TRANSACTED_OK)
         check_answers(buf_span(answers), count);

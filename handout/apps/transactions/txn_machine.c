@@ -14,6 +14,8 @@
 #include "shard.h"
 #include "sharding_app.h"
 #include "txn_app.h"
+#include "txn_lanes.h"
+#include "txn_queue.h"
 
 #define KEY_BYTES 40 /* of a key that is kept, beside the key and its value */
 
@@ -43,8 +45,27 @@ static size_t kept_bytes(struct bytes commands)
     return kept;
 }
 
-static void take_step(const struct txn_entry *step, struct buf *answer)
+static void vote_on(const struct txn_request *request, struct buf *answer)
 {
+    const struct txn_entry *step = &request->step;
+    size_t vote_at = answer->len;
+
+    txn_lane_begin_vote(request);
+    if (shard_has_room(step->shard, kept_bytes(step->commands))) {
+        kv_keeps_answers = true;
+        txn_prepare(step, answer);
+        kv_keeps_answers = false;
+    } else {
+        put_vote(answer, VOTE_REFUSED);
+        put_kv_answer(answer, &(struct kv_answer){.kind = KV_SHARD_FULL});
+    }
+    struct wire_in in = wire_in(bytes_after(buf_span(answer), vote_at));
+    txn_lane_end_vote(request, get_vote(&in));
+}
+
+static void take_step(const struct txn_request *request, struct buf *answer)
+{
+    const struct txn_entry *step = &request->step;
     bool is_here = shards[step->shard].phase == SHARD_SERVING;
 
     put_u8(answer, is_here);
@@ -52,17 +73,11 @@ static void take_step(const struct txn_entry *step, struct buf *answer)
         return;
     switch (step->act) {
     case TXN_PREPARE:
-        if (shard_has_room(step->shard, kept_bytes(step->commands))) {
-            kv_keeps_answers = true;
-            txn_prepare(step, answer);
-            kv_keeps_answers = false;
-        } else {
-            put_vote(answer, VOTE_REFUSED);
-            put_kv_answer(answer, &(struct kv_answer){.kind = KV_SHARD_FULL});
-        }
+        vote_on(request, answer);
         break;
     case TXN_END:
         put_u8(answer, txn_end(step->shard, step->stamp, step->commits));
+        txn_queue_wake(step->shard);
         break;
     case TXN_FORGET:
         txn_forget(step->shard, step->stamp);
@@ -122,14 +137,14 @@ static void apply_commands(uint64_t index, struct bytes entry,
 static void await_apply(uint64_t index, struct bytes entry, struct buf *result)
 {
     static struct buf unread; /* the answers that nobody waits for */
-    struct txn_entry step;
+    struct txn_request request;
 
     if (!result) {
         buf_clear(&unread);
         result = &unread;
     }
-    if (get_txn_entry(entry, &step))
-        take_step(&step, result);
+    if (get_txn_entry(entry, &request.step) && get_txn_request(entry, &request))
+        take_step(&request, result);
     else if (entry.len > 0)
         apply_commands(index, entry, result);
 }

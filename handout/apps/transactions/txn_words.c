@@ -2,7 +2,7 @@
  * txn_words.c - a transaction in one word, and its steps by hand.
  *
  *     TXN TRANSFER amount key key             what both hold now
- *     TXN PREPARE shard counter writer home command [; command] ...
+ *     TXN PREPARE shard counter writer home [LANE lane] command [; command] ...
  *                                             the replies of the commands; or
  *                                             -REFUSED, and why; -LOCKED, by
  *                                             whom, where, and the home of
@@ -22,6 +22,8 @@
 #include "kv_ask.h"
 #include "sharding_app.h"
 #include "txn_app.h"
+#include "txn_claims.h"
+#include "txn_lanes.h"
 
 #define FIRST_WORD 6 /* of a Prepare's commands */
 
@@ -43,9 +45,11 @@ static bool read_step(struct client_request *request, struct txn_entry *step)
 
 /* Has the shard execute it. False: an error has been written. */
 static bool await_step(struct client_request *request,
-                       const struct txn_entry *step, struct buf *answer)
+                       const struct txn_entry *step, int lane,
+                       struct buf *answer)
 {
-    int outcome = await_shard(step, answer);
+    int outcome = await_txn_request(
+        &(struct txn_request){.step = *step, .lane = lane}, answer);
 
     if (outcome != OK)
         resp_error(request->reply, "LOST the node is shutting down");
@@ -54,15 +58,38 @@ static bool await_step(struct client_request *request,
 
 /* ---- PREPARE ------------------------------------------------------------- */
 
+/* Reads "LANE lane", if it is there. False: an error has been written. */
+static bool read_lane(struct client_request *request, int *lane)
+{
+    uint64_t number;
+
+    *lane = NO_LANE;
+    if (!word_is(request->argv[FIRST_WORD], "LANE"))
+        return true;
+    if (request->argc < FIRST_WORD + 3 ||
+        word_to_uint(request->argv[FIRST_WORD + 1], &number) != OK ||
+        number >= MAX_LANES)
+        resp_error(
+            request->reply,
+            "ERR LANE takes a number from 0 to %d, and then the commands",
+            MAX_LANES - 1);
+    else if (await_app_begun() != OK || !txn_lanes_are_enabled())
+        resp_error(request->reply,
+                   "TRYAGAIN not all nodes are known to support lanes");
+    else
+        *lane = (int)number;
+    return *lane != NO_LANE;
+}
+
 /* Reads the commands between semicolons. Returns how many there are; 0: one of
  * them is none, and an error has been written. */
-static int read_commands(struct client_request *request,
+static int read_commands(struct client_request *request, int first,
                          struct client_command words[], struct kv_ask asks[],
                          struct kv_list *list)
 {
     int count = 0;
 
-    for (int at = FIRST_WORD; at < request->argc; count++) {
+    for (int at = first; at < request->argc; count++) {
         struct client_request one = *request;
         one.argv += at;
         one.argc = 0;
@@ -132,18 +159,20 @@ static void prepare(struct client_request *request)
     struct buf commands = {0};
     struct buf answer = {0};
     uint64_t home = 0;
+    int lane;
 
     if (!words || !asks)
         node_fatal("out of memory for a request");
     if (word_to_uint(request->argv[5], &home) != OK || home >= SHARDS) {
         resp_error(request->reply, "ERR the home must be a shard from 0 to 15");
-    } else if (read_step(request, &step)) {
-        int count = read_commands(request, words, asks, &list);
+    } else if (read_step(request, &step) && read_lane(request, &lane)) {
+        int first = lane == NO_LANE ? FIRST_WORD : FIRST_WORD + 2;
+        int count = read_commands(request, first, words, asks, &list);
         for (uint32_t i = 0; i < list.count; i++)
             put_kv_command(&commands, &list.all[i]);
         step.home = (int)home;
         step.commands = buf_span(&commands);
-        if (count > 0 && await_step(request, &step, &answer))
+        if (count > 0 && await_step(request, &step, lane, &answer))
             put_votes(request, asks, count, buf_span(&answer));
     }
     buf_free(&answer);
@@ -163,7 +192,8 @@ static void end(struct client_request *request)
 
     if (!step.commits && !word_is(request->argv[5], "ABORT"))
         resp_error(request->reply, "ERR COMMIT, or ABORT");
-    else if (read_step(request, &step) && await_step(request, &step, &answer))
+    else if (read_step(request, &step) &&
+             await_step(request, &step, NO_LANE, &answer))
         resp_simple(request->reply,
                     answer.len > 0 && answer.data[0] ? "COMMITTED" : "ABORTED");
     buf_free(&answer);
@@ -174,7 +204,8 @@ static void forget(struct client_request *request)
     struct txn_entry step = {.act = TXN_FORGET};
     struct buf answer = {0};
 
-    if (read_step(request, &step) && await_step(request, &step, &answer))
+    if (read_step(request, &step) &&
+        await_step(request, &step, NO_LANE, &answer))
         resp_simple(request->reply, "OK");
     buf_free(&answer);
 }
@@ -198,7 +229,7 @@ static void transfer(struct client_request *request)
     }
     both[0].amount = -both[1].amount;
     await_app_begun();
-    enum transacted transacted = await_transaction(both, 2, &answers);
+    enum transacted transacted = await_claimed_transaction(both, 2, &answers);
     struct wire_in in = wire_in(buf_span(&answers));
     struct kv_answer first = get_kv_answer(&in);
     if (transacted == TRANSACTED_LOST) {

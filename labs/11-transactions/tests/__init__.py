@@ -12,18 +12,18 @@ from __future__ import annotations
 from conclave import Lab
 
 from . import (rules, at_once, cluster, coordinator,
-               deaths, orders, shard)
+               deaths, orders, progress, shard)
 from .messages import MESSAGES
 
 LAB = Lab(
     title="Elective: Transactions", hours="10-14",
     parts={"A": "the participant: locks, votes and outcomes",
            "B": "the coordinator: atomic commit across groups",
-           "C": "recovery from coordinator failures",
+           "C": "coordinator failures, and progress",
            "D": "three groups of three nodes under faults"},
     elective=True, messages=MESSAGES,
     rules=(rules.one_stamp, rules.one_by_one))
 
 # In the order of the parts.
-FILES = (shard, orders, coordinator, deaths, at_once,
+FILES = (shard, orders, coordinator, deaths, at_once, progress,
          cluster)

@@ -60,7 +60,7 @@ async def noted(c: Any, node: int, number: int, *commands: List[Any]) -> Any:
     return reply
 
 
-@test("The sum of all accounts never changes", part="D", points=3,
+@test("The sum of all accounts never changes", part="D", points=2,
       groups=THREE, config=CALM, needs="all_or_nothing", rule=WHOLE)
 async def bank(c):
     """Clients transfer money between accounts in different groups while shards move
@@ -101,7 +101,7 @@ def swarm():
     Clients read and write single keys, and use MGET and MSET across groups."""
 
 
-@test("Transaction commands return the same replies as in Redis", part="D", points=4,
+@test("Transaction commands return the same replies as in Redis", part="D", points=2,
       groups=FIVE, config={**ALONE, "lock_ms": 500}, needs="all_or_nothing",
       rule="Redis, Transactions; labs/11-transactions/README.md, Part D")
 async def redis_words(c):

@@ -11,6 +11,7 @@ from conclave_lab_10_sharding import messages
 PREPARE, END, FORGET = 1, 2, 3
 NAMES = {PREPARE: "Prepare", END: "End", FORGET: "Forget"}
 _FORMAT = 4
+_PREPARE_IN_LANE = 4    # an act
 
 
 class Step(NamedTuple):
@@ -19,7 +20,7 @@ class Step(NamedTuple):
     act: int
     shard: int
     stamp: Tuple[int, int]  # the transaction's: counter, writer
-    rest: bytes
+    rest: bytes             # without the lane
 
 
 def step_of(entry: bytes) -> Optional[Step]:
@@ -28,9 +29,12 @@ def step_of(entry: bytes) -> Optional[Step]:
     if reader.number("u8") != _FORMAT:
         return None
     reader.number("u64")  # its time
-    return Step(reader.number("u8"), reader.number("u8"),
-                (reader.number("u64"), reader.number("u64")),
-                reader.value("rest"))
+    act, shard = reader.number("u8"), reader.number("u8")
+    stamp = reader.number("u64"), reader.number("u64")
+    rest = reader.value("rest")
+    if act == _PREPARE_IN_LANE:
+        return Step(PREPARE, shard, stamp, rest[:1] + rest[3:])
+    return Step(act, shard, stamp, rest)
 
 
 def _entry_in_words(entry: bytes) -> str:
@@ -51,4 +55,9 @@ PROPOSE = Message(messages.PROPOSE, messages.PROPOSE.name,
                   messages.PROPOSE.request, messages.PROPOSE.reply,
                   in_words={"entry": _entry_in_words})
 
-MESSAGES = (PROPOSE,)
+INQUIRE = Message(97, "Inquire",
+                  request=[("counter", "u64"), ("writer", "u64"), ("forward", "u8")],
+                  reply=[("claimed", "u8")])
+LANES = Message(98, "Lanes", request=[], reply=[("enabled", "u8")])
+
+MESSAGES = (PROPOSE, INQUIRE, LANES)

@@ -7,13 +7,13 @@ from typing import Any, List, Optional, Sequence, Set, Tuple
 
 from conclave import Failure, RespError
 from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
-                                            move)
+                                            move, word_of)
 
 from .messages import NAMES, PROPOSE, Step, step_of
 
 SHARD = "labs/11-transactions/README.md, Part A: the participant"
 WHOLE = "labs/11-transactions/transactions.h, await_transaction"
-ENDS = "labs/11-transactions/README.md, Part C: coordinator failures"
+ENDS = "labs/11-transactions/README.md, Part C: coordinator failures and progress"
 
 # Locks stay until the test ends their transaction.
 HELD = {**ALONE, "lock_ms": HOUR_MS}
@@ -25,15 +25,22 @@ GIVEN: Set[Tuple[int, int]] = set()   # those stamps, for rules.py
 
 
 async def prepare(c: Any, shard: int, counter: int, *commands: Sequence[Any],
-                  home: Optional[int] = None, node: int = 1, writer: int = WRITER
-                  ) -> Any:
-    """A Prepare of some commands: their replies, or an error."""
+                  home: Optional[int] = None, node: int = 1, writer: int = WRITER,
+                  lane: Optional[int] = None) -> Any:
+    """A Prepare of some commands: their replies, or an error. The lane is left
+    out if the nodes do not support lanes, as with the labs of older kits."""
     GIVEN.add((counter, writer))
     words: List[Any] = []
     for command in commands:
         words += [";", *command] if words else command
-    return await ask(c, node, "TXN", "PREPARE", shard, counter, writer,
-                     shard if home is None else home, *words)
+    head = "TXN", "PREPARE", shard, counter, writer, shard if home is None else home
+    if lane is not None and c.kit_at_least("1.4"):
+        for pause_ms in (100, 500, 1500):   # the nodes may have just started
+            reply = await ask(c, node, *head, "LANE", lane, *words)
+            if word_of(reply) != "TRYAGAIN":
+                return reply
+            await c.sleep(pause_ms)
+    return await ask(c, node, *head, *words)
 
 
 async def votes_yes(c: Any, shard: int, counter: int, *commands: Sequence[Any],
@@ -99,6 +106,17 @@ async def gets(c: Any, task: "asyncio.Task[Any]", what: str, wanted: Any,
 FIVE = {group: [group] for group in range(1, 6)}
 SPREAD = (0, 8, 15)      # shards of groups 1, 2 and 3, once spread has moved them
 GONE = "GONE"      # instead of a reply: the node died before it answered
+
+
+FIRST_LANE = 4 * 256    # node 4 uses it when it runs one transaction at a time
+
+
+async def outdate(c: Any, shard: int, counter: int) -> None:
+    """Ends a transaction in node 4's first lane, so that the shard votes VOTE_OLD
+    on that node's lower IDs. An earlier incarnation can leave such an ID."""
+    await prepare(c, shard, counter, ["GET", key_in(shard, "earlier")], node=4,
+                  lane=FIRST_LANE)
+    await abort(c, shard, counter)
 
 
 async def spread(c: Any, name: str = "key") -> List[str]:
