@@ -11,6 +11,7 @@ record, the cell has both values.
 
 from __future__ import annotations
 
+import re
 from typing import Dict, List, Mapping, Optional, Sequence
 
 from ..language.scene import Scene
@@ -23,6 +24,8 @@ WIDTH = 88
 _COLUMNS = ("node", "role", "term", "vote", "commit", "applied", "log")
 _LEGEND = " (* = self-reported)"
 _MAX_RUNS = 4  # of one log
+# Some tests start near term 2^32. Only the last digits of such terms differ.
+_LARGE_TERM = re.compile(r"(?<!\d)4294967(\d{3})(?!\d)")
 _EMPTY = ("", "0", "0*")  # a column that has nothing else is left out
 
 Row = Dict[str, str]
@@ -37,14 +40,17 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]]
         return []
     columns = [name for name in _COLUMNS if name in ("node", "term") or any(
         row.get(name, "") not in _EMPTY for row in rows)]
-    cells = [columns,
-             *([row.get(name, "") for name in columns] for row in rows)]
-    widths = [max(len(line[at]) for line in cells)
-              for at in range(len(columns))]
+    cells = [columns, *([_short(row.get(name, "")) for name in columns]
+                        for row in rows)]
+    widths = [max(map(len, column)) for column in zip(*cells)]
     lines = ["  ".join(map(str.ljust, line, widths)).rstrip()
              for line in cells]
     lines[0] += _LEGEND * any("*" in line for line in lines)
     return lines + _given_logs(given)
+
+
+def _short(text: str) -> str:
+    return _LARGE_TERM.sub(r"..\1", text)
 
 
 def _given_logs(given: Mapping[int, Sequence[int]]) -> List[str]:
@@ -55,7 +61,7 @@ def _given_logs(given: Mapping[int, Sequence[int]]) -> List[str]:
                              []).append(str(node))
     lines: List[str] = []
     for log, ids in nodes.items():
-        text = f"node{'s' * (len(ids) > 1)} {', '.join(ids)}: {log}"
+        text = f"node{'s' * (len(ids) > 1)} {', '.join(ids)}: {_short(log)}"
         if lines and len(lines[-1]) + len(text) + 2 <= WIDTH:
             lines[-1] += f"; {text}"
         else:

@@ -94,6 +94,42 @@ class Crashes(Planted):
                                      "--world", "sim"),
                           "endless loop", "location " + self.line("here"))
 
+    def test_coroutines_that_keep_waking_each_other(self):
+        self.plant("""static void answer(void *event)
+{
+    event_set(event, 0);
+}
+static void resend(void *arg)
+{
+    while (arg == NULL) { /* loop */
+        struct event answered;
+
+        event_init(&answered, "an answer");
+        co_spawn("answer", answer, &answered);
+        await_event(&answered); /* here */
+    }
+}""", 'co_spawn("resend", resend, NULL);')
+        self.assert_shows(self.grade("--replay", "election/one_vote_a_term:1",
+                                     "--world", "sim"),
+                          "every wait has ended at once", "coroutine 'resend'",
+                          "in the loop at " + self.line("loop"),
+                          "location " + self.line("here"))
+
+    def test_a_lost_file_shows_the_line_that_created_it(self):
+        self.plant("""#include "disk.h"
+static void save(void *arg)
+{
+    await_disk_append("notes", bytes_of("abc", 3), NULL); /* here */
+    await_disk_sync("notes");
+    await_sleep(5);
+    node_fatal("enough");
+}""", 'co_spawn("save", save, NULL);')
+        self.assert_shows(
+            self.grade("--only", "stands", "--world", "sim"),
+            r'exits with node_fatal\("enough"\); this undid the creation of '
+            r"notes \(no directory sync issued\)",
+            "created at " + self.line("here"))
+
     def test_a_lost_wake_up_shows_the_waiting_line(self):
         self.plant("static void planted(void)\n{\n    static struct event e;\n"
                    '    event_init(&e, "a signal");\n'

@@ -77,7 +77,7 @@ static void on_raft_state(void *arg, int id, const char *line)
 {
     struct lines *lines = arg;
 
-    begin(lines, 'Z');
+    begin(lines, 'H');
     fprintf(lines->out, "%d ", id);
     put_text(lines->out, line);
     fflush(lines->out);

@@ -31,7 +31,7 @@ void lines_note(struct lines *lines, const char *node, const char *text);
 /* What a node's coroutines wait for: its W lines. */
 void lines_describe(struct lines *lines, int id);
 
-/* The state of all nodes and their disks: an I line, then Z and K lines. */
+/* The state of all nodes and their disks: an I line, then K and H lines. */
 void lines_inspect(struct lines *lines);
 
 /* A node has crashed the program: its X line. */
