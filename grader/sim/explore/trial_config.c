@@ -14,11 +14,6 @@
 #define AUTHOR_CHANCE     0x617574686f72 /* the stream of draws for authors */
 #define OLD_TERM          0xfffffffau    /* soon they have more than 32 bits */
 
-/* Transactions that wait for a lock keep proposing entries. Without batching, a slow
- * follower then delays each commit beyond lock_ms, and they abort each other
- * forever. No assignment requires a throughput, so these tests allow full batches. */
-#define TXN_APPEND_BYTES 262144
-
 /* The term in which a cluster's logs begin, less one. That of some is so high that
  * whoever keeps terms in 32 bits soon takes a new one for an old one. */
 static uint64_t former_term(const struct trial *trial)
@@ -200,9 +195,6 @@ void trial_config(const struct trial *trial, char text[TRIAL_MAX_CONFIG])
         if ((is_foreign && strcmp(choice->name, "snapshot_log_bytes") == 0) ||
             (is_busy && strcmp(choice->name, "apply_ms") == 0))
             chosen = 0;
-        if (trial->kind == TRIAL_TRANSACTIONS &&
-            strcmp(choice->name, "append_max_bytes") == 0)
-            chosen = TXN_APPEND_BYTES;
         used += (size_t)snprintf(text + used, TRIAL_MAX_CONFIG - used,
                                  "%s %u\n", choice->name, chosen);
     }
