@@ -62,7 +62,7 @@ class LastFailures:
                 OverflowError):
             return {}
 
-    def record(self, grade: Grade, courses: Sequence[Course] = ()) -> None:
+    def record(self, grade: Grade, courses: Sequence[Course]) -> None:
         """Adds the failures of a grade and removes the seeds that passed."""
         before, self.tests = self._load(), self._load()
         plans = {test_id(one.lab, test): test.plan
