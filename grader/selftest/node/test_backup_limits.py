@@ -1,4 +1,5 @@
-"""A backup never stops a node, and a log at its limit of files can be compacted."""
+"""A backup never stops a node, and a log at its limit of files can be
+compacted."""
 
 import unittest
 
@@ -37,7 +38,7 @@ async def expect_error(c, reader, text):
 @test("A slow backup is abandoned before the log's files run out", points=1,
       nodes=1, config=SMALL)
 async def too_much_log(c):
-    """The reader stays connected while more is written than 1,000 files hold."""
+    """More is written than 1,000 files hold. The reader stays connected."""
     kv, reader = await start_backup(c)
     await write(c, kv, 1100)
     await expect_error(c, reader, "postponed log compaction for too long")
@@ -99,8 +100,8 @@ async def expect_compaction(c, kv):
     c.check(count < 100, expected="few files", observed=f"{count} files")
 
 
-@test("A snapshot frees a log that is at its limit of files", points=1, nodes=1,
-      config={**UNCOMPACTED, "min_room_mb": 1})
+@test("A snapshot frees a log that is at its limit of files", points=1,
+      nodes=1, config={**UNCOMPACTED, "min_room_mb": 1})
 async def at_the_limit(c):
     """Writes fill all files, until one write has to wait."""
     kv = c.kv.client()
@@ -110,10 +111,25 @@ async def at_the_limit(c):
     await expect_compaction(c, kv)
 
 
+@test("A node whose log is at its limit of files can restart", points=1,
+      nodes=1, config={**UNCOMPACTED, "min_room_mb": 1})
+async def restarts_at_the_limit(c):
+    """The last file has no space left for the records of an election."""
+    kv = c.kv.client()
+    await kv.run("SET", "key", "value")
+    for value in VALUE, "":
+        while await c.cmd(1, "SET", "key", value) == b"OK":
+            pass
+        await c.restart(1)
+        await kv.run("GET", "key")
+    await expect_compaction(c, kv)
+
+
 class BackupLimits(unittest.TestCase):
     def test_backups_are_abandoned_only_when_necessary(self):
         for function in too_much_log, some_log, small_disk, deposed:
             holds(self, "kv", function, [1])
 
     def test_a_full_log_can_be_compacted(self):
-        holds(self, "kv", at_the_limit, [1])
+        for function in at_the_limit, restarts_at_the_limit:
+            holds(self, "kv", function, [1])

@@ -1,5 +1,6 @@
 """The reference solution passes the randomized tests in the configuration that
-people run: with PreVote, leader handover and backups (grader/sim/explore/operator.h).
+people run: with PreVote, leader handover and backups
+(grader/sim/explore/operator.h).
 
 OPERATED_SEEDS=1000 runs that many seeds of each plan."""
 
@@ -15,8 +16,8 @@ SLOW = ("handout/node/", "handout/apps/kv/kv_backup", "handout/raft/",
         "solution/6-lease/", "solution/9-membership/")
 SEEDS = int(os.environ.get("OPERATED_SEEDS", 100))
 
-# Rules that do not apply. A successor campaigns as soon as the leader asks it to,
-# and a leader that resigns releases the voters from the promises of its lease.
+# Rules that do not apply. A successor campaigns as soon as the leader asks it
+# to, and a leader that resigns releases the voters from their lease promises.
 HANDOVER = "silence"
 LEASES = "silence,promise,confirmed"
 
@@ -35,9 +36,9 @@ PLANS = [  # lab, plan, nodes (0: by the seed), rules that do not apply
 
 def simulate(command, lab, *words):
     sim, code = reference(lab=lab)
-    return subprocess.run([sim, command, code, "operated=1", *words], text=True,
+    return subprocess.run([sim, command, code, "operated=1", *words],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          errors="replace").stdout
+                          text=True, errors="replace").stdout
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
@@ -45,8 +46,9 @@ class Operated(unittest.TestCase):
     def test_no_seed_fails(self):
         for lab, plan, nodes, without in PLANS:
             with self.subTest(lab=lab, plan=plan):
-                text = simulate("explore", lab, f"plan={plan}", f"nodes={nodes}",
-                                f"without={without}", f"seeds={SEEDS}")
+                text = simulate("explore", lab, f"plan={plan}",
+                                f"nodes={nodes}", f"without={without}",
+                                f"seeds={SEEDS}")
                 self.assertIn(f"seeds={SEEDS} failed=0", text[-3000:])
 
     def test_the_trials_have_handovers_full_disks_and_backups(self):
