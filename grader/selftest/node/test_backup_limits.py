@@ -121,7 +121,7 @@ async def restarts_at_the_limit(c):
         while await c.cmd(1, "SET", "key", value) == b"OK":
             pass
         await c.restart(1)
-        await kv.run("GET", "key")
+        await kv.run("GET", "other")  # waits for the election
     await expect_compaction(c, kv)
 
 
