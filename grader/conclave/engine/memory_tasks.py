@@ -1,0 +1,141 @@
+"""Runs each lab's memory checks on a worker while other tests still run.
+
+A lab's check starts when its scripted tests have passed in the simulator, on
+the assumption that its other tests will pass too; after a failure, it starts
+when the whole lab has ended. diagnose.py later asks for the check that the
+final results call for. If that is another one, it runs then, so the warnings
+never depend on the order in which tests ended.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import replace
+from functools import partial
+from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+
+from ..common.failure import PASSED
+from ..course.results import Grade, LabResult, TestResult, award
+from ..course.spec import EXPLORATION, SIM
+from ..diagnosis import valgrind
+from ..diagnosis.bug import Bug
+from ..diagnosis.memory import Job, MemoryChecks
+from ..diagnosis.sources import Sources
+from ..submissions.build import Builder
+from . import diagnose
+from .reuse import Reuse
+from .trial import Trial
+from .workers import Task
+
+# The bugs, the notices, the bug in the failure's run, and the missing tools.
+Found = Tuple[List[Bug], List[str], Optional[Bug], List[str]]
+
+
+class MemoryTasks:
+    """The memory checks of one grade."""
+
+    def __init__(self, grade: Grade, builder: Builder, trials: Sequence[Trial],
+                 reuse: Optional[Reuse]):
+        self._grade, self._builder, self._trials = grade, builder, trials
+        self._reuse = reuse
+        self._found: Dict[str, Found] = {}  # by _key()
+        self._latest: Dict[Tuple[str, str], TestResult] = {}
+        # By lab: the runs in the simulator that have not ended.
+        self._open: Dict[str, Set[Tuple[str, str, bool]]] = {}
+
+    def start_early(self) -> None:
+        """Lets after() start checks. A single test may need none."""
+        names = {one.name for one in self._trials}
+        for trial in self._trials if len(names) > 1 else ():
+            if trial.scripts and trial.world == SIM:
+                self._open.setdefault(_lab(trial), set()).add(_run(trial))
+
+    def after(self, trial: Trial, result: TestResult) -> List[Task]:
+        """Notes the end of a run; returns the task that can start now."""
+        self._latest[trial.name, trial.stack] = result
+        name = _lab(trial)
+        if name not in self._open:
+            return []
+        self._open[name].discard(_run(trial))
+        if any(is_scripted for _, _, is_scripted in self._open[name]):
+            return []
+        lab = self._expected(name)
+        if self._open[name] and lab.score < lab.max_score:
+            return []
+        del self._open[name]
+        job = diagnose.job_for(lab, self._builder, self._trials)
+        if job is None or self._known(job) is not None:
+            return []
+        return [Task(f"memory of {name}", partial(self._check, job),
+                     partial(self._keep, job))]
+
+    def check(self, checks: MemoryChecks, job: Job) -> Optional[Bug]:
+        """Like checks.check(job), but uses the work that is already done."""
+        found = self._known(job)
+        if found is None:
+            found = self._check(job, checks.on_step)
+            self._keep(job, found)
+        checks.bugs += found[0]
+        checks.notices += [
+            one for one in found[1] if one not in checks.notices
+        ]
+        return found[2]
+
+    def _expected(self, name: str) -> LabResult:
+        """A copy of a lab in which every unfinished test has passed."""
+        lab = next(one for one in self._grade.labs if one.name == name)
+        runs = [replace(run, tests=[
+            replace(self._latest[test.name, run.stack])
+            if (test.name, run.stack) in self._latest
+            else replace(test, status=PASSED if test.was_run else test.status)
+            for test in run.tests]) for run in lab.runs]
+        award(runs)
+        return replace(lab, runs=runs)
+
+    def _check(self, job: Job, on_step: Any = lambda _: None) -> Found:
+        checks = MemoryChecks(Sources(self._builder.sources), on_step)
+        bug = checks.check(job)
+        return checks.bugs, checks.notices, bug, checks.unavailable
+
+    def _known(self, job: Job) -> Optional[Found]:
+        key = self._key(job)
+        if key not in self._found and self._reuse is not None:
+            entry = self._reuse.read(_entry(job), key)
+            if entry is not None:
+                self._found[key] = [], entry[0], None, []
+        return self._found.get(key)
+
+    def _keep(self, job: Job, found: Found) -> None:
+        """Only a complete check that found nothing outlives the grade."""
+        key = self._key(job)
+        self._found[key] = found
+        if self._reuse is not None and not (found[0] or found[3]):
+            self._reuse.write(_entry(job), key, found[1])
+
+    def _key(self, job: Job) -> str:
+        """A digest of all that a check depends on."""
+        recipe = job.build.recipe
+        trial = next(
+            one for one in self._trials
+            if one.world == SIM and _lab(one) == recipe.lab and not one.guests
+            and self._builder.recipes[recipe.lab, one.stack] is recipe)
+        failed = job.failed_run
+        return hashlib.sha256(repr((
+            recipe, self._reuse and self._reuse.programs(trial),
+            [(one.test, one.seed, one.trace_hash, one.steps)
+             for one in (*job.scripts, *(failed.scripts if failed else ()))],
+            job.randomized, failed and failed.arguments,
+            job.failure and (job.failure.name, job.failure.status),
+            valgrind.is_installed())).encode()).hexdigest()
+
+
+def _lab(trial: Trial) -> str:
+    return trial.name.partition("/")[0]
+
+
+def _run(trial: Trial) -> Tuple[str, str, bool]:
+    return trial.name, trial.stack, trial.spec.kind != EXPLORATION
+
+
+def _entry(job: Job) -> str:
+    return f"{job.build.recipe.lab}.memory"

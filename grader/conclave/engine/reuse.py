@@ -1,0 +1,165 @@
+"""Keeps passing results, so that a local grade runs only what has changed.
+
+An entry is one file in the build directory, replaced atomically:
+
+    SHA-256 of the key and the rest | newline | JSON | newline | sim_script
+
+The key covers everything that a run depends on. An entry with another key, a
+damaged entry and a missing one all look alike, and the test runs again.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import json
+import os
+import pathlib
+import sys
+import time
+from typing import Any, Dict, Iterator, Optional, Sequence, Tuple
+
+from ..course.results import TestResult, replace_file
+from ..course.spec import HUNTING, SIM
+from ..submissions.build import CHECKER
+from ..worlds import sim_script
+from .trial import Trial
+
+SWITCH = "CONCLAVE_REUSE"  # 0 in the environment acts like --no-reuse
+_STARTED_NS = time.time_ns()  # before any test file is read
+_ENVIRONMENT = "NODE_WRAPPER", "LD_LIBRARY_PATH"  # that nodes run with
+# The fields of a Trial that cannot change a passing result. Any other field,
+# including one that is added later, is part of the key.
+_IGNORED = "twin", "html", "skips"
+
+
+class Reuse:
+    """The entries of one submission."""
+
+    def __init__(self, directory: pathlib.Path, root: pathlib.Path,
+                 inputs: Sequence[pathlib.Path], reads: bool = True):
+        """`inputs` are the course file and the directories of added tests.
+        If `reads` is false, entries are only brought up to date."""
+        self._directory = directory
+        self._reads = reads
+        self._programs: Dict[pathlib.Path, str] = {}
+        labs = [path.parent for path in root.glob("labs/*/lab.mk")]
+        files = sorted(
+            one for top in (root / "grader" / "conclave", *inputs,
+                            *(path for lab in labs
+                              for path in (lab / "tests", *lab.glob("*.py"))))
+            for one in _files(str(top)))
+        # This grade may have read the old text of a file that just changed.
+        self._writes = all(one[-1] < _STARTED_NS for one in files)
+        self._kit = _digest(
+            repr((files, sys.version,
+                  [os.environ.get(one) for one in _ENVIRONMENT])))
+
+    def find(self, trial: Trial) -> Optional[TestResult]:
+        """The result, if the trial has passed before and nothing changed."""
+        entry = self.read(_name(trial), self._key(trial))
+        if entry is None:
+            return None
+        if entry[1] and trial.scripts is not None:
+            try:
+                _script(trial).write_text(entry[1])
+            except OSError:
+                return None
+        return dataclasses.replace(TestResult(**entry[0]), reused=True,
+                                   seconds=0.0)
+
+    def keep(self, trial: Trial, result: TestResult) -> None:
+        """Stores a pass, and forgets an earlier pass after a failure. A pass
+        of a node that does not behave the same twice may have been luck."""
+        with contextlib.suppress(OSError):  # A full disk only costs time.
+            if not result.passed or trial.spec.kind == HUNTING or \
+                    any("differ" in text for text in result.advice):
+                (self._directory / _name(trial)).unlink()
+                return
+            has_script = trial.scripts is not None and trial.world == SIM \
+                and _script(trial).exists()
+            self.write(_name(trial), self._key(trial), vars(result),
+                       _script(trial).read_text() if has_script else "")
+
+    def read(self, name: str, key: Any) -> Optional[Tuple[Any, str]]:
+        """The value and the text of an entry, if it has this key."""
+        if not self._reads:
+            return None
+        try:
+            digest, _, rest = (self._directory / name).read_text(
+                encoding="utf-8").partition("\n")
+        except (OSError, ValueError):
+            return None
+        if digest != self._seal(key, rest):
+            return None
+        value, _, text = rest.partition("\n")
+        return json.loads(value), text
+
+    def write(self, name: str, key: Any, value: Any, text: str = "") -> None:
+        if self._writes:
+            rest = f"{json.dumps(value)}\n{text}"
+            with contextlib.suppress(OSError):
+                self._directory.mkdir(parents=True, exist_ok=True)
+                replace_file(self._directory / name,
+                             f"{self._seal(key, rest)}\n{rest}")
+
+    def programs(self, trial: Trial) -> Sequence[str]:
+        """The digests of the nodes and tools that a trial runs."""
+        paths = *trial.codes, trial.proxy, trial.proxy.with_name(CHECKER)
+        for path in set(paths) - set(self._programs):
+            self._programs[path] = hashlib.sha256(
+                path.read_bytes()).hexdigest() if path.is_file() else ""
+        return [self._programs[path] for path in paths]
+
+    def _key(self, trial: Trial) -> Any:
+        return self.programs(trial), _described(trial)
+
+    def _seal(self, key: Any, rest: str) -> str:
+        return _digest(f"{self._kit}\n{key!r}\n{rest}")
+
+
+def _name(trial: Trial) -> str:
+    return f"{trial.name.replace('/', '.')}.{trial.stack}.{trial.world}"
+
+
+def _script(trial: Trial) -> pathlib.Path:
+    assert trial.scripts is not None
+    return sim_script.path_of(trial.scripts, trial.name, trial.stack,
+                              trial.seed)
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode(errors="replace")).hexdigest()
+
+
+def _described(value: Any) -> Any:
+    """A value without what differs from grade to grade: the addresses of
+    functions, whose files are in the key, and temporary paths."""
+    if isinstance(value, (str, int, float, type(None))):
+        return value
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        value = {name: one for name, one in vars(value).items()
+                 if name not in _IGNORED}
+    if isinstance(value, dict):
+        return {name: _described(one) for name, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_described(one) for one in value]
+    if isinstance(value, pathlib.Path):
+        return "a path"
+    return getattr(value, "__qualname__", value)
+
+
+def _files(top: str) -> Iterator[Tuple[str, int, int, int]]:
+    """Each file's path, size, and times of modification and change."""
+    try:
+        if os.path.isdir(top):
+            for name in os.listdir(top):
+                if name != "__pycache__" and not name.startswith("."):
+                    yield from _files(f"{top}/{name}")
+        else:
+            found = os.stat(top)
+            yield (os.path.abspath(top), found.st_size, found.st_mtime_ns,
+                   found.st_ctime_ns)
+    except OSError:
+        pass  # A file that appears later changes the key.
