@@ -108,9 +108,9 @@ async def torn_tail(c):
         c.check(msg["success"], expected="the log has the entry that replaced "
                                          "the torn one",
                 observed="the entry is missing",
-                hint="Clear the bytes after the last complete record. "
-                     "Otherwise a later recovery can read those old bytes as a "
-                     "record, once new records have overwritten some of them.")
+                hint="The next batch must go directly after the last whole one, "
+                     "and what remains of the torn batch must never be read "
+                     "as a record.")
         await check_applied(c, [b"one", b"two", b"instead"])
         await c.power_cut(1)
 
