@@ -260,6 +260,27 @@ static const struct rule trials[] = {
      "Raft paper, section 5.3",
      "Check whether you reuse a buffer before the entry in that buffer has "
      "been copied."},
+    {"match-true",
+     "a follower acknowledges only entries that are in its log, and keeps them",
+     FIGURE_2 "AppendEntries, Receiver 2 to 4; docs/protocol.md, match_index",
+     "Acknowledge only the entries that this request has matched. Truncate the "
+     "log only at a conflict, and check after each wait that the reply is "
+     "still true."},
+    {"vote-granted",
+     "a node that has not voted in a term votes for a candidate whose log is "
+     "at least as up to date as its own",
+     FIGURE_2 "RequestVote, Receiver 2",
+     "Clear voted_for when the term increases. An equal log is up to date."},
+    {"voters-of-log",
+     "a node's voters are the latest configuration in its log",
+     "labs/9-membership/README.md, Tasks 2 and 4",
+     "Check when a cached configuration becomes stale: entries are truncated, "
+     "replaced and compacted, and a leader's snapshot can replace the whole "
+     "log."},
+    {"refusal-true", "a proposal that is refused is not in the log",
+     "labs/3-replication/replication.h, enum proposed",
+     "Return PROPOSED_LOST, not PROPOSED_NOT_LEADER or PROPOSED_BUSY, once the "
+     "command has been appended."},
     {"schedule",
      "the schedule of a randomized test contains only valid simulator commands",
      "grader/sim/orders/orders.h", ""},
