@@ -1,9 +1,9 @@
 """A lab means the same on x86-64 and on ARM64.
 
-The other architecture's code is cross-compiled and runs under qemu. By default,
-every tenth test of the core labs runs with one seed.
+The other architecture's code is cross-compiled and runs under qemu. By
+default, every tenth test of the core labs runs with one seed.
 
-    CROSS_TESTS=all make test ARGS=other_architecture     every test of every lab
+    CROSS_TESTS=all make test ARGS=other_architecture     all tests of all labs
 """
 
 import dataclasses
