@@ -43,6 +43,12 @@ int await_txn_request(const struct txn_request *request, struct buf *answer);
 /* txn_front.c: what clients ask waits for locks, and may need a transaction. */
 void txn_front_start(void);
 
+/* txn_status.c: TXN RECENT, and what it must be told of each applied step. */
+struct client_request;
+void txn_status_put(struct client_request *request);
+void txn_status_note_vote(const struct txn_entry *step, enum vote vote);
+void txn_status_note_end(const struct txn_entry *step, bool has_committed);
+
 /* txn_words.c: TXN ... */
 void txn_words_start(void);
 

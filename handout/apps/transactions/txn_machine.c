@@ -60,7 +60,18 @@ static void vote_on(const struct txn_request *request, struct buf *answer)
         put_kv_answer(answer, &(struct kv_answer){.kind = KV_SHARD_FULL});
     }
     struct wire_in in = wire_in(bytes_after(buf_span(answer), vote_at));
-    txn_lane_end_vote(request, get_vote(&in));
+    enum vote vote = get_vote(&in);
+    txn_lane_end_vote(request, vote);
+    txn_status_note_vote(step, vote);
+}
+
+static void end(const struct txn_entry *step, struct buf *answer)
+{
+    bool has_committed = txn_end(step->shard, step->stamp, step->commits);
+
+    put_u8(answer, has_committed);
+    txn_status_note_end(step, has_committed);
+    txn_queue_wake(step->shard);
 }
 
 static void take_step(const struct txn_request *request, struct buf *answer)
@@ -76,8 +87,7 @@ static void take_step(const struct txn_request *request, struct buf *answer)
         vote_on(request, answer);
         break;
     case TXN_END:
-        put_u8(answer, txn_end(step->shard, step->stamp, step->commits));
-        txn_queue_wake(step->shard);
+        end(step, answer);
         break;
     case TXN_FORGET:
         txn_forget(step->shard, step->stamp);

@@ -10,6 +10,7 @@
  *     TXN END shard counter writer COMMIT     COMMITTED or ABORTED: what has
  *     TXN END shard counter writer ABORT      become of it
  *     TXN FORGET shard counter writer         OK
+ *     TXN RECENT                              see txn_status.c
  *
  * The steps go to whichever group has the shard. Tests play dead coordinators
  * with them.
@@ -242,11 +243,10 @@ static void transfer(struct client_request *request)
     buf_free(&answers);
 }
 
-static const struct client_part parts[] = {{"end", 6, 6, end},
-                                           {"forget", 5, 5, forget},
-                                           {"prepare", 7, 0, prepare},
-                                           {"transfer", 5, 5, transfer},
-                                           {0}};
+static const struct client_part parts[] = {
+    {"end", 6, 6, end},           {"forget", 5, 5, forget},
+    {"prepare", 7, 0, prepare},   {"recent", 2, 2, txn_status_put},
+    {"transfer", 5, 5, transfer}, {0}};
 
 void txn_words_start(void)
 {
