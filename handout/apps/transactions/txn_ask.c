@@ -97,6 +97,10 @@ struct check {
 
 static struct list checks = {&checks, &checks};
 
+/* The transaction that this node resolved last. It is decided, so there is no
+ * point in waiting for its coordinator again at its other locks. */
+static struct stamp resolved;
+
 static bool is_being_checked(const struct lock *lock)
 {
     list_each(at, &checks) {
@@ -117,17 +121,18 @@ int await_lock(struct waiting *waiting, const struct lock *lock)
         *waiting = (struct waiting){check.lock.stamp, node_now_us()};
     if (await_txn_queue_wake(check.lock.shard) != OK)
         return CANCELLED;
-    if (node_now_us() - waiting->since_us < patience_us ||
+    bool is_decided = stamp_compare(resolved, check.lock.stamp) == 0;
+    if ((!is_decided && node_now_us() - waiting->since_us < patience_us) ||
         is_being_checked(&check.lock))
         return OK;
     list_add(&checks, &check.link);
-    bool is_claimed = await_txn_is_claimed(&check.lock);
+    bool is_claimed = !is_decided && await_txn_is_claimed(&check.lock);
     int outcome = cancel_reason(co_token()) == 0 ? OK : CANCELLED;
     txn_claim_renew();
     if (is_claimed)
         waiting->since_us = node_now_us();
-    else if (outcome == OK)
-        outcome = await_resolve(&check.lock);
+    else if (outcome == OK && (outcome = await_resolve(&check.lock)) == OK)
+        resolved = check.lock.stamp;
     list_remove(&check.link);
     return outcome;
 }

@@ -9,7 +9,7 @@ from conclave import Failure, RespError
 from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
                                             move, word_of)
 
-from .messages import NAMES, PROPOSE, Step, step_of
+from .messages import NAMES, PREPARE, PROPOSE, Step, step_of
 
 SHARD = "labs/11-transactions/README.md, Part A: the participant"
 WHOLE = "labs/11-transactions/transactions.h, await_transaction"
@@ -166,13 +166,27 @@ async def becomes(c: Any, task: "asyncio.Task[Any]", wanted: Any,
     await gets(c, task, "the transaction", wanted, rule)
 
 
+async def apply_copy(c: Any, frm: int, shard: int) -> None:
+    """Puts a copy of a node's latest Prepare for a shard of SPREAD into the log, past
+    the leader's queue, as can happen when the leader changes."""
+    entry = _entries(c, frm, PREPARE, shard)[-1]
+    with c.story.quiet():
+        await ask(c, 1 + SPREAD.index(shard), "SHARD", "AGAIN",
+                  entry[:1] + bytes(8) + entry[9:])
+    c.note(f"a copy of node {frm}'s Prepare is applied in shard {shard}")
+    return vote
+
+
+def _entries(c: Any, frm: int, act: int, shard: int) -> List[bytes]:
+    entries = (frame.msg["entry"] for frame in c.frames
+               if frame.frm == frm and frame.type == "REQUEST" and frame.msg
+               and frame.method == PROPOSE and frame.to == 1 + SPREAD.index(shard))
+    return [entry for entry in entries if (step_of(entry) or ())[:2] == (act, shard)]
+
+
 def sent(c: Any, frm: int, act: int, shard: int) -> List[Step]:
     """Steps of that kind that a node has sent for a shard of SPREAD, to its group."""
-    steps = [step_of(frame.msg["entry"]) for frame in c.frames
-             if frame.frm == frm and frame.type == "REQUEST" and frame.msg
-             and frame.method == PROPOSE and frame.to == 1 + SPREAD.index(shard)]
-    return [step for step in steps
-            if step and (step.act, step.shard) == (act, shard)]
+    return [step for step in map(step_of, _entries(c, frm, act, shard)) if step]
 
 
 async def until_sent(c: Any, frm: int, act: int, shard: int, before: int = 0) -> None:
