@@ -8,15 +8,10 @@ from conclave import exploration
 
 from .words import COMPLETE, OLD_TERMS
 
-HINT = ("The listed steps are enough to cause the failure, and the last "
-        "proposals are listed after them. The replay command shows every "
-        "frame, every proposal with its reply, and what each coroutine is "
-        "waiting for.")
-
 
 @exploration("Committed entries survive random faults, and commits resume",
              part="D", points=2, seeds=150, plan="log", needs="agreement",
-             rule=COMPLETE, hint=HINT)
+             rule=COMPLETE)
 def swarm():
     """Three or five nodes serve up to four clients. Clients switch between
     nodes, may stay with an isolated leader, and retry only commands that were
@@ -30,7 +25,7 @@ def swarm():
 
 @exploration("Leader crashes at critical moments lose no commit (Figure 8)",
              part="D", points=1, seeds=250, plan="figure8", needs="agreement",
-             rule=OLD_TERMS, hint=HINT)
+             rule=OLD_TERMS)
 def figure8_swarm():
     """A leader repeatedly receives commands, and then crashes or is isolated.
     The fault occurs after the commands have reached none, one or a few of the

@@ -8,15 +8,10 @@ from conclave import exploration
 
 from .words import KEPT
 
-HINT = ("The steps in this report show the shortest sequence of events that "
-        "the grader found to cause the failure. The last proposals are "
-        "listed after that sequence. `--replay` shows every frame, every "
-        "proposal and its reply, and what each coroutine is waiting for.")
-
 
 @exploration("Committed entries survive random faults, including disk faults",
              part="B", points=2, seeds=120, plan="disk",
-             needs="serves", rule=KEPT, hint=HINT)
+             needs="serves", rule=KEPT)
 def swarm():
     """This is lab 3's randomized fault test (the swarm test), with small log
     files and frequent snapshots, so that most seeds compact logs and install
@@ -30,7 +25,7 @@ def swarm():
              "links",
              part="B", points=2,
              seeds=120, plan="figure8-disk", needs="serves",
-             rule=KEPT, hint=HINT)
+             rule=KEPT)
 def figure8_swarm():
     """Leaders crash just after they have sent new commands to a minority of
     the nodes. Frames are lost and duplicated, and crashes leave torn

@@ -38,9 +38,7 @@ async def grows(c):
 
 @test("A new node gets a vote only after it catches up",
       part="C", points=2, ids=[1, 2, 3, 4],
-      spares=[4], config=BRISK, rule=ROUNDS,
-      hint="Wait for the new node to catch up first. If two of four voters are down, "
-      "nothing can commit, not even the new node's removal.")
+      spares=[4], config=BRISK, rule=ROUNDS)
 async def keeps_up_first(c):
     """Node 3 is dead, and a client asks to add node 4, which is not running.
     Writes must continue. Finally, node 3 is removed, and a client asks to add
@@ -51,9 +49,12 @@ async def keeps_up_first(c):
     await kv.set("x", "without node 3")
     asked = asyncio.ensure_future(c.kv.client([1, 2]).ask(
         kv.found, "MEMBER", "ADD", 4, timeout_s=50))
-    for turn in range(10):
-        await c.sleep(100)
-        await kv.run("SET", "x", turn, limit_s=10)
+    with c.hint("Wait for the new node to catch up first. If two of four "
+                "voters are down, nothing can commit, not even the new node's "
+                "removal."):
+        for turn in range(10):
+            await c.sleep(100)
+            await kv.run("SET", "x", turn, limit_s=10)
     await asked                 # which says that node 4 is silent
     await kv.run("SET", "x", "after", limit_s=10)
     await c.start(4)
@@ -68,9 +69,7 @@ async def keeps_up_first(c):
 
 @test("A new node gets ten replication rounds to catch up", part="C", points=2,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], spares=[4], config=EAGER,
-      worlds=("sim",), rule=ROUNDS,
-      hint="Run up to ten rounds, and accept the node as soon as one round takes no "
-      "longer than election_min_ms.")
+      worlds=("sim",), rule=ROUNDS)
 async def ten_rounds(c):
     """Writes run continuously. Node 4 lags by twice election_min_ms for a
     while, and then by half of election_min_ms. After node 4 is removed, it
@@ -106,7 +105,9 @@ async def ten_rounds(c):
     tasks.append(asyncio.ensure_future(lag(2, 15)))
     await c.sleep(100)
     # Each round lasts for 15 writes, however long the leader takes for them.
-    await Change(c, "ADD", 4).says("-SLOW", ROUNDS, limit_s=45)
+    with c.hint("Run up to ten rounds, and accept the node as soon as one "
+                "round takes no longer than election_min_ms."):
+        await Change(c, "ADD", 4).says("-SLOW", ROUNDS, limit_s=45)
     for task in tasks:
         task.cancel()
     joins = Change(c, "ADD", 4)
@@ -154,9 +155,7 @@ async def loses_what_four_has(c, two, three, four):
 
 @test("If the leader of two nodes removes itself, the other node serves",
       part="C", points=2,
-      ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE,
-      hint="Use the latest configuration in the log. The remaining node may never "
-      "learn that the removal is committed.")
+      ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE)
 async def two_and_one(c):
     """The leader removes itself and is killed immediately afterwards."""
     kv = c.kv.client()
@@ -165,7 +164,9 @@ async def two_and_one(c):
     await change(c, "REMOVE", old)
     await c.kill(old)
     (left,) = others(c, old, 3)
-    value = await c.kv.client([left]).get("x")
+    with c.hint("Use the latest configuration in the log. The remaining node "
+                "may never learn that the removal is committed."):
+        value = await c.kv.client([left]).get("x")
     c.check(value == b"1",
             expected=f"node {left} returns the value that both nodes stored",
             observed=repr(value), node=left)
@@ -220,10 +221,7 @@ async def by_snapshot(c):
 
 @test("A node that is being removed can still be elected", part="C", points=2,
       ids=[1, 2, 3, 4, 5], spares=[5], config=BRISK, needs="two_and_one",
-      rule=MAY_LEAD,
-      hint="The node must keep starting elections until its removal is "
-           "committed. That node has the longest log, and the other nodes "
-           "cannot win without its vote.")
+      rule=MAY_LEAD)
 async def still_needed(c):
     """One of four nodes is dead. The leader appends its own removal to its
     log, and is killed before any other node stores that entry. The other two
@@ -248,15 +246,16 @@ async def still_needed(c):
     served = asyncio.ensure_future(c.kv.client().get("x"))
     await c.until(served.done, limit_s=15, rule=MAY_LEAD,
                   what=f"nodes {two[0]}, {two[1]} and {old}, a majority of four, serve "
-                  "clients again")
+                  "clients again",
+                  hint="The node must keep starting elections until its "
+                       "removal is committed. That node has the longest log, "
+                       "and the other nodes cannot win without its vote.")
     c.check(served.result() == b"2", expected="x is 2", observed=repr(served))
 
 
 @test("A new voter can get a vote from a node that missed the "
       "change", part="C",
-      points=1, ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE,
-      hint="A node must consider a vote request even if the node's "
-           "configuration does not include the node itself or the candidate.")
+      points=1, ids=[1, 2, 3], spares=[3], config=BRISK, rule=IN_FORCE)
 async def not_heard_of(c):
     """One of two nodes is partitioned while a third is added, and then the leader
     dies. The third node needs the vote of the node that missed the change."""
@@ -269,6 +268,9 @@ async def not_heard_of(c):
     await change(c, "ADD", 3, among=[old])
     await c.kill(old)
     await c.heal()
-    value = await c.kv.client([far, 3]).get("x")
+    with c.hint("A node must consider a vote request even if the node's "
+                "configuration does not include the node itself or the "
+                "candidate."):
+        value = await c.kv.client([far, 3]).get("x")
     c.check(value == b"1", expected="the two remaining nodes return the stored value",
             observed=repr(value))
