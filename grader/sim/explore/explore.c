@@ -102,6 +102,8 @@ static void print_totals(const struct totals *totals)
            seconds(used.ru_utime) + seconds(used.ru_stime));
     if (totals->answers > 0)
         printf(" answers=%llu", (unsigned long long)totals->answers);
+    if (trial_has_peers(totals->plan->kind))
+        printf(" powercuts=%llu", (unsigned long long)totals->cuts);
     if (trial_has_log(totals->plan->kind))
         printf(" commits=%llu powercuts=%llu",
                (unsigned long long)totals->commits,

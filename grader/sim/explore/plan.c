@@ -10,6 +10,7 @@
 
 #include "explore.h"
 #include "operator.h"
+#include "peers.h"
 #include "swarm.h"
 
 #define MIN_NODES_DRAWN 2
@@ -19,6 +20,10 @@ int plan_nodes(const struct plan *plan, uint64_t seed)
 {
     if (trial_is_of_points(plan->kind))
         return CRASHES_NODES;
+    if (trial_has_follower(plan->kind))
+        return MAX_NODES_DRAWN;
+    if (trial_has_peers(plan->kind))
+        return 3 + (int)(seed % 3);
     if (plan->nodes != 0)
         return plan->nodes;
     if (plan->kind == TRIAL_ELECTION)
@@ -36,6 +41,8 @@ void plan_draw(const struct plan *plan, uint64_t seed,
         schedule_copy(schedule, &plan->fixed);
     else if (trial_is_of_points(plan->kind))
         crashes_draw(plan->crashes, seed, schedule);
+    else if (trial_has_peers(plan->kind))
+        peers_draw(schedule, plan->kind, seed, nodes);
     else if (plan->kind == TRIAL_FIGURE8 || plan->kind == TRIAL_FIGURE8_DISK)
         figure8_draw(schedule, plan->kind, seed, nodes);
     else

@@ -28,4 +28,7 @@ struct powercut {
 /* True: all came back. Else what did not. */
 bool powercut(const struct powercut *cut, struct wrong *wrong);
 
+/* Puts the synced data of one disk on another, whose node is down. */
+void powercut_copy_disk(struct disk *to, const struct disk *from);
+
 #endif

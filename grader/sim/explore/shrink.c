@@ -12,6 +12,7 @@
 
 #include "child.h"
 #include "explore.h"
+#include "peers.h"
 
 #define SHRINK_MAX_TRIALS 3000    /* candidates tried */
 #define SHRINK_MAX_EFFORT 2000000 /* of all: large clusters get fewer */
@@ -94,7 +95,8 @@ static bool is_pinned(const struct shrinking *s, size_t at)
 {
     const char *order = s->best.actions[at].order;
 
-    if (!is_of_the_end(s->failure.rule) || !is_healing(order))
+    if (!is_of_the_end(s->failure.rule) || !is_healing(order) ||
+        trial_has_peers(s->plan->kind))
         return false;
     for (size_t i = at + 1; i < s->best.count && at > 0; i++)
         if (strcmp(s->best.actions[i].order, order) == 0)
@@ -168,6 +170,20 @@ static void shorten_times(struct shrinking *s)
             ;
 }
 
+/* A conversation's terms and logs can shrink too (peers.h). */
+static bool simplify(struct shrinking *s)
+{
+    bool is_simpler = false;
+
+    for (int attempt = PEERS_SIMPLIFICATIONS - 1; attempt >= 0; attempt--) {
+        struct schedule candidate = {0};
+
+        if (peers_simplify(&s->best, attempt, &candidate))
+            is_simpler |= try(s, &candidate);
+    }
+    return is_simpler;
+}
+
 int shrink_main(const struct code *code, int argc, char **argv)
 {
     struct shrinking s = {0};
@@ -187,7 +203,7 @@ int shrink_main(const struct code *code, int argc, char **argv)
     while (drop_actions(&s))
         ;
     shorten_times(&s);
-    while (drop_actions(&s))
+    while (drop_actions(&s) || simplify(&s))
         ;
     printf("# ");
     plan_print_failure(&plan, plan.seed, &s.failure, stdout);

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "peers.h"
 #include "trial_run.h"
 
 #define GROUP_NODES       3              /* of each replica group */
@@ -21,7 +22,8 @@ static uint64_t former_term(const struct trial *trial)
     struct rng chance;
 
     rng_init(&chance, trial->seed, AGE_CHANCE, 0, 0);
-    return trial_has_elections(trial->kind) && rng_chance(&chance, 0.1)
+    return trial_has_elections(trial->kind) && !trial_has_peers(trial->kind) &&
+                   rng_chance(&chance, 0.1)
                ? OLD_TERM
                : 0;
 }
@@ -105,6 +107,21 @@ static const struct choice of_crashes[] = {
     {"snapshot_chunk_bytes", {1000, 1000, 1000, 1000, 1000, 1000}},
 };
 
+static const struct choice of_follower[] = {
+    {"apply_ms", {0, 0, 0, 0, 3, 20}},
+    {"segment_bytes", {4096, 4096, 4096, 4096, 4096, 4096}},
+    {"snapshot_log_bytes", {0, 0, 0, 0, 0, 0}},
+};
+
+static const struct choice of_leader[] = {
+    {"append_window", {1, 2, 2, 4, 8, 8}},
+    {"append_max_bytes", {1, 1, 50, 262144, 262144, 262144}},
+    {"apply_ms", {0, 0, 0, 0, 3, 20}},
+    {"segment_bytes", {4096, 4096, 4096, 4096, 4096, 4096}},
+    {"snapshot_log_bytes", {0, 0, 0, 0, 0, 0}},
+    {"snapshot_chunk_bytes", {16, 32, 32, 64, 65536, 65536}},
+};
+
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 /* What each kind draws. */
@@ -127,6 +144,12 @@ static const struct {
     [TRIAL_REGISTER] = {"register", of_log, COUNT(of_log)},
     [TRIAL_FAILOVER] = {"failover", of_group, COUNT(of_group)},
     [TRIAL_ACTIVE] = {"active", of_active, COUNT(of_active)},
+    [TRIAL_FOLLOWER] = {"follower", of_follower, COUNT(of_follower)},
+    [TRIAL_FOLLOWER_DISK] = {"follower-disk", of_follower, COUNT(of_follower)},
+    [TRIAL_FOLLOWER_MEMBERS] = {"follower-members", of_follower,
+                                COUNT(of_follower)},
+    [TRIAL_LEADER] = {"leader", of_leader, COUNT(of_leader)},
+    [TRIAL_LEADER_DISK] = {"leader-disk", of_leader, COUNT(of_leader)},
 };
 
 enum trial_kind trial_kind(const char *word)
@@ -141,7 +164,9 @@ enum trial_kind trial_kind(const char *word)
 /* Three voters are enough to lose one of them. */
 bool trial_is_spare(const struct trial *trial, int id)
 {
-    return trial->kind == TRIAL_MEMBERS && id > 3;
+    return (trial->kind == TRIAL_MEMBERS ||
+            trial->kind == TRIAL_FOLLOWER_MEMBERS) &&
+           id > 3;
 }
 
 uint64_t trial_author(const struct trial *trial, int id)
@@ -169,6 +194,11 @@ static const char *role(const struct trial *trial, int id, char text[ROLE_MAX])
     return text;
 }
 
+uint32_t trial_election_min_ms(enum trial_kind kind)
+{
+    return trial_has_follower(kind) ? PEERS_CALM_MS : TRIAL_ELECTION_MIN_MS;
+}
+
 void trial_config(const struct trial *trial, char text[TRIAL_MAX_CONFIG])
 {
     struct start_log logs[MAX_NODES];
@@ -179,11 +209,13 @@ void trial_config(const struct trial *trial, char text[TRIAL_MAX_CONFIG])
     /* Their nodes ask each other again, and with late alarms for more than a slow
      * machine can do. */
     bool is_busy = trial_has_store(trial->kind) && trial->kind != TRIAL_MEMBERS;
+    int min_ms = (int)trial_election_min_ms(trial->kind);
     size_t used = (size_t)snprintf(
         text, TRIAL_MAX_CONFIG,
         "cluster 1\nheartbeat_ms %d\nelection_min_ms %d\n"
         "election_max_ms %d\nrpc_timeout_ms %d\n%s",
-        TRIAL_HEARTBEAT_MS, TRIAL_ELECTION_MIN_MS, TRIAL_ELECTION_MAX_MS,
+        TRIAL_HEARTBEAT_MS, min_ms,
+        min_ms + TRIAL_ELECTION_MAX_MS - TRIAL_ELECTION_MIN_MS,
         TRIAL_RPC_TIMEOUT_MS,
         trial->is_operated ? operator_config(trial->seed) : "");
 
