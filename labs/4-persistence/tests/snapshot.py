@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import Any, List
+from typing import Any, List, Set
 
 from conclave import (RESTORE, SNAPSHOT, Failure, Method, changed,
                       start_crashing, test, try_start)
@@ -379,15 +379,6 @@ async def snapshot_in_transfer(c):
     await caught_up(c, lagging, "healed")
 
 
-def bytes_after_transfer(c: Any, node: int, default: int) -> int:
-    """The size of the commands after the last snapshot that a node was sent,
-    or after a default index."""
-    base = next((one.msg["last_included_index"] for one in reversed(c.frames)
-                 if one.to == node and "last_included_index" in (one.msg or {})),
-                default)
-    return sum(len(one.data) for one in c.log.proposals if one.index > base)
-
-
 @test("A follower catches up while commands keep arriving", part="B", points=1,
       nodes=3, config={**BRISK, "snapshot_log_bytes": 40000,
                        "snapshot_chunk_bytes": 1000, "append_window": 4,
@@ -398,7 +389,7 @@ async def catches_up_under_load(c):
     grows by more than snapshot_log_bytes, and the log keeps growing until the
     follower has caught up. Each command is as large as one of the leader's
     chunks. Commands arrive more slowly while no chunks are being sent, and are
-    small once the log after the snapshot in transfer has grown that much."""
+    small once the log has grown that much during the first transfer."""
     lagging = await leave_behind(c)
     rest = others(c, lagging)
     await commit_all(c, commands("much ", 40, size=1500), among=rest)
@@ -406,7 +397,8 @@ async def catches_up_under_load(c):
         await take_snapshot(c, node)
     await c.partition(list(c.ids))
     await c.link("*", "*", delay_ms=2)
-    size, began = 1000, c.log.proposals[-1].index
+    size, grown, seen = 1000, 0, len(c.frames)
+    offered: Set[int] = set()   # the snapshots that were sent since then
     for turn in range(1000):
         if turn < 50:
             size = max((len(one.msg["data"]) for one in was_sent(c, lagging)
@@ -414,14 +406,18 @@ async def catches_up_under_load(c):
         since = len(c.frames)
         # A leader that takes snapshots at half the configured size may compact
         # at one and a half times that size, whatever a follower needs.
-        is_full = bytes_after_transfer(c, lagging, began) > \
-            1.1 * c.config["snapshot_log_bytes"]
+        offered |= {one.msg["last_included_index"] for one in c.frames[seen:]
+                    if "last_included_index" in (one.msg or {})}
+        seen = since
+        is_full = len(offered) == 1 and \
+            grown > 1.1 * c.config["snapshot_log_bytes"]
         done = await c.log.commit((b"%05d" % turn).ljust(0 if is_full else size),
                                   among=rest)
+        grown += len(done.data)
         if any(act.index >= done.index - 5 for act in c.log.acts(lagging)):
             return f"caught up after {turn} commands"
-        if is_full or all(one.method != Method.INSTALL_SNAPSHOT
-                          for one in c.frames[since:]):
+        if all(one.method != Method.INSTALL_SNAPSHOT
+               for one in c.frames[since:]):
             await c.sleep(20)   # replication need not outrun the writer
     c.check(False, expected=f"node {lagging} receives a snapshot and then the "
                             "entries after the snapshot, even though new "
