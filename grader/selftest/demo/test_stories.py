@@ -11,6 +11,7 @@ from browser import Browser
 from conclave.demo.lab import Step, find
 from demo_driver import Demo
 from paths import ROOT
+from store_client import wait_until
 
 SLOW = "grader/conclave/demo/", "labs/5-kv/demo.py", "handout/node/"
 LABS = [path.parent.name.partition("-")[2]
@@ -60,6 +61,24 @@ class Stories(unittest.TestCase):
             for lab, play in plays.items():
                 with self.subTest(lab=lab):
                     play.result()
+
+    def test_locks_and_outcomes_are_shown(self):
+        def is_shown(*row):
+            first = len(demo.said)
+            demo.type("status", "nothing")
+            demo.until("unknown command")
+            return list(row) in [line.split() for line in demo.said[first:]]
+
+        demo = self.start("--lab", "transactions")
+        demo.type("shard move 2 8", "mset alice 1 bob 2", "get bob")
+        wait_until(lambda: is_shown("T1", "0", "alice", "committed"),
+                   "the commit is shown")
+        demo.type("txn prepare 8 9000000000000000 1 0 incrby bob 30")
+        wait_until(lambda: is_shown("T2", "8", "bob", "locked"),
+                   "the lock is shown")
+        demo.type("get bob")
+        wait_until(lambda: is_shown("T2", "8", "bob", "aborted"),
+                   "the abort is shown")
 
     def test_a_story_that_does_not_happen_stops(self):
         """With pre_vote 0 the cut-off leader does not step down."""
