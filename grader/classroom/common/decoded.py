@@ -11,12 +11,16 @@ names are of one language. That is a guess, so the caller says what was taken
 
 from __future__ import annotations
 
+import contextlib
 import re
 import unicodedata
 from dataclasses import dataclass
 
 ERRORS = "surrogateescape"
 _MARKS = (("utf-16-le", b"\xff\xfe"), ("utf-16-be", b"\xfe\xff"))
+_SAMPLE_BYTES = 8192  # from which the code page is guessed
+# Text with letters beyond ASCII. A space is never half of a character.
+_FOREIGN = re.compile(rb"(?<![^\0- ])[!-\x7f]*[\x80-\xff][^\0- ]*")
 _WORD = re.compile(r"[^\W\d_]+")
 # Excel's pages, and the letters beyond a to z of the languages that use them.
 _LATIN = {
@@ -55,27 +59,42 @@ def decode(data: bytes, name: str = "") -> Decoded:
     try:
         return Decoded(data.decode("utf-8"), "utf-8")
     except UnicodeDecodeError:
-        text = data.decode("utf-8", ERRORS)
-        strays = sum("\udc80" <= one <= "\udcff" for one in text)
-        if sum(one >= "\x80" for one in text) > 2 * strays:
-            return Decoded(text, "utf-8", True)  # but for a few bytes
-        pages = [*_LATIN, *_VOWELS]
-        best = max(pages, key=lambda page: (_fits(data, page),
-                                            -pages.index(page)))
-        if _fits(data, best) > 0:
-            return Decoded(data.decode(best), best, True)
-        return Decoded(data.decode("utf-8", ERRORS), "utf-8", True)
+        return _guess(data)
+
+
+def _guess(data: bytes) -> Decoded:
+    """For data that is not valid UTF-8."""
+    good = len(data.decode("utf-8", "ignore"))
+    strays = len(data.decode("utf-8", ERRORS)) - good
+    if good - len(data.decode("ascii", "ignore")) <= strays:
+        sample = _sample(data)
+        fits = {page: _fits(sample, page) for page in (*_LATIN, *_VOWELS)}
+        for page in sorted(fits, key=lambda page: -fits[page]):
+            with contextlib.suppress(UnicodeError):
+                text = data.decode(page)
+                if fits[page] > 0 and text.encode(page) == data:
+                    return Decoded(text, page, True)
+    return Decoded(data.decode("utf-8", ERRORS), "utf-8", True)
+
+
+def _sample(data: bytes) -> bytes:
+    """A small file, or the first words of a large one that are not ASCII."""
+    if len(data) <= _SAMPLE_BYTES:
+        return data
+    sample = b""
+    for found in _FOREIGN.finditer(data):
+        sample += found[0][:_SAMPLE_BYTES] + b" "
+        if len(sample) > _SAMPLE_BYTES:
+            break
+    return sample
 
 
 def _fits(data: bytes, page: str) -> float:
     """How far a text in a code page looks like names: from 0 to 1."""
-    try:
-        text = data.decode(page)
-    except UnicodeDecodeError:
-        return 0.0
+    text = data.decode(page, "ignore")
     letters = [one for one in text
                if one >= "\x80" and one not in "’‘“”–—€\xa0"]
-    if not letters or text.encode(page, "replace") != data:
+    if not letters:
         return 0.0
     if page in _LATIN:
         shares = [sum(one in usual or one.lower() in usual for one in letters)

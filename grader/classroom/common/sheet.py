@@ -22,9 +22,9 @@ from typing import List, Optional, Sequence
 from . import workbook
 from .decoded import ERRORS, decode
 from .trouble import Trouble
+from .workbook import MAX_BYTES, MAX_CELLS, MAX_COLUMNS, MAX_ROWS
 
 BOM = "\ufeff"
-MAX_BYTES = 64 << 20
 _SIGNS = ",;\t|"
 _LOOKED_AT = 40   # rows in which a header may be
 _SAID = re.compile(r'\ufeff?"?sep=(.)"?\r?\n', re.IGNORECASE)
@@ -46,6 +46,8 @@ class Row:
         raw = self.cells[column].lstrip(BOM)
         if len(raw) >= 2 and raw[0] == raw[-1] == '"':
             raw = raw[1:-1].replace('""', '"')
+        if "_x000" in raw:  # Excel's line break, which converters pass on
+            raw = re.sub("_x000[9AD]_", " ", raw)
         return raw.strip()
 
     @property
@@ -71,7 +73,7 @@ class Sheet:
         except OSError as error:
             raise Trouble(f"{path} cannot be read: {error.strerror}") from None
         if len(data) > MAX_BYTES:
-            raise Trouble(f"{path} is larger than {MAX_BYTES >> 20} MiB")
+            raise workbook.too_large(str(path), MAX_BYTES >> 20, "MiB")
         if data.startswith(b"\xd0\xcf\x11\xe0"):
             raise Trouble(f"{path} is an old or password-protected Excel "
                           "workbook; save it as .xlsx or as 'CSV UTF-8'")
@@ -79,7 +81,9 @@ class Sheet:
         if data.startswith(b"PK\x03\x04"):
             rows, self.sheet_names = workbook.read(data, str(path))
             encoding, data = "utf-8", "".join(
-                ",".join(map(quoted, row)) + "\n" for row in rows).encode()
+                ",".join(map(quoted, row)) + "\n" * (after - number)
+                for (number, row), (after, _) in zip(rows, rows[1:])
+            ).encode("utf-8", "replace")
         try:
             self.decoded = decode(data, encoding)
         except (LookupError, UnicodeDecodeError):
@@ -95,11 +99,20 @@ class Sheet:
 
     def _parse(self, text: str) -> List[Row]:
         sign = re.escape(self.comma)
-        cell = re.compile(rf'\ufeff?"(?:[^"]|"")*"[^{sign}\r\n]*|[^{sign}\r\n]*')
+        cell = re.compile(
+            rf'\ufeff?"[^"]*(?:""[^"]*)*"[^{sign}\r\n]*|[^{sign}\r\n]*')
+        # Sheets save up to a million empty rows. They become one line end.
+        ends = re.compile(rf"[\r\n](?:[{sign} \r\n]*[\r\n])?|")
         rows: List[Row] = []
         cells: List[str] = []
-        at = 0
+        at = count = 0
         while at < len(text):
+            count += 1
+            if count > MAX_CELLS or len(rows) >= MAX_ROWS or \
+                    len(cells) >= MAX_COLUMNS:
+                raise workbook.too_large(str(self.path), *(
+                    (MAX_CELLS, "cells") if count > MAX_CELLS else
+                    (MAX_COLUMNS, "columns") if cells else (MAX_ROWS, "rows")))
             found = cell.match(text, at)
             assert found is not None
             if found.group().lstrip(BOM).startswith('"') and \
@@ -114,7 +127,9 @@ class Sheet:
                 if at == len(text):
                     cells.append("")
                 continue
-            end = "\r\n" if text[at:at + 2] == "\r\n" else text[at:at + 1]
+            found = ends.match(text, at)
+            assert found is not None
+            end = found.group()
             at += len(end)
             rows.append(Row(cells, end, self.comma))
             cells = []
@@ -148,7 +163,8 @@ class Sheet:
     @functools.cached_property
     def _lines(self) -> List[int]:
         return list(itertools.accumulate(
-            (1 + sum(cell.count("\n") for cell in row.cells)
+            ((row.end.count("\n") or row.end.count("\r"))
+             + sum(cell.count("\n") for cell in row.cells)
              for row in self.rows), initial=1))
 
     def data(self) -> bytes:

@@ -17,21 +17,39 @@ from xml.etree.ElementTree import Element
 
 from .trouble import Trouble
 
-MAX_PART_BYTES = 64 << 20  # of one XML file in the workbook
-MAX_ROWS, MAX_COLUMNS = 100_000, 1000
+# The limits of every table. Empty rows do not count.
+MAX_BYTES, MAX_ROWS, MAX_COLUMNS, MAX_CELLS = 16 << 20, 10_000, 1000, 1_000_000
+# The limits of one XML file in a workbook. A cell has about seven nodes.
+MAX_PART_BYTES, MAX_NODES = 64 << 20, 1_000_000
+_LAST_ROW = 1 << 20  # of Excel
+_EMPTY = (re.compile(rb"<c r=[^<>]*/>"),
+          re.compile(rb"<row r=[^<>]*(?:/|></row)>"))
+_UNNUMBERED = re.compile(rb"<(?:c|row)(?:[>/]| (?!r=))")
+_ESCAPE = re.compile(r"_x([0-9A-Fa-f]{4})_")
+Rows = List[Tuple[int, List[str]]]  # each row that has text, with its number
 _BUILT_IN = {**dict.fromkeys((14, 15, 16, 17), "d"), 22: "dh",
              **dict.fromkeys((18, 19, 20, 21), "h")}
 _LITERAL = re.compile(r'"[^"]*"|\[[^\]]*\]|\\.')
 
 
-def read(data: bytes, name: str) -> Tuple[List[List[str]], List[str]]:
-    """The rows of the first sheet, and the names of all sheets. Trouble."""
+def too_large(name: str, limit: int, what: str) -> Trouble:
+    return Trouble(f"{name} has more than {limit:,} {what}; copy the "
+                   "students' rows, with only the columns that matter, to a "
+                   "new file")
+
+
+def read(data: bytes, name: str) -> Tuple[Rows, List[str]]:
+    """The rows of the first sheet, between two empty ones that mark its start
+    and its end, and the names of all sheets. Trouble."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            return _Workbook(archive).read()
+            return _Workbook(archive, name).read()
+    except Trouble:
+        raise
     except Exception as error:  # zipfile and expat raise a dozen kinds
-        raise Trouble(f"{name} is not a readable .xlsx workbook ({error}); "
-                      "save it as CSV (in Excel, 'CSV UTF-8')") from None
+        raise Trouble(f"{name} is not a readable .xlsx workbook "
+                      f"({error!s:.200}); save it as CSV (in Excel, 'CSV "
+                      "UTF-8')") from None
 
 
 def _all(element: Element, tag: str) -> Iterator[Element]:
@@ -41,20 +59,25 @@ def _all(element: Element, tag: str) -> Iterator[Element]:
 
 def _text(element: Element) -> str:
     """A string's runs, without the phonetic guides of Japanese names."""
-    return "".join(one.text or "" for path in ("{*}t", "{*}r/{*}t")
-                   for one in element.iterfind(path))
+    return _unescaped("".join(one.text or "" for path in ("{*}t", "{*}r/{*}t")
+                              for one in element.iterfind(path)))
+
+
+def _unescaped(text: str) -> str:
+    """Excel writes a carriage return as _x000D_."""
+    return _ESCAPE.sub(lambda found: chr(int(found[1], 16)), text)
 
 
 class _Workbook:
-    def __init__(self, archive: zipfile.ZipFile):
-        self._archive = archive
+    def __init__(self, archive: zipfile.ZipFile, name: str):
+        self._archive, self._name = archive, name
         self._book = self._part("xl/workbook.xml", required=True)
         self._strings = [_text(one) for one in
                          _all(self._part("xl/sharedStrings.xml"), "si")]
         styles = self._part("xl/styles.xml")
         codes = {**_BUILT_IN, **{
             int(one.attrib["numFmtId"]):
-            _LITERAL.sub("", one.attrib["formatCode"]).lower()
+            _LITERAL.sub("", one.attrib["formatCode"][:255]).lower()
             for one in _all(styles, "numFmt")}}
         self._formats = [codes.get(int(one.get("numFmtId", "0")), "")
                          for one in _all(styles, "cellXfs/{*}xf")] or [""]
@@ -66,13 +89,22 @@ class _Workbook:
     def _part(self, name: str, required: bool = False) -> Element:
         if not required and name not in self._archive.namelist():
             return Element("none")
+        if self._archive.getinfo(name).file_size > MAX_PART_BYTES:
+            raise too_large(self._name, MAX_PART_BYTES >> 20,
+                            f"MiB in its part {name}")
         with self._archive.open(name) as file:
-            data = file.read(MAX_PART_BYTES + 1)
-        if len(data) > MAX_PART_BYTES or b"<!DOCTYPE" in data:
-            raise ValueError(f"{name} is too large or has a DOCTYPE")
+            data = file.read(MAX_PART_BYTES)
+        if b"<!DOCTYPE" in data.replace(b"\0", b""):
+            raise ValueError(f"{name} has a DOCTYPE")
+        if not _UNNUMBERED.search(data):  # skip cells that only have a format
+            for pattern in _EMPTY:
+                data = pattern.sub(b"", data)
+        if data.count(b"<") + data.count(b"=") > MAX_NODES:
+            raise too_large(self._name, MAX_NODES,
+                            f"XML tags and attributes in its part {name}")
         return ElementTree.fromstring(data)
 
-    def read(self) -> Tuple[List[List[str]], List[str]]:
+    def read(self) -> Tuple[Rows, List[str]]:
         sheets = [one for one in _all(self._book, "sheet")
                   if one.get("state", "visible") == "visible"]
         link = next(value for key, value in sheets[0].attrib.items()
@@ -80,17 +112,18 @@ class _Workbook:
         targets = {one.attrib["Id"]: one.attrib["Target"] for one in
                    self._part("xl/_rels/workbook.xml.rels", required=True)}
         path = posixpath.normpath(posixpath.join("xl", targets[link]))
-        rows: List[List[str]] = []
+        rows: Rows = []
+        number = count = size = 0
         for row in _all(self._part(path.lstrip("/"), required=True), "row"):
             cells = self._row(row)
-            number = int(row.get("r", len(rows) + 1))
-            if cells and number > MAX_ROWS:
-                raise ValueError(f"it has more than {MAX_ROWS} rows")
-            if cells or "r" not in row.attrib:
-                rows.extend([] for _ in range(number - 1 - len(rows)))
-                rows.append(cells)
-        width = max(map(len, rows), default=0)
-        return ([row + [""] * (width - len(row)) for row in rows],
+            number = max(number + 1, min(_LAST_ROW, int(row.get("r", 0))))
+            count, size = count + len(cells), size + sum(map(len, cells))
+            if count > MAX_CELLS:
+                raise too_large(self._name, MAX_CELLS, "cells")
+            if size > MAX_BYTES:
+                raise too_large(self._name, MAX_BYTES >> 20, "MiB of text")
+            rows += [(number, cells)] * bool(cells)
+        return ([(1, []), *rows, (number + 1, [])],
                 [one.get("name", "") for one in sheets])
 
     def _row(self, row: Element) -> List[str]:
@@ -98,12 +131,13 @@ class _Workbook:
         column = 0
         for cell in row.iterfind("{*}c"):
             number = 0
-            for letter in re.sub(r"\d", "", cell.get("r", "")):
+            for letter in re.sub(r"\d", "", cell.get("r", "")[:12]):
                 number = number * 26 + ord(letter) - ord("A") + 1
             column = number or column + 1
             value = self._value(cell)
             if value and column > MAX_COLUMNS:
-                raise ValueError(f"it has more than {MAX_COLUMNS} columns")
+                raise too_large(self._name, MAX_COLUMNS, "columns (cell "
+                                f"{cell.get('r', column)!s:.12} has a value)")
             if value:
                 cells += [""] * (column - 1 - len(cells)) + [value]
         return cells
@@ -115,7 +149,7 @@ class _Workbook:
         if kind == "s":
             return self._strings[int(value)]
         if kind != "n" or not value:
-            return value
+            return _unescaped(value)
         code, number = self._formats[int(cell.get("s", "0"))], float(value)
         if re.search("[dyh]", code):
             when = self._epoch + datetime.timedelta(

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from typing import Optional
 
+from ..common import cells
 from ..common.trouble import Trouble
 from ..reports.standing import Class
 from ..roster.people import Roster
@@ -54,7 +55,7 @@ def _maximum(roster: Roster, target: int) -> Optional[float]:
     that has a number."""
     assert roster.sheet is not None
     for row in roster.sheet.rows[roster.header + 1:]:
-        if not row.value(roster.headings().index("ID")) and re.fullmatch(
-                r"\d+([.,]\d+)?", row.value(target)):
-            return float(row.value(target).replace(",", "."))
+        most = cells.number(row.value(target))
+        if most is not None and not row.value(roster.headings().index("ID")):
+            return most
     return None

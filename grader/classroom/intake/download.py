@@ -19,8 +19,10 @@ from typing import Dict
 from ..common.trouble import Trouble
 from ..results import store
 from . import archives, entries
-from .platforms import METADATA
+from .platforms import MAX_METADATA_BYTES, METADATA
+from .unpack import MAX_ARCHIVE_BYTES
 
+MAX_BYTES, MAX_MEMBERS = 8 << 30, 1_000_000  # of a download, unpacked
 _DAMAGED = ".damaged.json"  # in the extracted directory: member -> error
 
 
@@ -74,6 +76,11 @@ def _extracted(path: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
                       f"({error}); download it again, or unpack it and name "
                       "the directory") from None
     with archive, store.locked(into, "extract"):
+        sizes = [min(one.file_size, _most(one)) for one in archive.infolist()]
+        if sum(sizes) > MAX_BYTES or len(sizes) > MAX_MEMBERS:
+            raise Trouble(f"{path} holds more than {MAX_BYTES >> 30} GiB or "
+                          f"{MAX_MEMBERS:,} files; unpack it yourself, and "
+                          "name the directory")
         if not done.is_dir():
             partial = done.with_suffix(".partial")
             shutil.rmtree(partial, ignore_errors=True)
@@ -100,6 +107,12 @@ def _extract(archive: zipfile.ZipFile, top: pathlib.Path) -> None:
     (top / _DAMAGED).write_text(json.dumps(damaged), encoding="utf-8")
 
 
+def _most(member: zipfile.ZipInfo) -> int:
+    """The bytes to extract: enough to show that a file is over its limit."""
+    is_metadata = member.filename.endswith(METADATA)
+    return (MAX_METADATA_BYTES if is_metadata else MAX_ARCHIVE_BYTES) + 1
+
+
 def _write(archive: zipfile.ZipFile, member: zipfile.ZipInfo,
            path: pathlib.Path) -> None:
     if member.filename.endswith(("/", "\\")):
@@ -108,6 +121,8 @@ def _write(archive: zipfile.ZipFile, member: zipfile.ZipInfo,
     path.parent.mkdir(parents=True, exist_ok=True)
     # The file is created first, so that its student appears in any case.
     with open(path, "wb") as file, archive.open(member) as source:
-        shutil.copyfileobj(source, file)
+        for chunk in iter(lambda: source.read(archives.CHUNK), b""):
+            if file.write(chunk) and file.tell() >= _most(member):
+                break
     when = time.mktime((*member.date_time, 0, 0, -1))
     os.utime(path, (when, when))

@@ -14,7 +14,7 @@ import pathlib
 import re
 import shutil
 import stat
-from typing import IO, List, Sequence
+from typing import IO, List, Optional, Sequence
 
 from conclave.submissions.stage_files import decoded, is_source
 
@@ -36,6 +36,7 @@ MAX_TOLD = 20                  # findings of one submission
 # Of no use here, and at times huge. Nobody is told of these.
 _DROPPED = (".git", ".svn", ".hg", "build", "node_modules", "__MACOSX",
             "__pycache__", ".vscode", ".idea", ".cache")
+_READ_AS_TEXT = (".md", ".txt", ".py")  # answers, and the tests of lab 12
 _ROOT = re.compile(r"\A([A-Za-z]:)?[\\/]+")
 
 
@@ -112,12 +113,14 @@ class _Into:
             return
         with file:
             head = self._copy(parts, source, file)
-        if not is_source(path.name) and archives.is_archive(head, path.name):
+        if head is None:
+            path.unlink()
+        elif not is_source(path.name) and archives.is_archive(head, path.name):
             self._open(parts, path, depth + 1)
 
     def _copy(self, parts: Sequence[str], source: IO[bytes], file: IO[bytes]
-              ) -> bytes:
-        """Returns how it begins."""
+              ) -> Optional[bytes]:
+        """Returns how it begins; None if no part of it may stay."""
         head, size = b"", 0
         for chunk in iter(lambda: source.read(archives.CHUNK), b""):
             head = head or chunk[:archives.HEAD_BYTES]
@@ -130,8 +133,11 @@ class _Into:
                 if is_source(parts[-1]):
                     raise Refused(f"{long}; submit only source files")
                 self.tell(f"{long} and is not a C file, so it was ignored")
-                file.truncate(len(head))  # it shows what it was
                 self._bytes -= size
+                self.gauge(size)
+                if parts[-1].lower().endswith(_READ_AS_TEXT):
+                    return None
+                file.truncate(len(head))  # it shows what it was
                 break
             if self._bytes > MAX_BYTES:
                 raise Refused("the submission is larger than "

@@ -16,9 +16,13 @@ from .people import CANVAS, MOODLE
 
 def lasting_ids(one: Graded) -> List[str]:
     """The ids that stay the same throughout a term."""
-    ids = [*ids_of(one), *one.meta.get("numbers", ()),
+    return list(dict.fromkeys([*ids_of(one), *canvas_ids(one)]))
+
+
+def canvas_ids(one: Graded) -> List[str]:
+    ids = [*one.meta.get("numbers", ()),
            number_of(one) * (platform_of(one) == CANVAS)]
-    return list(dict.fromkeys(key for key in ids if key))
+    return [key for key in ids if key]
 
 
 def pair(these: Sequence[Graded], those: Sequence[Graded], where: str

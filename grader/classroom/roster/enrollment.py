@@ -24,7 +24,8 @@ from .matching import match
 from .people import CANVAS, PLAIN, Person, Roster
 
 ABSENT = "nothing was submitted"
-_KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label")
+_KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label",
+         "id_columns")
 _TEST_STUDENT = "Student, Test"  # in every Canvas gradebook
 _EARLIER = " (earlier version)"
 
@@ -183,6 +184,9 @@ def _identify(one: Graded, person: Person, roster: Roster) -> None:
             meta["name"] = person.name  # the instructor's spelling wins
         meta["names"] = list({*meta.get("names", ()), person.name})
     meta["ids"] = list(dict.fromkeys([*meta.get("ids", ()), *person.ids]))
+    known = meta.get("id_columns", {})  # the instructor's own columns go first
+    meta["id_columns"] = {**person.id_columns, **known} \
+        if roster.kind == PLAIN else {**known, **person.id_columns}
     if roster.kind == CANVAS and person.number != number_of(one):
         meta["numbers"] = [person.number]
 
