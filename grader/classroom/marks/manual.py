@@ -1,8 +1,5 @@
 """Points that people graded, such as those for the written questions.
 
-    name,id,Questions (20),comment
-    Ada Alder,41001,17.5,Question 3 misses the crash case
-
 Each column of points adds to the grade, and its maximum adds to the maximum.
 The files are kept as RESULTS/manual.json. An empty cell is not a zero: the
 student stays pending until it is filled.
@@ -12,37 +9,18 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-import re
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Dict, List, Sequence, Tuple
 
-from ..common.sheet import Sheet
+from ..common import sheet
 from ..common.trouble import Trouble
 from ..results import store
-from ..roster import columns, people
-from ..roster.identity import Directory
-from ..roster.people import Person
+from ..results.store import Graded
+from ..roster.identity import Directory, Unknown, label, real_name
+from .points_table import Column, is_total, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
-_NUMBER = r"\d{1,6}(?:[.,]\d+)?"
-_WITH_MAXIMUM = re.compile(
-    rf"(?P<name>.+?)[\s,]*(?:[(\[]\s*(?:max\.?|out of|of|/)?|/|\bout of|"
-    rf"\bmax\.?)\s*(?P<most>{_NUMBER})\s*(?:points|pts)?\s*[)\]]?",
-    re.IGNORECASE)
-_MAXIMUM = ("max", "maximum", "maxpoints", "outof", "pointspossible")
-_COMMENT = ("comment", "comments", "feedback", "reason", "note", "notes")
-_NOT_POINTS = ("total", "sum", "section", "group", "team", "year", "grader")
-
-
-@dataclass
-class Column:
-    """One column of points in one file."""
-
-    name: str
-    most: float
-    source: str
-    # line, name, ids, points (None: an empty cell) and comment
-    rows: List[Dict[str, Any]]
+INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
 
 
 @dataclass
@@ -53,103 +31,17 @@ class Manual:
     points: Dict[str, Tuple[float, str]] = field(default_factory=dict)
 
 
-def read(path: pathlib.Path, encoding: str = ""
-         ) -> Tuple[List[Column], List[str]]:
-    """A file's columns of points, and lines that describe it. Trouble."""
-    roster = people.plain_roster(Sheet(path, encoding), {})
-    headings = roster.headings()
-    known = [columns.letters(one) for one in headings]
-    rows = [one for one in roster.people
-            if columns.letters(one.name) not in _MAXIMUM]
-    comments = [at for at, one in enumerate(known) if one in _COMMENT]
-    roster.uses = {at: use for at, use in roster.uses.items()
-                   if "name" in use or use == "id"}
-    found: List[Column] = []
-    for at, heading in enumerate(headings):
-        if at in roster.uses or known[at] in _MAXIMUM or at in comments:
-            continue
-        name, most = _maximum(roster, at, path)
-        if columns.letters(name) in _NOT_POINTS or most is None and not any(
-                _number(one.row.value(at)) is not None for one in rows):
-            continue
-        if not most or name in [one.name for one in found]:
-            raise Trouble(f"{path}: column '{heading}' needs a unique name "
-                          "and a maximum; write its heading like "
-                          f"'{name or 'Questions'} (20)', or delete the "
-                          "column")
-        if at + 1 in comments and roster.sheet and \
-                roster.sheet.comma == "," and path.suffix.lower() != ".xlsx":
-            _check_decimal_commas(rows, at, path)
-        roster.uses[at] = f"points out of {most:g}"
-        found.append(Column(name, most, path.name, [
-            {"line": one.line, "name": one.name, "ids": one.ids,
-             "points": _points(one, at, most, path),
-             "comment": " ".join(filter(None, map(one.row.value, comments)))
-             * (not found)} for one in rows]))
-    if not found:
-        raise Trouble(f"{path} has no column of points; add one with its "
-                      "maximum in the heading, such as 'Questions (20)'")
-    roster.uses.update(dict.fromkeys(comments, "comment"))
-    roster.uses.update({at: "maximum" for at, one in enumerate(known)
-                        if one in _MAXIMUM})
-    roster.people = [Person(one.name) for one in rows]
-    return found, roster.description()
-
-
-def _check_decimal_commas(rows: Sequence[Person], at: int, path: pathlib.Path
-                          ) -> None:
-    """Between commas, 17,5 would be 17 points with the comment "5"."""
-    for one in rows:
-        whole, comment = one.row.value(at), one.row.value(at + 1)
-        if whole.isdigit() and re.fullmatch(r"\d\d?", comment):
-            raise Trouble(f"{path}, line {one.line}: '{whole},{comment}' may "
-                          "be one number, or points and a comment; write "
-                          f"{whole}.{comment}, or add a word to the comment")
-
-
-def _number(text: str) -> Optional[float]:
-    return float(text.replace(",", ".")) if re.fullmatch(_NUMBER, text) \
-        else None
-
-
-def _maximum(roster: people.Roster, at: int, path: pathlib.Path
-             ) -> Tuple[str, Optional[float]]:
-    """A column's name and maximum: from a row, its heading, or the next
-    column."""
-    heading, after = [*roster.headings(), ""][at:at + 2]
-    for one in roster.people:
-        if columns.letters(one.name) in _MAXIMUM and one.row.value(at):
-            return heading, _number(one.row.value(at))
-    found = _WITH_MAXIMUM.fullmatch(heading)
-    if found is not None:
-        return found["name"], _number(found["most"])
-    if columns.letters(after) not in _MAXIMUM:
-        return heading, None
-    values = {_number(one.row.value(at + 1)) for one in roster.people
-              if one.row.value(at + 1)}
-    if len(values) != 1:
-        raise Trouble(f"{path}: column '{after}' must have the same number in "
-                      "every row")
-    return heading, values.pop()
-
-
-def _points(person: Person, at: int, most: float, path: pathlib.Path
-            ) -> Optional[float]:
-    text = person.row.value(at)
-    points = _number(text)
-    if text and (points is None or points > most):
-        raise Trouble(f"{path}, line {person.line}: '{text}' must be a number "
-                      f"from 0 to {most:g}")
-    return points
-
-
 def load(results: pathlib.Path) -> List[Column]:
+    """Without the totals that kit 1.3 kept next to their columns."""
     try:
-        return [Column(**one)
+        kept = [Column(**one)
                 for one in store.read_json(results / store.MANUAL) or ()]
     except TypeError:
         raise Trouble(f"{results / store.MANUAL} is damaged; delete it and "
                       "give --manual again") from None
+    detailed = {one.source for one in kept if not is_total(one.name)}
+    return [one for one in kept
+            if not is_total(one.name) or one.source not in detailed]
 
 
 def added(kept: Sequence[Column], new: Sequence[Column]) -> List[Column]:
@@ -162,25 +54,47 @@ def save(results: pathlib.Path, kept: Sequence[Column]) -> None:
                      [dataclasses.asdict(one) for one in kept])
 
 
+def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
+                   comma: str) -> None:
+    """A table for the staff to fill in. It is written only once."""
+    if not path.exists():
+        store.write_text(path, sheet.table([
+            ["name", "id", heading, "comment"],
+            *([real_name(one), one.student, "", ""]
+              for one in rows if not one.meta.get("absent"))], comma))
+
+
 def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
-    """A warning if the results' own table has points that do not count."""
+    """A warning for each of the results' own tables that has points which do
+    not count."""
 
     def points(some: Sequence[Column]) -> List[Tuple[str, float, Any, float]]:
-        return [(one.name, one.most, row["ids"], row["points"]) for one in some
-                for row in one.rows if row["points"] is not None]
+        return sorted((one.name, one.most, row["ids"], row["points"])
+                      for one in some for row in one.rows
+                      if row["points"] is not None)
 
-    path = results / store.ANSWERS / TEMPLATE
-    imported = [one for one in kept if one.source == TEMPLATE]
-    if not path.is_file() or kept and not imported:
-        return []
-    try:
-        entered = points(read(path)[0])
-    except Trouble as error:
-        return [f"{error} (the file was not imported)"]
-    if not entered or sorted(entered) == sorted(points(imported)):
-        return []
-    return [f"{path} has points that were not imported; run --report "
-            f"{results} --manual {path}"]
+    warnings = []
+    for path in (results / store.ANSWERS / TEMPLATE,
+                 results / store.INTERVIEWS / INTERVIEW_TEMPLATE):
+        imported = [one for one in kept if one.source == path.name]
+        is_replaced = not imported and any(
+            _is_interview(one) == (path.name == INTERVIEW_TEMPLATE)
+            for one in kept)
+        if not path.is_file() or is_replaced:
+            continue
+        try:
+            entered = points(read(path)[0])
+        except Trouble as error:
+            warnings.append(f"{error} (the file was not imported)")
+            continue
+        if entered and entered != points(imported):
+            warnings.append(f"{path} has points that were not imported; run "
+                            f"--report {results} --manual {path}")
+    return warnings
+
+
+def _is_interview(column: Column) -> bool:
+    return "interview" in f"{column.name} {column.source}".lower()
 
 
 def resolved(kept: Sequence[Column], directory: Directory
@@ -190,6 +104,7 @@ def resolved(kept: Sequence[Column], directory: Directory
     found: Dict[str, Manual] = {}
     names: Dict[str, str] = {}
     warnings = []
+    missing: Dict[str, str] = {}
     for column in kept:
         name = names.setdefault(column.name.lower(), column.name)
         manual = found.setdefault(name, Manual(column.most))
@@ -202,7 +117,18 @@ def resolved(kept: Sequence[Column], directory: Directory
         lines: Dict[str, int] = {}
         for row in (one for one in column.rows if one["points"] is not None):
             where = f"{column.source}, line {row['line']}"
-            student = directory.find_row(row["name"], row["ids"], where)
+            try:
+                student = directory.find_row(row["name"], row["ids"], where)
+            except Unknown:
+                if row.get("missing"):
+                    continue
+                raise
+            if row.get("missing"):
+                whose = directory.row(student)
+                if whose.meta.get("absent") or whose.meta.get("with") or \
+                        student in manual.points:
+                    continue
+                missing[student] = label(whose)
             if lines.setdefault(student, row["line"]) != row["line"]:
                 raise Trouble(f"{where}: {row['name']} already has points in "
                               f"line {lines[student]}")
@@ -212,9 +138,13 @@ def resolved(kept: Sequence[Column], directory: Directory
                     f"{where}: {row['name']} gets {row['points']:g} for "
                     f"'{name}' instead of {before:g} from an earlier file")
             manual.points[student] = (row["points"], row["comment"])
-    if len({one.source for one in kept}) > 1 and len(found) > 1 and any(
-            {one.name.lower() for one in kept if one.source == source}
-            != set(names) for source in {one.source for one in kept}):
+    if missing:
+        warnings.append(f"Gradescope has no submission from "
+                        f"{'; '.join(missing.values())}, who got 0 manual "
+                        "points")
+    kept = [one for one in kept if not _is_interview(one)]
+    if len({frozenset(one.name.lower() for one in kept if one.source == source)
+            for source in {one.source for one in kept}}) > 1:
         warnings.append(
             "manual points from several files are added up: " + ", ".join(
                 f"'{one.name}' from {one.source}" for one in kept)

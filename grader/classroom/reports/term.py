@@ -42,8 +42,7 @@ def write(words: Sequence[str], drop: int, out: pathlib.Path,
           ) -> Tuple[List[str], List[str]]:
     """Writes the table; returns warnings and a summary. Without words, the
     labs are the course file's. Trouble."""
-    labs, warnings = ([_lab(word) for word in words], []) if words else \
-        _planned(plan)
+    labs, warnings = labs_of(words, plan)
     if drop >= len(labs):
         raise Trouble(f"--drop {drop} leaves none of {len(labs)} labs")
     if out.is_dir() or out.suffix.lower() != ".csv" or not out.parent.is_dir():
@@ -57,7 +56,6 @@ def write(words: Sequence[str], drop: int, out: pathlib.Path,
         told = _read(results, plan, encoding, order)
         _enter(at, told, rows, results.name)
         warnings += [f"{results.name}: {one}" for one in told.warnings]
-        warnings += _stale_free_days(results, told)
         comma = comma or told.comma
     rows.sort(key=lambda row: plain(identity.real_name(row.who)))
     for at, (results, _) in enumerate(labs):
@@ -67,6 +65,12 @@ def write(words: Sequence[str], drop: int, out: pathlib.Path,
                      "got 0 for that lab"] * bool(names)
     store.write_text(out, sheet.table(_table(labs, rows, drop), comma))
     return warnings, [f"{len(rows)} students in {len(labs)} labs: {out}"]
+
+
+def labs_of(words: Sequence[str], plan: CourseFile
+            ) -> Tuple[List[Lab], List[str]]:
+    """The labs of the table, and warnings. Trouble."""
+    return ([_lab(word) for word in words], []) if words else _planned(plan)
 
 
 def _read(results: pathlib.Path, plan: CourseFile, encoding: str, order: str
@@ -86,32 +90,50 @@ def _read(results: pathlib.Path, plan: CourseFile, encoding: str, order: str
     return told
 
 
-def _stale_free_days(results: pathlib.Path, told: Class) -> List[str]:
-    """Later labs count the free days that the last report recorded."""
-    if not told.policy.late or not told.policy.late.free_days or all(
-            (store.read_json(one.folder / store.GRADE) or {}).get("free_days")
-            == told.mark_of(one.student).free_days for one in told.graded):
-        return []
-    return [f"the free days used in {results.name} have changed since its "
-            "last report; run --report on that lab and on each later lab, "
-            "and then run --term again"]
-
-
 def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
            ) -> List[List[object]]:
     weights = [weight for _, weight in labs]
+    first, *others = _id_columns([row.who for row in rows])
     table: List[List[object]] = [
         ["name", "id", *(results.name for results, _ in labs), "dropped",
-         "total, %"], ["weight", "", *weights, "", ""]]
-    for row in rows:
+         "total, %", *(heading for heading, _ in others)],
+        ["weight", "", *weights, "", "", *[""] * len(others)]]
+    for line, row in enumerate(rows):
         shares = [row.shares.get(at, 0.0) for at in range(len(labs))]
         dropped = _dropped(shares, weights, drop)
         table.append([
-            identity.real_name(row.who),
-            " ".join(across_labs.lasting_ids(row.who)), *shares,
+            identity.real_name(row.who), first[1].get(line), *shares,
             ", ".join(labs[at][0].name for at in dropped),
-            _total(shares, weights, dropped)])
+            _total(shares, weights, dropped),
+            *(cells.get(line) for _, cells in others)])
     return table
+
+
+def _id_columns(students: Sequence[Graded]
+                ) -> List[Tuple[str, Dict[int, str]]]:
+    """A heading and its cells for each kind of id. The rosters' columns come
+    first; any other id is sorted by its form."""
+    columns: Dict[str, Dict[int, str]] = {}
+    for line, one in enumerate(students):
+        for heading, text in one.meta.get("id_columns", {}).items():
+            columns.setdefault(heading, {})[line] = text
+    for line, one in enumerate(students):
+        for text in across_labs.lasting_ids(one):
+            key = identity.id_key(text)
+            if all(identity.id_key(cells.get(line, "")) != key
+                   for cells in columns.values()):
+                kind = "Canvas id" if text in one.meta["numbers"] else \
+                    "email" if "@" in key else "number" if key.isdigit() \
+                    else "login"
+                while line in columns.setdefault(kind, {}):
+                    kind = f"other {kind}"
+                columns[kind][line] = text
+    found: List[Tuple[str, Dict[int, str]]] = []
+    for heading, cells in columns.items():  # two rosters may name one id
+        if not any(cells.items() <= other.items() for _, other in found):
+            found.append((f"{heading} 2" if heading == "id" else heading,
+                          cells))
+    return found or [("id", {})]
 
 
 def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
@@ -161,6 +183,10 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
             row = _Row(Graded(one.student, one.folder, dict(one.meta)))
             rows.append(row)
         row.who.meta.update(
+            id_columns={**row.who.meta.get("id_columns", {}),
+                        **one.meta.get("id_columns", {})},
+            numbers=[*row.who.meta.get("numbers", ()),
+                     *across_labs.canvas_ids(one)],
             ids=[*identity.ids_of(row.who), *across_labs.lasting_ids(one)],
             names=[*identity.names_of(row.who), *identity.names_of(one)])
         mark = told.mark_of(one.student)
