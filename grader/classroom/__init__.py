@@ -10,6 +10,7 @@ Each package imports only the packages listed before it:
     marks/        overrides, partners and late penalties
     reports/      pages, tables and feedback archives
     gradebooks/   files for Canvas and Moodle
+    interviews/   questions about each student's own code
     bake_off/     clusters with the nodes of several students
 
 cli.py is the command. drive.py grades one submission for a hosted autograder.

@@ -1,0 +1,1 @@
+"""Interview sheets: questions about changes to a student's own code."""

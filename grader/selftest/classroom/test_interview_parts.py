@@ -1,0 +1,103 @@
+"""Checks the changes that interviews try, and the pages that show them."""
+
+import random
+import unittest
+
+from class_results import Results, one_lab, one_test
+from classroom.interviews import mutants, search, sheets
+from classroom.reports import standing
+from paths import ROOT
+
+CODE = """#define A(x) if (x) { \\
+    f(); }
+static int f(int a, int b)
+{
+    /* if (a) return; */ const char *s = "a && b /* no comment */";
+    if (a > term && b)  // a secret
+        return 0;
+    commit = MIN(a, b);
+    int c = a < b ? a : b;
+    if (a)
+        store_cut(a);
+    outcome = await_disk_sync(file);
+    raft.vote = 1;
+    LOG("x", a && b);
+    given_call(a);
+}
+"""
+
+
+def changes(text, given="", seed=1):
+    return mutants.candidates({"a.c": mutants.without_comments(text)}, given,
+                              random.Random(seed))
+
+
+class Changes(unittest.TestCase):
+    def test_each_operator_changes_one_line_of_the_students_code(self):
+        self.assertEqual(
+            sorted((one.line, one.new.strip())
+                   for one in changes(CODE, "given_call(a);")),
+            [(6, "if (a > term)"), (6, "if (b)"), (6, "if (false)"),
+             (8, "commit = a;"), (8, "commit = b;"), (9, "int c = a;"),
+             (9, "int c = b;"), (10, "if (true)"), (11, ";"),
+             (12, "outcome = OK;"), (13, "")])
+
+    def test_comments_go_and_strings_stay(self):
+        text = mutants.without_comments(CODE)
+        self.assertEqual(text.count("\n"), CODE.count("\n"))
+        self.assertNotIn("secret", text)
+        self.assertIn("/* no comment */", text)
+
+    def test_the_seed_decides_the_order(self):
+        self.assertEqual(changes(CODE), changes(CODE))
+        self.assertNotEqual(changes(CODE), changes(CODE, seed=2))
+
+    def test_starter_code_gives_no_question(self):
+        path = ROOT / "labs/2-election/election.c"
+        self.assertTrue(changes(path.read_text()))
+        self.assertEqual(
+            changes(path.read_text(), search.starter_code("2-election")), [])
+
+    def test_damaged_code_is_no_error(self):
+        rng = random.Random(1)
+        for _ in range(300):
+            words = CODE.split(" ")
+            for _ in range(3):
+                words[rng.randrange(len(words))] = rng.choice('(){}?:"&,')
+            text = mutants.without_comments(" ".join(words))
+            for one in changes(text):
+                self.assertEqual(one.apply(text).count("\n"), text.count("\n"))
+
+
+class Sheets(Results):
+    def setUp(self):
+        super().setUp()
+        evil = "<script>x</script>"
+        self.put("ann", [one_lab("rpc", [one_test("rpc/a", 2, 2)])], name=evil)
+        question = search.Question(
+            evil, evil, 7, evil, [[7, evil, f"{evil} // why"]], "a/b",
+            {"actual": [f"the answer {evil}"]})
+        self.pages = self.folder / "interviews"
+        self.pages.mkdir()
+        sheets.write(self.pages, standing.read(self.folder), {
+            "ann": search.Saved({"kv": search.Found([], [question])})}, [evil])
+
+    def test_code_stays_text_and_only_the_key_has_answers(self):
+        pages = {path.relative_to(self.pages).as_posix(): path.read_text()
+                 for path in self.pages.rglob("*.html")}
+        self.assertEqual(len(pages), 5)
+        for name, text in pages.items():
+            self.assertNotIn("<script", text)
+            self.assertIn("&lt;script", text)
+            for secret in ("the answer", "// why"):
+                self.assertEqual(secret in text, name.startswith("keys"), name)
+
+    def test_a_sheet_of_an_earlier_submission_is_named(self):
+        self.report(status=0)
+        path = self.folder / "students/ann/meta.json"
+        path.write_text(path.read_text().replace("annann", "newnew"))
+        self.assertIn("show an earlier submission", self.report(status=1))
+
+    def test_other_labs_are_refused(self):
+        self.assertIn("labs 2 to 5",
+                      self.command("--interviews", self.folder, status=2))
