@@ -3,6 +3,7 @@
 
     grader/selftest/make_class.py FOLDER            40 submissions
     grader/selftest/make_class.py FOLDER --small    8 submissions of lab 1
+    grader/selftest/make_class.py FOLDER --typical  12 ordinary ones of lab 1
     grader/selftest/make_class.py FOLDER --people FILE.csv
                                                     also write a roster
     grader/selftest/make_class.py FOLDER --platform moodle
@@ -298,6 +299,23 @@ def a_few() -> List[Student]:
     return students + [("rosa", lambda path: as_folder(path, syntax))]
 
 
+def typical() -> List[Student]:
+    """Twelve, of lab 1 alone, with the grades of an ordinary class."""
+    first = STAGES[:1]
+    whole, skeletons = stages("solution", first), stages("labs", first)
+    unfinished = {"boris": (), "carla": ("once",), "dmitri": ("group",),
+                  "emil": ("once", "retry"), "fatima": (), "george": ("retry",),
+                  "hanna": ("once", "group"), "ivan": ("once",), "jun": (),
+                  "kofi": ("once", "retry", "group"), "ada": ()}
+    students: List[Student] = [
+        (name, lambda path, name=name: as_folder(path, {
+            file: skeletons[file] if pathlib.Path(file).stem in unfinished[name]
+            else content + f"typedef int by_{name};\n".encode()
+            * file.endswith(".c") for file, content in whole.items()}))
+        for name in unfinished]
+    return students + [one for one in broken() if one[0] == "ulf"]
+
+
 def make(folder: pathlib.Path, students: List[Student]) -> None:
     """Writes the class."""
     folder.mkdir(parents=True, exist_ok=True)
@@ -326,12 +344,14 @@ def main(words: Optional[List[str]] = None) -> int:
     parser = argparse.ArgumentParser(description="Generates a sample class.")
     parser.add_argument("folder", type=pathlib.Path)
     parser.add_argument("--small", action="store_true")
+    parser.add_argument("--typical", action="store_true")
     parser.add_argument("--platform", choices=tuple(downloads.PLATFORMS))
     parser.add_argument("--people", type=pathlib.Path, metavar="FILE.csv")
     options = parser.parse_args(words)
     if options.folder.exists() and any(options.folder.iterdir()):
         parser.error(f"{options.folder} is not empty: choose a new directory")
-    students = a_few() if options.small else everybody()
+    students = a_few() if options.small else \
+        typical() if options.typical else everybody()
     names = sorted(name for name, _ in students)
     if options.platform:
         names = as_download(options.folder, options.platform, students)
