@@ -185,9 +185,30 @@ async def resolved_once(c):
     c.check(len(ends) == 1, expected="one End", observed=f"{len(ends)} Ends")
 
 
+@test("Waiters for an unreachable home shard can be aborted", points=1, groups=FIVE,
+      config=DEFAULT)
+async def stuck_waiters(c):
+    """Three transactions of one node, and reads, wait for a lock that cannot be
+    resolved. The transactions' own locks in a healthy group must not block forever."""
+    _, _, last = await spread(c)
+    await votes_yes(c, SPREAD[2], 1, ["SET", last, "new"], home=SPREAD[1])
+    await c.isolate(2)
+    reads = [asked(c, 3, "EXISTS", last) for _ in range(3)]
+    keys = [key_in(SPREAD[0], f"own{turn}-") for turn in range(3)]
+    tasks = [transacting(c, 4, *increments([key, last])) for key in keys]
+    await c.sleep(100)
+    for key in keys:
+        await gets(c, asked(c, 1, "GET", key), f"a read of {key}", None)
+    await c.heal()
+    replies = await asyncio.gather(*tasks, *reads)
+    c.check(sorted(replies[:3]) == [[1, 1], [1, 2], [1, 3]],
+            expected="each transaction commits once", observed=repr(replies))
+
+
 class Progress(unittest.TestCase):
     def test_scenarios_hold_in_the_simulator(self):
         for scenario in (lanes_are_kept, lanes_wait, blocks_briefly, forwarded,
-                         claims_grow, crowd, replaced_leader, resolved_once):
+                         claims_grow, crowd, replaced_leader, resolved_once,
+                         stuck_waiters):
             with self.subTest(scenario.__name__):
                 holds(self, "transactions", scenario, [1])

@@ -20,6 +20,7 @@ void app_start(void)
     shard_ask_start();
     shard_route_start();
     shard_words_start();
+    txn_ask_start();
     txn_claims_start();
     txn_lanes_start();
     txn_queue_start();

@@ -37,6 +37,9 @@ bool get_txn_request(struct bytes entry, struct txn_request *request);
 /* txn_machine.c: the elective sharding's state machine, with transactions. */
 const struct machine *txn_machine(void);
 
+/* txn_ask.c: prepares await_lock. */
+void txn_ask_start(void);
+
 /* txn_ask.c: await_shard, for a request that already has its lane. */
 int await_txn_request(const struct txn_request *request, struct buf *answer);
 

@@ -9,6 +9,7 @@
  *              and the other group of a shard on its way is asked, too
  */
 #include "co.h"
+#include "event.h"
 #include "node.h"
 #include "sharding_app.h"
 #include "txn_app.h"
@@ -95,7 +96,8 @@ struct check {
     struct lock lock; /* a copy */
 };
 
-static struct list checks = {&checks, &checks};
+static struct list checks;
+static struct cond check_ended;
 
 /* The transaction that this node resolved last. It is decided, so there is no
  * point in waiting for its coordinator again at its other locks. */
@@ -112,27 +114,50 @@ static bool is_being_checked(const struct lock *lock)
     return false;
 }
 
-int await_lock(struct waiting *waiting, const struct lock *lock)
+/* Resolves a lock unless its holder is claimed, in which case the wait starts
+ * over. */
+static int await_check(struct waiting *waiting, struct lock lock,
+                       bool is_decided)
 {
-    struct check check = {.lock = *lock}; /* the lock may go while we wait */
-    uint64_t patience_us = (uint64_t)node_config()->lock_ms * 1000;
+    struct check check = {.lock = lock};
 
-    if (stamp_compare(waiting->stamp, check.lock.stamp) != 0)
-        *waiting = (struct waiting){check.lock.stamp, node_now_us()};
-    if (await_txn_queue_wake(check.lock.shard) != OK)
-        return CANCELLED;
-    bool is_decided = stamp_compare(resolved, check.lock.stamp) == 0;
-    if ((!is_decided && node_now_us() - waiting->since_us < patience_us) ||
-        is_being_checked(&check.lock))
-        return OK;
     list_add(&checks, &check.link);
-    bool is_claimed = !is_decided && await_txn_is_claimed(&check.lock);
+    bool is_claimed = !is_decided && await_txn_is_claimed(&lock);
     int outcome = cancel_reason(co_token()) == 0 ? OK : CANCELLED;
     txn_claim_renew();
     if (is_claimed)
         waiting->since_us = node_now_us();
-    else if (outcome == OK && (outcome = await_resolve(&check.lock)) == OK)
-        resolved = check.lock.stamp;
+    else if (outcome == OK && (outcome = await_resolve(&lock)) == OK)
+        resolved = lock.stamp;
     list_remove(&check.link);
+    cond_broadcast(&check_ended);
     return outcome;
+}
+
+int await_lock(struct waiting *waiting, const struct lock *lock)
+{
+    const struct lock held = *lock; /* it may go while we wait */
+    uint64_t patience_us = (uint64_t)node_config()->lock_ms * 1000;
+
+    if (stamp_compare(waiting->stamp, held.stamp) != 0)
+        *waiting = (struct waiting){held.stamp, node_now_us()};
+    if (await_txn_queue_wake(held.shard) != OK)
+        return CANCELLED;
+    bool is_decided = stamp_compare(resolved, held.stamp) == 0;
+    if (!is_decided && node_now_us() - waiting->since_us < patience_us)
+        return OK;
+    if (!is_being_checked(&held))
+        return await_check(waiting, held, is_decided);
+    /* If that check is stuck, the caller's claim and place must expire too. */
+    while (is_being_checked(&held))
+        if (await_cond(&check_ended) != OK)
+            return CANCELLED;
+    waiting->since_us = node_now_us();
+    return OK;
+}
+
+void txn_ask_start(void)
+{
+    list_init(&checks);
+    cond_init(&check_ended, "another request's check of a lock");
 }

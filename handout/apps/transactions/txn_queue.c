@@ -249,8 +249,9 @@ static enum proposed await_turn(const struct place *place,
     if (!must_wait(place, step))
         return PROPOSED_OK;
     if (may_hold(place)) {
+        bool checks_soon = lock_ms < HOLD_MS && count_ahead(place, 1) == 0;
         cancel_open(&hold);
-        cancel_after(&hold, lock_ms < HOLD_MS ? lock_ms : HOLD_MS);
+        cancel_after(&hold, checks_soon ? lock_ms : HOLD_MS);
         held_calls++;
         while (must_wait(place, step) &&
                await_cond(&queues[step->shard].changed) == OK)
@@ -269,13 +270,14 @@ static enum proposed await_turn(const struct place *place,
 static void put_wait(const struct place *place, const struct txn_entry *step,
                      struct buf *answer)
 {
+    const struct lock *lock = count_ahead(place, 1) == 0
+                                  ? first_lock(step->commands)
+                                  : NULL;
+
     put_u8(answer, true); /* the shard is here */
-    if (count_ahead(place, 1) > 0) {
-        put_u8(answer, VOTE_QUEUED);
-    } else {
-        put_vote(answer, VOTE_LOCKED);
-        put_lock(answer, first_lock(step->commands));
-    }
+    put_u8(answer, lock ? VOTE_LOCKED : VOTE_QUEUED);
+    if (lock)
+        put_lock(answer, lock);
 }
 
 /* Serves an entry of another node: see await_serve_shard_entry in sharding_app.h. */
