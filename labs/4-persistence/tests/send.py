@@ -50,6 +50,9 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
         if frame.method == Method.INSTALL_SNAPSHOT:
             return frame
         if frame.method == Method.APPEND_ENTRIES:
+            if frame.msg["entries"] and not frame.msg["prev_log_index"]:
+                hint = ("Node 1 still sends entry 1, which its snapshot covers. "
+                        "Check that taking the snapshot compacts the log.")
             await seat.reply(frame, success=False, conflict_index=1)
     c.check(False, expected=f"InstallSnapshot from byte {wanted}, because the "
                             "follower's next entry has been compacted",
