@@ -141,6 +141,15 @@ uint64_t majority_index(const struct judge *judge, const struct term *term)
     return confirmed_index(judge, term, judge_quorum(judge) - 1);
 }
 
+uint64_t committable_index(const struct judge *judge, const struct term *term)
+{
+    uint64_t majority = majority_index(judge, term);
+
+    return majority > term->old_high
+               ? majority
+               : confirmed_index(judge, term, judge->count - 1);
+}
+
 /* A leader is one of the majority that holds an entry only once its own disk
  * does. An entry of its term is written after it has asked for votes, and so is
  * the sync issued that covers it. Where a majority without it has confirmed,
@@ -182,7 +191,7 @@ static void commit_quorum(struct judge *judge, const struct said *said,
                "known to be on %d nodes was %llu",
                node->id, U(said->term), U(said->commit), need, judge->count,
                U(said->commit), U(said->frame), need, U(majority));
-    else if (majority <= term->old_high)
+    else if (committable_index(judge, term) < said->commit)
         broken(
             judge, node, "commit-own-term", said->term,
             "node %d, the leader of term %llu, advances its commit index only "

@@ -306,6 +306,10 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
  * counted; UINT64_MAX if it needs nobody. */
 uint64_t majority_index(const struct judge *judge, const struct term *term);
 
+/* The index up to which the leader of a term may commit: by a majority for an entry
+ * of its own term, or because every node has the entry (section 5.4.2). */
+uint64_t committable_index(const struct judge *judge, const struct term *term);
+
 /* The leader of a term commits up to index, as it says or applies. `how` begins
  * the sentence about that. */
 void own_disk(struct judge *judge, const struct term *term, uint64_t index,
