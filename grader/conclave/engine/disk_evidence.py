@@ -8,21 +8,34 @@ from typing import Callable
 
 from ..course.results import TestResult
 from ..language.scene import Scene
-from ..observed.disk_events import Change, DiskHistory
+from ..observed.disk_events import Change, Crash, DiskHistory
 from ..observed.record import Moment
 from ..processes import backtrace
 from ..reports import disk_text
 
 DISK_LINES = 8  # the last operations of a node, among its log lines
 _ABOUT_DURABILITY = re.compile(r"\b(disks?|sync\w*|durabl\w+|power)\b")
+_ABOUT_CRASHES = re.compile(r"persist|surviv|restart|crash|recover")
 
 
 def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
               binary_of: Callable[[int], pathlib.Path]) -> None:
-    """Shows the disks if they had a fault, or if `demand`, the text of what
-    the test expected, is about durability."""
+    """Shows injected failures, and crashes if they can explain the failure.
+
+    `demand` is the text of what the test expected.
+    """
     history = DiskHistory(scene.record.disk_lines[:moment.disk_lines])
     is_demanded = bool(_ABOUT_DURABILITY.search(demand))
+
+    wants_crashes = is_demanded or _ABOUT_CRASHES.search(result.name + demand)
+    starts = {int(node): time_us for time_us, node, text
+              in scene.record.notes[:moment.notes]
+              if text.startswith("start ")}
+
+    def can_explain(crash: Crash) -> bool:
+        """A loss matters only after a restart."""
+        return bool(wants_crashes) and \
+            crash.time_us <= starts.get(crash.node, -1)
 
     def stack_text(change: Change) -> str:
         return "; ".join(backtrace.student_calls(binary_of(change.node),
@@ -30,8 +43,7 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
 
     unsynced = [history.changes[key] for key in moment.unsynced if is_demanded]
     result.disk = disk_text.summary(history, scene.ends, scene.culprit,
-                                    unsynced,
-                                    stack_text)
+                                    unsynced, stack_text, can_explain)
     if not (result.disk or is_demanded) or not history.is_complete:
         return
     lines = disk_text.timed_lines(history)

@@ -73,6 +73,16 @@ def describe(frame: Frame) -> str:
     return text + (f": {fields}" if fields else "") + _fate(frame)
 
 
+def exchange(request: Frame, frames: Sequence[Frame]) -> str:
+    """A request as a step of a test, with its reply if that is among `frames`."""
+    reply = next((one for one in frames if one.type == "REPLY" and
+                  (one.stream, one.call_id) == (request.stream, request.call_id)), None)
+    fields = re.sub(r"^budget_ms \d+(, )?", "", _fields(request))
+    return (f"node {request.frm} sends {method_name(request.method)} to node "
+            f"{request.to}{f' ({fields})' * bool(fields)} -> "
+            + (_fields(reply) if reply else "no reply yet"))
+
+
 def _fields(frame: Frame) -> str:
     if frame.msg is None:
         return f"{frame.size} bytes" if frame.size else ""

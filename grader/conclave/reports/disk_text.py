@@ -7,19 +7,21 @@ the summary of faults on the last screen.
 
 from __future__ import annotations
 
+import textwrap
 from typing import (Callable, Dict, Iterable, List, Optional, Sequence, Tuple,
                     Union)
 
-from ..observed.disk_events import (Change, Crash, DiskHistory, Error, Event,
-                                    Loss, Sync)
+from ..observed.disk_events import (DIRECTORY, Change, Crash, DiskHistory,
+                                    Error, Event, Loss, Sync)
 from .summary import plural
 
 MAX_FAULTS = 3       # in a summary
 MAX_GROUPS = 3       # of changes, in one sentence
-_OLD_US = 1_000      # a change of this age was not about to be synced
+_OLD_US = 50         # a change of this age was not about to be synced
 _SAME_TIME_US = 2    # times that went through a float may differ this much
 _MADE = {"write": "written", "truncate": "truncated", "create": "created",
          "rename": "renamed"}
+_MAX_ENDING = 80     # characters about how a node ended
 _INCOMPLETE = "(too many disk operations: the later ones were not recorded)"
 
 End = Tuple[int, int, str]  # time_us, node, how
@@ -138,7 +140,8 @@ def _group(losses: Sequence[Loss], mentions_sync: bool) -> str:
 
 
 def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
-            unsynced: Sequence[Change], stack_text: Callable[[Change], str]
+            unsynced: Sequence[Change], stack_text: Callable[[Change], str],
+            is_shown: Callable[[Crash], bool] = lambda crash: True
             ) -> List[str]:
     """The last faults and what each undid, then what is not durable yet.
 
@@ -146,14 +149,15 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
     only lines that are indented.
     """
     if not history.is_complete:
-        return [_INCOMPLETE]
+        return []
+    faults = [event for event in history.events if _is_fault(event)
+              and (not isinstance(event, Crash) or is_shown(event))]
     lines: List[str] = []
     has_site = False
-    for event, count in _chosen_faults(history, culprit):
+    for event, count in _chosen_faults(faults, culprit):
         lines.append(f"{_time_of(event) / 1e6:.3f} s  {_sentence(event, ends)}"
                      + f" (last of {count})" * (count > 1))
-        overdue = next((loss.change for loss in _losses(event)
-                        if _was_relied_on(loss.change, event, history)), None)
+        overdue = _overdue(event, history)
         site = stack_text(overdue) if overdue and not has_site else ""
         if overdue and site:
             lines.append(f"  {_MADE[overdue.kind]} at {site}")
@@ -172,12 +176,12 @@ def _time_of(event: Event) -> int:
     return event.time_us
 
 
-def _chosen_faults(history: DiskHistory, culprit: Optional[int]
+def _chosen_faults(all_faults: Sequence[Event], culprit: Optional[int]
                    ) -> List[Tuple[Event, int]]:
     """The most informative faults in order of time, each with the number of
     faults of that node that read the same."""
     similar: Dict[Tuple[int, str], List[Event]] = {}
-    for event in filter(_is_fault, history.events):
+    for event in all_faults:
         similar.setdefault((event.node, describe(event)), []).append(event)
     faults = sorted(((events[-1], len(events)) for events in similar.values()),
                     key=lambda one: -_time_of(one[0]))
@@ -208,7 +212,18 @@ def _sentence(event: Event, ends: Sequence[End]) -> str:
         return f"node {event.node}: {describe(event)}"
     how = next((how for time_us, node, how in ends if node == event.node
                 and abs(time_us - event.time_us) <= _SAME_TIME_US), "ends")
+    how = textwrap.shorten(how, _MAX_ENDING, placeholder=' ...")')
     return f"node {event.node} {how}; this {_effect(event)}"
+
+
+def _overdue(fault: Event, history: DiskHistory) -> Optional[Change]:
+    """The lost change whose source line is most likely to help, if any."""
+    last = {(loss.change.kind, loss.change.name): loss.change
+            for loss in _losses(fault)}
+    return max((change for change in last.values()
+                if _was_relied_on(change, fault, history)),
+               key=lambda change: (change.file == DIRECTORY, change.number),
+               default=None)
 
 
 def _was_relied_on(change: Change, fault: Event, history: DiskHistory) -> bool:

@@ -38,8 +38,9 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]]
             if row]
     if not any(row.get("term") for row in rows):
         return []
-    columns = [name for name in _COLUMNS if name in ("node", "term") or any(
-        row.get(name, "") not in _EMPTY for row in rows)]
+    used = {name for row in rows for name in row if row[name] not in _EMPTY}
+    used |= {"term", "applied"} if "commit" in used else {"term"}
+    columns = [name for name in _COLUMNS if name in used]
     cells = [columns, *([_short(row.get(name, "")) for name in columns]
                         for row in rows)]
     widths = [max(map(len, column)) for column in zip(*cells)]

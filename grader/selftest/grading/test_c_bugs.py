@@ -115,20 +115,17 @@ static void resend(void *arg)
                           "in the loop at " + self.line("loop"),
                           "location " + self.line("here"))
 
-    def test_a_lost_file_shows_the_line_that_created_it(self):
+    def test_a_lost_write_shows_the_line_that_made_it(self):
         self.plant("""#include "disk.h"
 static void save(void *arg)
 {
     await_disk_append("notes", bytes_of("abc", 3), NULL); /* here */
-    await_disk_sync("notes");
-    await_sleep(5);
-    node_fatal("enough");
-}""", 'co_spawn("save", save, NULL);')
+}""", 'co_spawn("save", save, NULL);'
+                   'if (store_term() > 1) node_fatal("enough");')
         self.assert_shows(
-            self.grade("--only", "stands", "--world", "sim"),
-            r'exits with node_fatal\("enough"\); this undid the creation of '
-            r"notes \(no directory sync issued\)",
-            "created at " + self.line("here"))
+            self.grade("--only", "term_survives_crash", "--world", "sim"),
+            r"undid 3 bytes written to notes \(no sync issued\)",
+            "written at " + self.line("here"), r"1 follower\*? \d+ ")
 
     def test_a_lost_wake_up_shows_the_waiting_line(self):
         self.plant("static void planted(void)\n{\n    static struct event e;\n"

@@ -98,6 +98,11 @@ void lines_inspect(struct lines *lines)
     raft_state_each(lines->world, on_raft_state, lines);
 }
 
+static void on_dying(void *arg)
+{
+    lines_inspect(arg);
+}
+
 static void on_disk(void *arg, int id, const char *line)
 {
     struct lines *lines = arg;
@@ -339,6 +344,7 @@ struct world_watch lines_watch(struct lines *lines)
         .stream = on_stream,
         .garbage = on_garbage,
         .violation = on_violation,
+        .dying = on_dying,
         .ended = on_ended,
         .client = on_client,
         .seat_up = on_seat_up,
