@@ -23,10 +23,31 @@ def swarm():
 
 @exploration("Committed entries survive Figure 8 with crashes and unreliable "
              "links",
-             part="B", points=2,
+             part="B", points=1,
              seeds=120, plan="figure8-disk", needs="serves",
              rule=KEPT)
 def figure8_swarm():
     """Leaders crash just after they have sent new commands to a minority of
     the nodes. Frames are lost and duplicated, and crashes leave torn
     writes."""
+
+
+@exploration("A follower keeps its promises through snapshots and power failures",
+             part="B", points=2, seeds=600, nodes=5, plan="follower-disk",
+             needs=("serves", "install_in_chunks"))
+def legal_leaders():
+    """This is lab 3's test of the same name, with snapshots. Leaders send a
+    snapshot of any committed entries, in chunks that may be late, repeated or
+    lost, while node 1 takes its own snapshots. After every sync, the test starts a
+    copy of node 1 from the synced data. The copy must have every acknowledged
+    entry, and its snapshot and log must belong to the same history."""
+
+
+@exploration("A leader sends its snapshot to any legal followers", part="B",
+             points=1, seeds=300, plan="leader-disk",
+             needs=("serves", "send_in_chunks"))
+def legal_followers():
+    """This is lab 3's test of the same name, with snapshots. Followers restart
+    during a transfer, and node 1 takes newer snapshots or loses its leadership.
+    Every chunk must hold the right bytes, and every follower must catch up after
+    the faults stop."""
