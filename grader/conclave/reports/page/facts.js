@@ -96,6 +96,8 @@ const PURPOSES = {
   TimeoutNow: "a stopping leader asks a follower to take over",
   Release: "a stopping leader gives up its lease",
   Propose: "asks another group to commit an entry",
+  Inquire: "asks whether a coordinator still claims a transaction",
+  Lanes: "checks that another node understands numbered transaction lanes",
 };
 const listedKinds = new Set();
 
