@@ -65,9 +65,8 @@ static const struct rule elections[] = {
      "a leader answers a read only after a majority has acknowledged its "
      "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
-     "A follower's reply proves only that the node was still the leader when "
-     "the node sent the request. Do not count replies to requests sent before "
-     "the read arrived, and do not count errors."},
+     "Wait for more than half of the nodes. Count only replies to requests "
+     "sent after the read arrived, and do not count errors."},
     {"leased",
      "a leader answers a read only while it holds a lease, or after a majority "
      "has acknowledged its leadership since the read arrived",

@@ -100,3 +100,11 @@ class Labs(unittest.TestCase):
                     one.part)
                 self.assertEqual(bool(tasks.places(section, directory)),
                                  section.number >= 0, section.title)
+
+    def test_an_untouched_core_lab_runs_a_test_of_its_first_task(self):
+        for course in self.courses[:5]:
+            readme = ROOT / "labs" / course.lab.folder / "README.md"
+            first = course.tests[0]
+            self.assertEqual(
+                tasks.positions(readme, discover.test_id(course.lab, first),
+                                first.part), (0, 0), first.name)

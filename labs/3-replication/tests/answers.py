@@ -130,7 +130,7 @@ async def no_hint(c):
 
 
 @test("Half of an even cluster cannot commit or confirm a leader",
-      part="B", points=2, ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
+      part="B", points=1, ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
       about="apply-committed")
 async def half_commits_nothing(c):

@@ -115,7 +115,7 @@ async def prev_compared(c):
 
 
 @test("A conflicting entry and all later entries are replaced",
-      part="A", points=2, peers=[2, 3], config=CALM, logs={1: [1, 1, 1, 1]},
+      part="A", points=1, peers=[2, 3], config=CALM, logs={1: [1, 1, 1, 1]},
       needs="stores_entries", rule=APPEND_3)
 async def conflict_replaced(c):
     """The follower has four entries of term 1. The leader of term 2 sends two

@@ -40,7 +40,7 @@ def restores(c: Any) -> List[int]:
 
 
 @test("A snapshot that arrives in chunks replaces the state and the log",
-      part="B", points=2, nodes=2, peers=[2], config=CALM, rule=INSTALL)
+      part="B", points=1, nodes=2, peers=[2], config=CALM, rule=INSTALL)
 async def install_in_chunks(c):
     """An empty follower receives a snapshot of thirty commands in chunks of
     100 bytes. The follower crashes right after its last reply, and must

@@ -82,7 +82,7 @@ def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
 
 
 @test("A leader sends the snapshot chunks that the follower asks for",
-      part="B", points=2, peers=[2, 3], config=CHUNKS, rule=INSTALL)
+      part="B", points=1, peers=[2, 3], config=CHUNKS, rule=INSTALL)
 async def send_in_chunks(c):
     """An empty follower accepts chunks one by one. It then discards the chunks
     and asks for offset 0. The follower does the same again after the leader
