@@ -35,7 +35,8 @@ def setting_text(word: str) -> str:
                 "fail": "{} of syncs fail"}[name]
         return told.format(f"{float(first):.0%}")
     if name == "sync_us":
-        return f"a sync takes {int(value) / 1000:g} to {int(value) / 500:g} ms"
+        return "syncs take no time" if value == "0" else \
+            f"a sync takes {int(value) / 1000:g} to {int(value) / 500:g} ms"
     if name == "op_us":
         return "reads and writes take their usual time" if value == "0" \
             else f"a read or write takes {int(value) / 1000:g} ms"

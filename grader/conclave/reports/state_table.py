@@ -31,15 +31,21 @@ _EMPTY = ("", "0", "0*")  # a column that has nothing else is left out
 Row = Dict[str, str]
 
 
-def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]]
-          ) -> List[str]:
-    """The lines of the table; `given` has the terms of the initial logs."""
+def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
+          expected: str = "") -> List[str]:
+    """The lines of the table; `given` has the terms of the initial logs.
+
+    Commit and applied indexes that are all 0 are shown only if the text of
+    what was `expected` mentions them.
+    """
     rows = [row for node in scene.ids for row in [_row(scene, moment, node)]
             if row]
     if not any(row.get("term") for row in rows):
         return []
     used = {name for row in rows for name in row if row[name] not in _EMPTY}
-    used |= {"term", "applied"} if "commit" in used else {"term"}
+    used.add("term")
+    if "commit" in used or re.search(r"commit|appl[iy]", expected):
+        used |= {"commit", "applied"}
     columns = [name for name in _COLUMNS if name in used]
     cells = [columns, *([_short(row.get(name, "")) for name in columns]
                         for row in rows)]
