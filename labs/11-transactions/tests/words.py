@@ -174,7 +174,6 @@ async def apply_copy(c: Any, frm: int, shard: int) -> None:
         await ask(c, 1 + SPREAD.index(shard), "SHARD", "AGAIN",
                   entry[:1] + bytes(8) + entry[9:])
     c.note(f"a copy of node {frm}'s Prepare is applied in shard {shard}")
-    return vote
 
 
 def _entries(c: Any, frm: int, act: int, shard: int) -> List[bytes]:
