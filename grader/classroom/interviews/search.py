@@ -13,18 +13,17 @@ import multiprocessing
 import os
 import pathlib
 import random
-import re
 import shutil
 import signal
 import tarfile
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Optional, Sequence, Set
+from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from conclave.common.failure import FAILED
 from conclave.course import kit
 from conclave.course.discover import Course
 from conclave.course.results import TestResult
-from conclave.course.spec import EXPLORATION, PEER, SIM
+from conclave.course.spec import EXPLORATION, SIM
 from conclave.engine import workers
 from conclave.engine.grading import Grading
 from conclave.engine.order import Order
@@ -38,29 +37,17 @@ from ..common.trouble import Trouble
 from ..grading.grading import ROOT
 from ..results import store
 from . import mutants
-from .mutants import Mutant
+from .questions import Author, Question
 
 MAX_QUESTIONS = 5        # per lab
-MAX_CHANGES = 32         # per submission
+MAX_CHANGES = 36         # per submission
 CHANGE_LIMIT_S = 8.0     # of CPU time; a change that takes longer is discarded
-MAX_TRACE_LINES = 250    # a longer test is slow, and too hard to discuss
+# Long tests are slow, and hard to discuss. A test is used if its trace has at
+# most this many lines, or is among this share of the lab's shortest.
+SHORT_TRACE_LINES, SHORT_SHARE = 250, 0.6
 MAX_LOST = 0.35          # of their points; more makes a dull question
-MAX_PER_FUNCTION = 2
-CONTEXT_LINES = 12       # of code before the change, and after it
+MAX_PASSES = 20          # of the most relevant tests; then a change is dropped
 FORK = multiprocessing.get_context("fork")
-
-
-@dataclass
-class Question:
-    """A change, and how the changed code fails."""
-
-    file: str
-    function: str
-    line: int
-    new: str
-    code: List[Any]  # [number, code, line with comments]; number 0 is a gap
-    test: str
-    answer: Dict[str, List[str]]  # heading -> lines
 
 
 @dataclass
@@ -162,13 +149,12 @@ class _Lab:
         for name, source in sources.items():
             (self.folder / name).write_bytes(source)
         self.grading.build()
-        self.written = {name: mutants.text_of(source) for name, source
-                        in sources.items() if name.endswith(".c")}
+        written = {name: mutants.text_of(source)
+                   for name, source in sources.items()}
         self.files = {name: mutants.without_comments(text)
-                      for name, text in self.written.items()}
-        self.specs = {one.name: one.spec for one in self.grading.trials}
-        self.topics = {name: _stems(name, spec.title, spec.doc, spec.rule)
-                       for name, spec in self.specs.items()}
+                      for name, text in written.items() if name.endswith(".c")}
+        self.author = Author(written, {one.name: one.spec
+                                       for one in self.grading.trials})
         self.candidates = mutants.candidates(
             self.files, starter_code(self.lab.folder), random.Random(seed))
 
@@ -184,33 +170,32 @@ class _Lab:
             return
         mutant = self.candidates[found.position]
         found.position += 1
-        near = [one.line for one in found.questions if
-                (one.file, one.function) == (mutant.file, mutant.function)]
-        if len(near) >= MAX_PER_FUNCTION or \
-                any(abs(line - mutant.line) < 2 for line in near):
+        if self.author.repeats(mutant, found.questions):
             return
-        path, tests = self.folder / mutant.file, found.tests
+        path = self.folder / mutant.file
+        tests = sorted(set(found.tests) & set(self.author.specs), key=lambda
+                       name: (-self.author.relevance(mutant, name), name))
         original = path.read_bytes()
         path.write_bytes(mutant.apply(self.files[mutant.file]).encode())
         failures = _in_child(lambda: self._failures(tests), CHANGE_LIMIT_S)
         path.write_bytes(original)
         found.tried += 1
-        scores = {one.name: self._relevance(mutant, one) for one in failures}
-        used = {one.test for one in found.questions}
-        failures.sort(key=lambda one: (one.name in used, -scores[one.name]))
-        if failures and failures[0].name not in used and \
-                scores[failures[0].name] >= 0.7 * max(scores.values()):
-            found.questions.append(self._question(mutant, failures))
+        question = self.author.question(mutant, failures, found.questions)
+        found.questions += [question] if question else []
 
     def _short_tests(self) -> List[str]:
         results = (_run(trial, trace=True) for trial in self.grading.trials)
-        return [one.name for one in results
-                if one.passed and len(one.trace) <= MAX_TRACE_LINES]
+        lengths = {one.name: len(one.trace) for one in results if one.passed}
+        shortest = sorted(lengths, key=lengths.__getitem__)
+        return [name for at, name in enumerate(shortest)
+                if lengths[name] <= SHORT_TRACE_LINES
+                or at < SHORT_SHARE * len(shortest)]
 
     def _failures(self, tests: Sequence[str]) -> List[TestResult]:
         """The tests that the changed code fails; none if it is of no use."""
         grading, salvage = self.grading, self.grading.builder.salvage
-        trials = [one for one in grading.trials if one.name in tests]
+        by_name = {one.name: one for one in grading.trials}
+        trials = [by_name[name] for name in tests]
         trials[0].binary.unlink(missing_ok=True)
         notes = list(salvage.notes)
         try:
@@ -222,8 +207,10 @@ class _Lab:
             return []
         spare = max(MAX_LOST * sum(one.spec.points for one in trials),
                     max(one.spec.points for one in trials))
-        failures = []
-        for trial in trials:
+        failures: List[TestResult] = []
+        for at, trial in enumerate(trials):
+            if at == MAX_PASSES and not failures:
+                break
             result = _run(trial)
             if not result.passed:
                 failures.append(result)
@@ -231,56 +218,6 @@ class _Lab:
                 if spare < 0 or result.status != FAILED:
                     return []
         return failures
-
-    def _relevance(self, mutant: Mutant, result: TestResult) -> float:
-        """How well a failure explains a change: mostly by the words that the
-        line and its comments share with this test and with few others."""
-        lines = self.written[mutant.file].split("\n")
-        line = _stems(lines[mutant.line - 1])
-        near = _stems(" ".join(lines[max(0, mutant.line - 4):mutant.line + 1]),
-                      mutant.function)
-        spec, topic = self.specs[result.name], self.topics[result.name]
-        title = _stems(spec.name, spec.title)
-        shared = sum((1 + 2 * (stem in line)) * (1 + (stem in title))
-                     / sum(stem in one for one in self.topics.values()) ** 0.5
-                     for stem in sorted(near & topic))
-        return (shared + 0.1) / len(topic) ** 0.5 * (
-            1.3 if result.kind == PEER else 1) * (0.5 if result.held else 1)
-
-    def _excerpt(self, mutant: Mutant) -> List[Any]:
-        """The function's head, and its lines around the change."""
-        lines = zip(self.files[mutant.file].split("\n"),
-                    self.written[mutant.file].split("\n"))
-        code = [[number, *both] for number, both in enumerate(lines, 1)
-                if mutant.first <= number <= mutant.last and both[1].strip()]
-        at = [one[0] for one in code].index(mutant.line)
-        body = next(at for at, one in enumerate(code)
-                    if "{" in str(one[1])) + 1
-        if len(code) > at + CONTEXT_LINES + 2:
-            code[at + CONTEXT_LINES + 1:] = [[0, "...", "..."]]
-        if at - CONTEXT_LINES > body + 1:
-            code[body:at - CONTEXT_LINES] = [[0, "...", "..."]]
-        return code
-
-    def _question(self, mutant: Mutant, failures: Sequence[TestResult]
-                  ) -> Question:
-        first = failures[0]
-        return Question(
-            mutant.file, mutant.function, mutant.line, mutant.new,
-            self._excerpt(mutant), first.name, {
-                "no longer true": [first.title],
-                "scenario": [self.specs[first.name].doc],
-                "expected": [first.expected], "actual": [first.observed],
-                "rule": [first.rule], "hint": [first.hint],
-                "last steps": first.story[-8:],
-                "last frames": first.frames[-6:],
-                "last state": first.state, "last disk calls": first.disk[-6:],
-                "also fails": [one.title for one in failures[1:4]]})
-
-
-def _stems(*texts: str) -> Set[str]:
-    return {word[:5]
-            for word in re.findall("[a-z]{4,}", " ".join(texts).lower())}
 
 
 def _run(trial: Trial, trace: bool = False) -> TestResult:

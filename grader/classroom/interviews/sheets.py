@@ -21,7 +21,8 @@ from ..reports.standing import Class
 from ..results import store
 from ..results.store import Graded
 from ..roster.identity import label
-from .search import Question, Saved
+from .questions import Question
+from .search import Saved
 
 _STYLE = pathlib.Path(__file__).with_name("sheets.css")
 _MADE = ".made.json"  # student -> the digest of the submission on the sheet
@@ -108,7 +109,7 @@ def _sheet(row: Graded, saved: Saved, kind: str) -> str:
             f"<section><h2>{number}. {_e(one.function)} <small>{lab}, "
             f"{_e(one.file)}:{one.line}</small></h2>"
             + _code(one, kind == "keys")
-            + (_answer(one.test, one.answer) if kind == "keys" else
+            + (_answer(one.answer) if kind == "keys" else
                '<p class="ask">What can go wrong?</p>') + "</section>")
     return "\n".join(parts) + "</article>\n"
 
@@ -128,9 +129,8 @@ def _code(question: Question, with_comments: bool) -> str:
     return f"<pre>{''.join(lines)}</pre>"
 
 
-def _answer(test: str, answer: Dict[str, List[str]]) -> str:
+def _answer(answer: Dict[str, List[str]]) -> str:
     rows = [f"<tr><th>{heading}</th><td class=\"{heading.split()[0]}\">"
             + "<br>".join(map(_e, lines)) + "</td></tr>"
-            for heading, lines in {**answer, "test": [test]}.items()
-            if any(lines)]
+            for heading, lines in answer.items() if any(lines)]
     return f"<table>{''.join(rows)}</table>"
