@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import decimal
 import re
+import unicodedata
 from typing import Optional
 
 _NUMBER = re.compile(
     r"\+?(\d{1,20}([.,]\d{0,20})?|[.,]\d{1,20})(E[+-]?\d\d?)?",
     re.IGNORECASE | re.ASCII)
-_GROUPED = re.compile(r"\d{1,3}([.,' \xa0\u202f])\d{3}(?:\1\d{3})*", re.ASCII)
+_GROUPED = re.compile(r"\d{1,3}([.,' ])\d{3}(?:\1\d{3})*", re.ASCII)
 _AS_TEXT = re.compile(r"'(.+)|=\"(.*)\"")  # how a sheet keeps leading zeros
 _SCIENTIFIC = re.compile(r"\d(?:[.,](\d{1,20}))?E\+(\d\d?)", re.I | re.ASCII)
 
 
 def _bare(text: str) -> str:
+    text = unicodedata.normalize("NFKC", text)  # full-width digits
     found = _AS_TEXT.fullmatch(text)
     return (found[1] or found[2]).strip() if found else text
 
