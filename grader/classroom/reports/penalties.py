@@ -93,6 +93,9 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
     where = store.COURSE_LATE
     if plan.path is not None and labs:
         policies = list(filter(None, map(plan.late_policy, labs)))
+        if course and not policies:
+            warnings.append(f"{plan.path.name} no longer has a deadline for "
+                            f"{labs[0]}, so its late penalties were removed")
         course = inputs.course_late = policies[0] \
             if policies and len(labs) == 1 else {}
         where = f"{plan.path.name}: [lab {labs[0]}]"

@@ -188,6 +188,12 @@ class Settings(Course):
                       "before the lab above"):
             self.assertIn(cause, self.doubted())
 
+    def test_a_deadline_that_disappears_is_a_warning(self):
+        self.lab("election", status=0)
+        self.write("course.ini", "[lab election]")
+        self.assertIn("no longer has a deadline",
+                      self.lab("election", status=1))
+
     def test_a_repeated_override_is_a_warning(self):
         self.write("rpc-results/overrides.json", [
             {"student": name, "total": "+2", "reason": "Bonus"}
