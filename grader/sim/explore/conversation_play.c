@@ -7,6 +7,10 @@
 #include "../world/inside.h"
 #include "conversation.h"
 
+/* After so many frames the faults end early, which bounds the cost of a node that
+ * retries without a pause. The reference solution sends a few hundred. */
+#define MAX_FRAMES 3000
+
 bool conversation_world_step(struct conversation *c, uint64_t until_us)
 {
     const struct event *next = events_first(&c->world->events);
@@ -159,6 +163,8 @@ void peers_play(struct conversation *c)
         world_sit(c->world, peer);
     /* A command may wait for the node, so only the gaps between times count. */
     for (size_t i = 0; i < schedule->count; i++) {
+        if (world_counts(c->world).frames > MAX_FRAMES)
+            break;
         conversation_pass(c, schedule->actions[i].at_us - last_us);
         last_us = schedule->actions[i].at_us;
         if (conversation_is_over(c))

@@ -116,6 +116,7 @@ struct leader {
     uint32_t known_count;
     uint64_t committed_by[LOG_MAX_ENTRIES + 1]; /* in this term, or earlier */
     uint32_t own_copy_index; /* committed only if node 1's disk has it; or 0 */
+    uint32_t acked_index;    /* just acknowledged to the rival; or 0 */
 };
 
 /* ---- leader_peers.c ---------------------------------------------------- */
@@ -144,8 +145,7 @@ void leader_note_entry(struct leader *l, uint32_t index, struct entry entry,
 void leader_note_commit(struct leader *l, const struct log *log);
 
 /* These are the callbacks of struct role. */
-void leader_check_request(struct conversation *c,
-                          const struct seen_frame *seen);
+void leader_check_frame(struct conversation *c, const struct seen_frame *seen);
 bool leader_check_commit(struct conversation *c, uint32_t index,
                          struct entry entry);
 void leader_check_disk(struct conversation *c);

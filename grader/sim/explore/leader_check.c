@@ -172,7 +172,24 @@ static void note_leadership(struct leader *l, uint64_t term)
     l->node_term = max_u64(l->node_term, term);
 }
 
-void leader_check_request(struct conversation *c, const struct seen_frame *seen)
+/* A former leader must sync like any other follower. */
+static void note_reply_to_rival(struct leader *l, const struct frame *frame)
+{
+    struct message_reply head;
+    struct append_answer m;
+
+    if (frame->method != METHOD_APPEND ||
+        !message_reply(frame->payload, frame->payload_len, &head) ||
+        head.outcome != 0 ||
+        !message_append_answer(head.body, head.body_len, &m) || !m.success ||
+        m.term != l->rival.term || m.match_index == 0)
+        return;
+    TELL(&l->c, "node 1 acknowledges entries up to %llu to node %d",
+         ULL(m.match_index), l->rival.id);
+    l->acked_index = (uint32_t)min_u64(m.match_index, LOG_MAX_ENTRIES);
+}
+
+void leader_check_frame(struct conversation *c, const struct seen_frame *seen)
 {
     struct leader *l = (struct leader *)c;
     const struct frame *frame = seen->frame;
@@ -181,6 +198,8 @@ void leader_check_request(struct conversation *c, const struct seen_frame *seen)
     struct append_request append;
     struct snapshot_request chunk;
 
+    if (frame->type == FRAME_REPLY)
+        note_reply_to_rival(l, frame);
     if (frame->type != FRAME_REQUEST ||
         !message_request(frame->payload, frame->payload_len, &head))
         return;
@@ -227,11 +246,20 @@ void leader_check_disk(struct conversation *c)
 {
     struct leader *l = (struct leader *)c;
     uint32_t index = l->own_copy_index;
+    uint32_t acked = l->acked_index;
     struct view view;
 
-    l->own_copy_index = 0;
-    if (index > 0 && conversation_inspect_disk(c, &view) &&
-        log_common(&view.log, &c->committed) < index)
+    l->own_copy_index = l->acked_index = 0;
+    if (index + acked == 0 || !conversation_inspect_disk(c, &view))
+        return;
+    if (log_common(&view.log, &l->rival.log) < acked)
+        FAIL(c, "durable",
+             "node 1 acknowledges only entries that it has synced",
+             "node 1 acknowledged %u entries of the log %s, but after a power "
+             "failure at this moment, node 1 recovers %s",
+             acked, log_text(&l->rival.log, 0, l->rival.log.count).text,
+             view_text(&view).text);
+    if (log_common(&view.log, &c->committed) < index)
         FAIL(c, "own-disk",
              "node 1 counts itself toward a majority only for entries that it "
              "has synced",

@@ -6,9 +6,9 @@
 #include "leader.h"
 #include "peers_draw.h"
 
-#define STEPS         50
+#define STEPS         40
 #define MAX_RIVALS    4
-#define MAX_ASKED     30 /* clients, so that the log stays below LOG_FULL */
+#define MAX_ASKED     40 /* clients, so that the log stays below LOG_FULL */
 #define LEADER_CHANCE 0x6c656164 /* names the random stream */
 
 struct drawing {
@@ -117,8 +117,32 @@ static void depose(struct drawing *d)
     SCRIPT_ADD(&d->script, "depose %u", PICK(&d->script, 0, 1, 99, 99));
 }
 
-/* Another node takes over. Node 1 learns of it from a request or from a reply,
- * at once or later, and is elected again. */
+/* Node 1's last entries reach only one peer, so a rival can replace them. Returns
+ * that peer, which may not have replied yet. */
+static uint32_t reach_one_peer(struct drawing *d, uint32_t rival)
+{
+    struct script *s = &d->script;
+    uint32_t step = script_between(s, 1, d->nodes - FIRST_PEER);
+    uint32_t one = 1u << (FIRST_PEER +
+                          (rival - FIRST_PEER + step) % (d->nodes - 1));
+
+    SCRIPT_ADD(s, "resume %s", set_text(one).text);
+    SCRIPT_ADD(s, "hold %s", set_text(all_peers(d) & ~one).text);
+    d->delayed = all_peers(d) & ~one;
+    script_pause(s);
+    if (script_chance(s, 0.6)) {
+        SCRIPT_ADD(s, "mute %s", set_text(one).text);
+        d->delayed |= one;
+    }
+    do {
+        propose(d);
+    } while (script_chance(s, 0.5));
+    script_pause(s);
+    return one;
+}
+
+/* Another node takes over. Node 1 learns of it from a request or from a reply, at
+ * once or later, and is elected again. Some calls outlive that election. */
 static void change_leader(struct drawing *d)
 {
     struct script *s = &d->script;
@@ -129,8 +153,11 @@ static void change_leader(struct drawing *d)
 
     if (d->rivals++ >= MAX_RIVALS)
         return;
+    uint32_t late = script_chance(s, 0.6) ? reach_one_peer(d, id)
+                                          : some_of(d, d->delayed);
+
     SCRIPT_ADD(s, "rival %u %u %s", id, entries, set_text(nodes).text);
-    while (script_chance(s, 0.5)) {
+    while (script_chance(s, 0.4)) {
         script_pause(s);
         (script_chance(s, 0.5) ? release : propose)(d);
     }
@@ -140,6 +167,13 @@ static void change_leader(struct drawing *d)
     while (script_chance(s, 0.4))
         (script_chance(s, 0.5) ? delay : store_partly)(d);
     SCRIPT_ADD(s, "elect");
+    while (script_chance(s, 0.7)) {
+        script_pause(s);
+        if (script_chance(s, 0.6))
+            SCRIPT_ADD(s, "answer %s 0", set_text(late).text);
+        else
+            (script_chance(s, 0.5) ? release : resume)(d);
+    }
 }
 
 static void take_snapshot(struct drawing *d)

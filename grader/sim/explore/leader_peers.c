@@ -398,6 +398,7 @@ void rival_campaign(struct leader *l, int id, uint32_t entries, uint32_t nodes)
 
     adopt_term(peer, max_u64(peers_top_term(l), l->c.first_term) + 1);
     peer->voted_for = (uint32_t)id;
+    l->acked_index = 0;
     rival->id = id;
     rival->term = peer->term;
     rival->has_won = collect_votes(l, peer);

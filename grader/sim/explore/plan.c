@@ -23,7 +23,7 @@ int plan_nodes(const struct plan *plan, uint64_t seed)
     if (trial_has_follower(plan->kind))
         return MAX_NODES_DRAWN;
     if (trial_has_peers(plan->kind))
-        return 3 + (int)(seed % 3);
+        return seed % 2 == 1 ? 5 : 3 + (int)(seed / 2 % 2);
     if (plan->nodes != 0)
         return plan->nodes;
     if (plan->kind == TRIAL_ELECTION)
