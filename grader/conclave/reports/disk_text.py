@@ -33,7 +33,7 @@ def describe(event: Event) -> str:
         return _operation(event)
     if isinstance(event, Error):
         why = "the disk is full" if event.is_full else "injected I/O error"
-        return f"{event.kind} of {_target(event)} failed ({why})"
+        return f"{_noun(event.kind)} of {_target(event)} failed ({why})"
     if isinstance(event, Crash):
         return f"the crash {_effect(event)}"
     text = f"sync of {_target(event)}"
@@ -42,6 +42,11 @@ def describe(event: Event) -> str:
     if event.has_failed:
         return f"{text} failed (injected), which {_effect(event)}"
     return f"{text} ({(event.ended_us - event.time_us) / 1000:.1f} ms)"
+
+
+def _noun(kind: str) -> str:
+    return {"create": "creation", "remove": "removal", "list": "listing",
+            "truncate": "truncation"}.get(kind, kind)
 
 
 def _target(event: Union[Sync, Error]) -> str:
@@ -88,8 +93,7 @@ def _operation(change: Change) -> str:
         return f"truncation of {change.name} at offset {change.offset}"
     if change.kind == "rename":
         return f"rename of {change.name} to {change.to}"
-    noun = "creation" if change.kind == "create" else "removal"
-    return f"{noun} of {change.name}"
+    return f"{_noun(change.kind)} of {change.name}"
 
 
 def _effect(event: Event) -> str:

@@ -151,8 +151,9 @@ def _shown_log(seen: RaftState) -> str:
         return ""
     msg = frame.msg
     if frame.type == "REPLY":
-        return f"acknowledged up to {msg['match_index']}" if msg["success"] \
+        text = f"acknowledged up to {msg['match_index']}" if msg["success"] \
             else "rejected the last AppendEntries"
+        return text + f" in term {msg['term']}" * (msg["term"] != seen.term)
     if frame.method == Method.REQUEST_VOTE:
         return f"ends with {msg['last_log_index']}:t{msg['last_log_term']}" \
             if msg["last_log_index"] else "empty"

@@ -19,7 +19,7 @@ static char line[MAX_LINE_BYTES]; /* the answer of the node that was asked */
 
 static void *question_of(const struct host *host)
 {
-    if (host->state == HOST_DOWN || host->is_seat || host->apart != NULL)
+    if (!host->is_store_open || host->apart != NULL)
         return NULL;
     return image_symbol(host->image, "conclave_raft_state");
 }
@@ -54,8 +54,7 @@ void raft_state_each(struct world *world,
     for (int i = first; i < world->count; i++) {
         struct host *host = &world->hosts[i];
 
-        if (question_of(host) != NULL && guest_run(host, ask, NULL) &&
-            line[0] != '\0')
+        if (question_of(host) != NULL && guest_run(host, ask, NULL))
             fn(arg, host->id, line);
     }
     _exit(0);

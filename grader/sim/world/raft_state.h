@@ -7,8 +7,8 @@
 #include "world.h"
 
 /*
- * Calls fn for each running Raft node, with the line that conclave_raft_state
- * (handout/node/raft_status.c) writes.
+ * Calls fn for each Raft node whose store is open, with the line that
+ * conclave_raft_state (handout/node/raft_status.c) writes.
  *
  * The log is read through the student's store, which may crash or change its
  * state. So the nodes are asked in a forked copy of the simulator, and fn runs
