@@ -20,8 +20,9 @@ static const struct rule elections[] = {
      "vote before any wait. Clear voted_for only when the term increases."},
     {"vote-quorum", "a node becomes leader only with votes from a majority",
      FIGURE_2 "Candidates, and section 5.2",
-     "A majority is more than half of the whole cluster. Count each voter "
-     "once, including yourself, and only in the term of its vote."},
+     "A candidate needs more than half of the whole cluster, with each voter "
+     "counted once and only in the term of its vote. A node that has stepped "
+     "down must not send a leader's request with its new term."},
     {"term-kept", "a node's term never decreases, even across restarts",
      FIGURE_2 "persistent state, and section 5.1",
      "A term survives a restart only if it was synced before a message carried "
@@ -157,10 +158,7 @@ static const struct rule logs_rules[] = {
      "Raft paper, section 5.3", ""},
     {"state-machine-safety",
      "no two nodes apply different entries at the same index",
-     "State Machine Safety, Raft paper, Figure 3, and section 5.4.3",
-     "Check whether a node wrongly dropped or kept an entry. Also check "
-     "whether a node read an entry, waited, and applied the old copy although "
-     "the entry was replaced during the wait."},
+     "State Machine Safety, Raft paper, Figure 3, and section 5.4.3", ""},
     {"snapshot-equal",
      "the state after a given entry is the same on every node",
      "Raft paper, section 7",
@@ -270,8 +268,7 @@ static const struct rule trials[] = {
      "at least as up to date as its own",
      FIGURE_2 "RequestVote, Receiver 2",
      "Clear voted_for when the term increases. An equal log is up to date."},
-    {"voters-of-log",
-     "a node's voters are the latest configuration in its log",
+    {"voters-of-log", "a node's voters are the latest configuration in its log",
      "labs/9-membership/README.md, Tasks 2 and 4",
      "Check when a cached configuration becomes stale: entries are truncated, "
      "replaced and compacted, and a leader's snapshot can replace the whole "

@@ -64,3 +64,24 @@ class Causes(unittest.TestCase):
                            ("proposers-forgotten", "deposed_by_answer")):
             (text,) = self.failures(name, "replication", test).values()
             self.assertNotRegex(text, "no-op|stopped sending", name)
+
+    def test_a_wrong_truncation_is_not_told_to_sync(self):
+        for name, hint in (("entry-term-unchecked", "Remove that entry"),
+                           ("repeat-not-durable", "sync")):
+            (text,) = self.failures(name, "replication",
+                                    "stored_survives_crash").values()
+            self.assertIn(hint, text, name)
+            self.assertEqual("sync" in text.lower(), hint == "sync", text)
+
+    def test_only_a_committed_entry_is_blamed_on_the_applier(self):
+        for name, test, is_blamed in (
+                ("applier-not-woken", "applies_committed", True),
+                ("commit-scan-stops", "begins_with_no_op", False)):
+            (text,) = self.failures(name, "replication", test).values()
+            self.assertEqual("applier" in text, is_blamed, text)
+
+    def test_a_leader_that_commits_too_early_is_not_called_a_follower(self):
+        (text,) = self.failures("old-term-counted", "replication",
+                                "figure_8").values()
+        self.assertIn("the leader of term", text)
+        self.assertNotIn("follower", text)

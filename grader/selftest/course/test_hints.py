@@ -4,18 +4,21 @@ import pathlib
 import tempfile
 import unittest
 from dataclasses import replace
+from unittest import mock
 
 from conclave import Failure, test
 from conclave.common.failure import CRASHED
 from conclave.course import discover, tasks
+from conclave.course.results import LabResult, Run, TestResult
 from conclave.language.cluster import Cluster
+from conclave.reports import telling
 from paths import ROOT
 
 README = """# Lab 0
 
 ## Part A: votes (4 points)
 
-**Task 1: Grant votes.** Implement `grant` in `vote.c`. Leave `count` for Task 2.
+**Task 1: Grant votes.** Implement `grant` in `vote.c`. Leave `count` alone.
 
 Check: `grader/grade fake --only vote`. After Task 2, `late` also tests this
 code. So does `plain`.
@@ -25,6 +28,11 @@ code. So does `plain`.
 Check: `grader/grade fake --only fake/A`. This task's test is `vote_count`.
 """
 SOURCE = "static bool grant(int node)\n{\n}\n\nint count(void)\n{\n}\n"
+
+
+def result(name, status, observed="a wrong reply"):
+    return TestResult(f"fake/{name}", "", "A", "peer", "own", 1, 1, "",
+                      status=status, observed=observed)
 
 
 class Tasks(unittest.TestCase):
@@ -54,9 +62,22 @@ class Tasks(unittest.TestCase):
                              wanted, name)
 
     def test_only_code_that_the_task_implements_is_a_place(self):
-        self.assertEqual(
-            [tasks.places(one, self.lab) for one in tasks.sections(self.readme)],
-            [["vote.c:1  grant"], ["tally.c"], []])
+        self.assertEqual([tasks.places(one, self.lab)
+                          for one in tasks.sections(self.readme)],
+                         [["vote.c:1  grant"], ["tally.c"], []])
+
+    def test_only_an_unwritten_task_hides_the_failures_of_later_tasks(self):
+        def explained(*later):
+            tests = [result("vote", "failed", "no progress"), *(
+                result(f"other{n}", status) for n, status in enumerate(later))]
+            lab = LabResult("fake", "", {}, [Run("own", tests)])
+            with mock.patch.object(telling, "assignment",
+                                   return_value=self.readme):
+                return telling.most_telling(lab).name
+
+        self.assertEqual(explained("failed", "failed", "passed"), "fake/vote")
+        self.assertEqual(explained("failed", "passed", "passed"),
+                         "fake/other0")
 
 
 class Hints(unittest.TestCase):
@@ -69,12 +90,13 @@ class Hints(unittest.TestCase):
         for more, wanted in (({}, "default"), ({"rule": "own"}, "default"),
                              ({"hint": "exact"}, "exact"), ({"rule": "x"}, ""),
                              ({"status": CRASHED}, ""), ({"broken": "x"}, "")):
-            self.assertEqual(spec.hint_for(Failure("", "", **more)), wanted, more)
+            self.assertEqual(spec.hint_for(Failure("", "", **more)), wanted)
         self.assertEqual(replace(spec, hint="").hint_for(Failure("", "")), "")
 
     def test_a_block_gives_its_hint_to_a_failed_check_without_one(self):
         for more, wanted in (({}, "block"), ({"hint": "exact"}, "exact"),
-                             ({"status": CRASHED}, None), ({"broken": "x"}, None)):
+                             ({"status": CRASHED}, None),
+                             ({"broken": "x"}, None)):
             with self.assertRaises(Failure) as raised:
                 with Cluster.hint(None, "block"):
                     raise Failure("", "", **more)

@@ -24,10 +24,11 @@ async def compacted_log(c):
     for term, index, last_term, granted in (
             (100, 9, 1, False), (200, 2, 2, False), (300, 0, 0, False),
             (400, 3, 2, True), (500, 1, 3, True)):
-        check_vote(c, await two.ask_vote(term, index, last_term), granted, term,
+        answer = await two.ask_vote(term, index, last_term)
+        check_vote(c, answer, granted, term,
                    "the voter's last entry is index 3, term 2, and the "
-                   f"candidate's last entry is index {index}, term {last_term}",
-                   LOG_CHECK, HINT)
+                   f"candidate's last entry is index {index}, term "
+                   f"{last_term}", LOG_CHECK, HINT)
     request = await three.asked_for_vote(SOON_S)
     while term_of(request) <= 500:
         request = await three.asked_for_vote(SOON_S)

@@ -74,5 +74,5 @@ async def former_files_go(c):
             observed="after each restart, the log files used "
             + ", ".join(f"{size >> 10}" for size in sizes) + " KiB",
             hint="Recovery must rebuild the list of log files. For each file, "
-                 "recovery must also find the base index at which that file is "
-                 "no longer needed.")
+                 "recovery must also find the base index at which that file "
+                 "is no longer needed.")

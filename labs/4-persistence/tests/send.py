@@ -51,8 +51,8 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
             return frame
         if frame.method == Method.APPEND_ENTRIES:
             if frame.msg["entries"] and not frame.msg["prev_log_index"]:
-                hint = ("Node 1 still sends entry 1, which its snapshot covers. "
-                        "Check that taking the snapshot compacts the log.")
+                hint = ("Node 1 still sends entry 1, which its snapshot "
+                        "covers. Check that a snapshot compacts the log.")
             await seat.reply(frame, success=False, conflict_index=1)
     c.check(False, expected=f"InstallSnapshot from byte {wanted}, because the "
                             "follower's next entry has been compacted",
@@ -248,8 +248,8 @@ async def transfer_broken_off(c):
                          "chunk; the last request had offset "
                          f"{frame.msg['offset']}",
                 hint="After a failed call, continue from the offset that the "
-                     "follower asks for. If you do not know that offset, start "
-                     "at offset 0.")
+                     "follower asks for. If you do not know that offset, "
+                     "start at offset 0.")
     finally:
         following.cancel()
 

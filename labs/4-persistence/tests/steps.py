@@ -22,8 +22,8 @@ ANY_STEP = ("labs/4-persistence/README.md, Task 11: if any step fails, the "
             "previous snapshot and the log are unchanged, and no partial file "
             "remains")
 
-EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a file "
-              "does not make up for an earlier sync that failed.")
+EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a "
+              "file does not make up for an earlier sync that failed.")
 
 Fault = Dict[str, Any]
 
@@ -258,8 +258,8 @@ async def large_on_bad_disk(c):
     lead = await begin(c)
     for after_ms in BESIDE_MS:
         with c.hint("If the log's sync of the directory fails, it can undo "
-                    "your new file or your rename, although your own sync then "
-                    "returns OK."):
+                    "your new file or your rename, although your own sync "
+                    "then returns OK."):
             await beside_the_log(lead, after_ms, 1000 * STEP_MS,
                                  c.rng.random() < 0.5)
     lead.has_no_ops = True

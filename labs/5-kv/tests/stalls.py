@@ -249,8 +249,8 @@ class Stalls:
             expected=f"{one.text()} returns {' or '.join(words)}: "
             + why, observed=f"node 1 returned {describe_reply(reply)}",
             hint="MOVED means that the write was not executed. A client that "
-                 "receives MOVED retries at another node. If the first attempt "
-                 "also takes effect, the write is executed twice."
+                 "receives MOVED retries at another node. If the first "
+                 "attempt also takes effect, the write is executed twice."
                  if words == ("LOST",) else None)
 
 
