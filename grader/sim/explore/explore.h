@@ -3,7 +3,7 @@
  * seed's schedule shrunk to what it takes to fail.
  *
  *     sim explore NODE.so [key=value ...]
- *         plan=KIND     what is tried (election): trial.h
+ *         plan=KIND     what is tried (election): trial.h, peers.h
  *         nodes=N       in a cluster, 2 to 16 (5); 0: by the seed, 2 to 5, or,
  *                       where there are clients, 3 or 5
  *         seed=S        the first (1)
