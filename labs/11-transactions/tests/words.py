@@ -166,14 +166,16 @@ async def becomes(c: Any, task: "asyncio.Task[Any]", wanted: Any,
     await gets(c, task, "the transaction", wanted, rule)
 
 
-async def apply_copy(c: Any, frm: int, shard: int) -> None:
+async def refuses_copy(c: Any, frm: int, shard: int) -> bool:
     """Puts a copy of a node's latest Prepare for a shard of SPREAD into the log, past
-    the leader's queue, as can happen when the leader changes."""
+    the leader's queue, as can happen when the leader changes. Returns whether the vote
+    is VOTE_REFUSED."""
     entry = _entries(c, frm, PREPARE, shard)[-1]
     with c.story.quiet():
-        await ask(c, 1 + SPREAD.index(shard), "SHARD", "AGAIN",
-                  entry[:1] + bytes(8) + entry[9:])
+        answer = await ask(c, 1 + SPREAD.index(shard), "SHARD", "AGAIN",
+                           entry[:1] + bytes(8) + entry[9:])
     c.note(f"a copy of node {frm}'s Prepare is applied in shard {shard}")
+    return isinstance(answer, bytes) and answer[:2] == b"\1\1"
 
 
 def _entries(c: Any, frm: int, act: int, shard: int) -> List[bytes]:
