@@ -1,10 +1,11 @@
-"""Measures lab 11 under contention: commits per second and log entries per commit.
+"""Measures lab 11 under contention: commits per second and log entries per
+commit.
 
     make bench-txn [ARGS="--seconds 3"]
 
-Three groups of three real nodes run on loopback. Every client repeats an MSET of the
-same ten keys in ten shards, at one of the three leaders. The second cluster's links
-pass through relays that delay each direction by 25 ms.
+Three groups of three real nodes run on loopback. Every client repeats an MSET
+of the same ten keys in ten shards, at one of the three leaders. The second
+cluster's links pass through relays that delay each direction by 25 ms.
 """
 
 from __future__ import annotations
@@ -15,23 +16,27 @@ import binascii
 import contextlib
 import itertools
 import pathlib
+import sys
 import tempfile
 import time
 from dataclasses import dataclass
 from typing import Dict, List, Tuple
 
-from cluster_bench import info, started
-from conclave.common import ports
-from conclave.common.resp import encode_command
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+
+from bench.cluster_bench import info, started  # noqa: E402
+from conclave.common import ports  # noqa: E402
+from conclave.common.resp import encode_command  # noqa: E402
 
 CLIENTS = (1, 4, 16, 64)
 DELAYS_MS = (0, 25)
 NODES = range(1, 10)
 GROUP_SIZE = 3
 SHARDS = 16
+SLOTS = 16384
 LIMIT_S = 20    # for an election or one commit
-CONFIG = ("cluster 1\nheartbeat_ms 480\nelection_min_ms 1000\nelection_max_ms 2000\n"
-          "rpc_timeout_ms 450\npre_vote 1\n")
+CONFIG = ("cluster 1\nheartbeat_ms 480\nelection_min_ms 1000\n"
+          "election_max_ms 2000\nrpc_timeout_ms 450\npre_vote 1\n")
 
 
 class Stalled(Exception):
@@ -45,12 +50,16 @@ class Figures:
 
 
 def key_in(shard: int) -> str:
-    return next(key for key in (f"account{number}" for number in itertools.count())
-                if binascii.crc_hqx(key.encode(), 0) % 16384 * SHARDS // 16384 == shard)
+    def shard_of(key: str) -> int:
+        return binascii.crc_hqx(key.encode(), 0) % SLOTS * SHARDS // SLOTS
+
+    keys = (f"account{number}" for number in itertools.count())
+    return next(key for key in keys if shard_of(key) == shard)
 
 
 class Relays:
-    """Forwards connections between nodes, and delays their bytes by delay_s."""
+    """Forwards connections between nodes, and delays their bytes by
+    delay_s."""
 
     def __init__(self) -> None:
         self.delay_s = 0.0
@@ -60,7 +69,8 @@ class Relays:
                         writer: asyncio.StreamWriter) -> None:
             with contextlib.closing(writer), \
                     contextlib.suppress(OSError, asyncio.CancelledError):
-                far_reader, far_writer = await asyncio.open_connection(ports.HOST, target)
+                far_reader, far_writer = await asyncio.open_connection(
+                    ports.HOST, target)
                 await asyncio.gather(self._pump(reader, far_writer),
                                      self._pump(far_reader, writer))
 
@@ -74,10 +84,12 @@ class Relays:
 
         with contextlib.closing(writer):
             while data := await reader.read(1 << 16):
-                asyncio.get_running_loop().call_later(self.delay_s, deliver, data)
+                asyncio.get_running_loop().call_later(
+                    self.delay_s, deliver, data)
 
 
-async def repeat(port: int, command: bytes, replies: "asyncio.Queue[bytes]") -> None:
+async def repeat(port: int, command: bytes,
+                 replies: "asyncio.Queue[bytes]") -> None:
     """One client: sends the command again after each reply."""
     reader, writer = await asyncio.open_connection(ports.HOST, port)
     with contextlib.closing(writer):
@@ -123,7 +135,8 @@ async def measure(leaders: List[int], replies: "asyncio.Queue[bytes]",
                   seconds: float) -> Figures:
     """Counts from one commit to the first commit that is `seconds` later."""
     def mark() -> Tuple[float, int]:
-        return time.monotonic(), sum(int(info(port)["commit"]) for port in leaders)
+        entries = sum(int(info(port)["commit"]) for port in leaders)
+        return time.monotonic(), entries
 
     await expect_ok(replies)
     start_s, start_entries = mark()
@@ -132,13 +145,15 @@ async def measure(leaders: List[int], replies: "asyncio.Queue[bytes]",
         await expect_ok(replies)
         commits += 1
     end_s, end_entries = mark()
-    return Figures(commits / (end_s - start_s), (end_entries - start_entries) / commits)
+    return Figures(commits / (end_s - start_s),
+                   (end_entries - start_entries) / commits)
 
 
 async def run(binary: pathlib.Path, delay_ms: int, seconds: float) -> None:
     """Starts a cluster, and prints a row for each number of clients."""
     with contextlib.ExitStack() as stack:
-        where = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        where = pathlib.Path(
+            stack.enter_context(tempfile.TemporaryDirectory()))
         free = iter(stack.enter_context(
             contextlib.closing(ports.claim(3 * len(NODES)))).ports)
         relays = Relays()
@@ -154,13 +169,14 @@ async def run(binary: pathlib.Path, delay_ms: int, seconds: float) -> None:
                        f"group={(node - 1) // GROUP_SIZE + 1}\n")
         (where / "cluster.conf").write_text(config)
         for node in NODES:
-            stack.enter_context(started(binary, "--config", where / "cluster.conf",
-                                        "--id", node, "--data", where / str(node)))
+            stack.enter_context(started(
+                binary, "--config", where / "cluster.conf", "--id", node,
+                "--data", where / str(node)))
         leaders = await find_leaders(clients)
         await spread_shards(leaders[0])
         relays.delay_s = delay_ms / 1000
         mset = encode_command("MSET", *(word for shard in range(10)
-                                        for word in (key_in(shard), 1)))
+                                        for word in (key_in(shard), "1")))
         replies: "asyncio.Queue[bytes]" = asyncio.Queue()
         tasks: List["asyncio.Task[None]"] = []
         rows: List[Figures] = []
@@ -177,7 +193,8 @@ async def run(binary: pathlib.Path, delay_ms: int, seconds: float) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("node", type=pathlib.Path, help="the program node-transactions")
+    parser.add_argument("node", type=pathlib.Path,
+                        help="the program node-transactions")
     parser.add_argument("--seconds", type=float, default=8,
                         help="how long each row is measured (default: 8)")
     args = parser.parse_args()

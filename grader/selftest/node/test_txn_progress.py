@@ -1,5 +1,5 @@
-"""The provided code that makes transactions finish (handout/apps/transactions):
-claims, the queue of waiters, and lanes."""
+"""The provided code that makes transactions finish
+(handout/apps/transactions): claims, the queue of waiters, and lanes."""
 
 import asyncio
 import itertools
@@ -11,14 +11,15 @@ from sim_world import ROOT, holds
 
 discover.load_all(ROOT / "labs")
 
-from conclave_lab_10_sharding.cluster import CALM
-from conclave_lab_10_sharding.words import ALONE, ONES, ask, key_in, move, says, word_of
-from conclave_lab_11_transactions.messages import END, PREPARE
-from conclave_lab_11_transactions.progress import Clients
-from conclave_lab_11_transactions.rules import applied
-from conclave_lab_11_transactions.words import (
-    FIVE, HELD, HIGH, SPREAD, abort, asked, becomes, commit, gets, sent, spread,
-    transacting, until_sent, votes, votes_yes)
+from conclave_lab_10_sharding.cluster import CALM  # noqa: E402
+from conclave_lab_10_sharding.words import (  # noqa: E402
+    ALONE, ONES, ask, key_in, move, says, word_of)
+from conclave_lab_11_transactions.messages import END, PREPARE  # noqa: E402
+from conclave_lab_11_transactions.progress import Clients  # noqa: E402
+from conclave_lab_11_transactions.rules import applied  # noqa: E402
+from conclave_lab_11_transactions.words import (  # noqa: E402
+    FIVE, HELD, HIGH, SPREAD, abort, asked, becomes, commit, gets, sent,
+    spread, transacting, until_sent, votes, votes_yes)
 
 LOCK_MS = 500
 DEFAULT = {**ALONE, "lock_ms": LOCK_MS}
@@ -29,12 +30,14 @@ def increments(keys):
 
 
 def attempts(c):
-    return len({step.stamp for _, step, _ in applied(c) if step.act == PREPARE})
+    return len({step.stamp for _, step, _ in applied(c)
+                if step.act == PREPARE})
 
 
 @test("Lanes survive moves and snapshots", points=1, groups=ONES, config=HELD)
 async def lanes_are_kept(c):
-    """After each, a duplicate is still late and a first Prepare still is not."""
+    """After each, a duplicate is still late and a first Prepare still is
+    not."""
     increment = ["INCR", key_in(3)]
     await abort(c, 3, HIGH)
     for counter, holder in enumerate((2, 2, 3), 1):
@@ -47,7 +50,8 @@ async def lanes_are_kept(c):
     await says(c, 3, b"3", "GET", key_in(3))
 
 
-@test("Lanes wait for every group", points=1, groups=ONES, config=HELD, start=False)
+@test("Lanes wait for every group", points=1, groups=ONES, config=HELD,
+      start=False)
 async def lanes_wait(c):
     """A group that has never replied might be of an older kit."""
     words = "TXN", "PREPARE", 3, 1, 7, 3, "LANE", 0, "GET", key_in(3)
@@ -55,8 +59,10 @@ async def lanes_wait(c):
         await c.start(node)
     await c.sleep(5000)
     reply = await ask(c, 1, *words)
-    c.check(word_of(reply) == "TRYAGAIN", expected="TRYAGAIN", observed=repr(reply))
-    await becomes(c, transacting(c, 1, *increments([key_in(4), key_in(5)])), [1, 1])
+    c.check(word_of(reply) == "TRYAGAIN", expected="TRYAGAIN",
+            observed=repr(reply))
+    await becomes(c, transacting(c, 1, *increments([key_in(4), key_in(5)])),
+                  [1, 1])
     await c.start(3)
     await c.sleep(2000)
     await c.kill(3)
@@ -65,14 +71,15 @@ async def lanes_wait(c):
     await says(c, 1, [None], *words)
     for wrong in ((4096, "GET", "k"), ("x", "GET", "k"), (0,), ()):
         reply = await ask(c, 1, *words[:7], *wrong)
-        c.check("LANE takes" in str(reply), expected="an error", observed=repr(reply))
+        c.check("LANE takes" in str(reply), expected="an error",
+                observed=repr(reply))
 
 
-@test("A coordinator that makes no progress blocks briefly", points=1, groups=FIVE,
-      config=DEFAULT)
+@test("A coordinator that makes no progress blocks briefly", points=1,
+      groups=FIVE, config=DEFAULT)
 async def blocks_briefly(c):
-    """The coordinator of a holder and of five waiters is killed, paused, or cut off
-    from the holder's last shard."""
+    """The coordinator of a holder and of five waiters is killed, paused, or
+    cut off from the holder's last shard."""
     await spread(c)
     await c.link(3, 4, delay_ms=100)
     for name, limit_ms in (("kill", 2000), ("pause", 4000), ("cut", 4000)):
@@ -97,7 +104,8 @@ async def blocks_briefly(c):
 @test("Coordinators need not reach each other", points=1, groups=FIVE,
       config={**ALONE, "lock_ms": 50})
 async def forwarded(c):
-    """The lock's leader forwards their inquiries, so neither aborts the other."""
+    """The lock's leader forwards their inquiries, so neither aborts the
+    other."""
     keys = [*await spread(c), *(key_in(shard) for shard in range(1, 8))]
     await c.sleep(500)      # lanes are enabled
     await c.link("*", "*", delay_ms=100)
@@ -108,7 +116,8 @@ async def forwarded(c):
         clients.add(node, keys)
     await clients.until_commits(4)
     await clients.stop()
-    c.check(attempts(c) == sum(clients.commits), expected="every attempt commits",
+    c.check(attempts(c) == sum(clients.commits),
+            expected="every attempt commits",
             observed=f"{sum(clients.commits)} of {attempts(c)} did")
 
 
@@ -117,8 +126,9 @@ async def forwarded(c):
       config={**DEFAULT, "heartbeat_ms": 1500, "election_min_ms": 4000,
               "election_max_ms": 8000, "rpc_timeout_ms": 1400})
 async def claims_grow(c):
-    """Group 2 takes longer for an entry than a first claim lasts. A client keeps
-    reading the home shard's key, and so aborts every attempt that is not claimed."""
+    """Group 2 takes longer for an entry than a first claim lasts. A client
+    keeps reading the home shard's key, and so aborts every attempt that is not
+    claimed."""
     await move(c, 1, 2, 8)
     keys = [key_in(0), key_in(8)]
     for one, other in itertools.permutations((2, 3, 4), 2):
@@ -145,17 +155,19 @@ async def crowd(c):
         clients.add(4 + turn % 2, keys)
     await clients.until_commits(60)
     elapsed_ms, entries = c.now_ms() - start_ms, len(list(applied(c)))
-    c.check(min(clients.commits) > 0 and elapsed_ms < 60 * 80 and entries < 60 * 8,
-            expected="all commit, at half the rate of one client or better, without "
-            "extra entries",
-            observed=f"{clients.commits} in {elapsed_ms} ms with {entries} entries")
+    c.check(min(clients.commits) > 0 and elapsed_ms < 60 * 80
+            and entries < 60 * 8,
+            expected="all commit, at half the rate of one client or better, "
+            "without extra entries",
+            observed=f"{clients.commits}, {elapsed_ms} ms, {entries} entries")
     await clients.stop()
 
 
 @test("A replaced leader does not keep waiters", points=1,
       groups={1: [1, 2, 3], 2: [4]}, config={**CALM, "lock_ms": 3_600_000})
 async def replaced_leader(c):
-    """The coordinator still reaches the old leader, which never sees the End."""
+    """The coordinator still reaches the old leader, which never sees the
+    End."""
     leader, _ = await c.wait_for_leader(group=1)
     others = [node for node in (1, 2, 3) if node != leader]
     key = key_in(3)
@@ -165,12 +177,14 @@ async def replaced_leader(c):
     for node in others:
         await c.cut_one_way(leader, node)
         await c.cut_one_way(node, leader)
-    successor, _ = await c.wait_for_leader(group=1, among=others, unlike=leader)
+    successor, _ = await c.wait_for_leader(group=1, among=others,
+                                           unlike=leader)
     await commit(c, 3, 1, node=successor)
     await becomes(c, task, [2, b"2"])
 
 
-@test("Many commands resolve a lock once", points=1, groups=FIVE, config=DEFAULT)
+@test("Many commands resolve a lock once", points=1, groups=FIVE,
+      config=DEFAULT)
 async def resolved_once(c):
     """Twenty reads wait for the lock of a dead coordinator."""
     home, other, _ = await spread(c)
@@ -185,11 +199,12 @@ async def resolved_once(c):
     c.check(len(ends) == 1, expected="one End", observed=f"{len(ends)} Ends")
 
 
-@test("Waiters for an unreachable home shard can be aborted", points=1, groups=FIVE,
-      config=DEFAULT)
+@test("Waiters for an unreachable home shard can be aborted", points=1,
+      groups=FIVE, config=DEFAULT)
 async def stuck_waiters(c):
-    """Three transactions of one node, and reads, wait for a lock that cannot be
-    resolved. The transactions' own locks in a healthy group must not block forever."""
+    """Three transactions of one node, and reads, wait for a lock that cannot
+    be resolved. The transactions' own locks in a healthy group must not block
+    forever."""
     _, _, last = await spread(c)
     await votes_yes(c, SPREAD[2], 1, ["SET", last, "new"], home=SPREAD[1])
     await c.isolate(2)

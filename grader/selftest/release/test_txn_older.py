@@ -1,5 +1,5 @@
-"""Lab 11 of an older kit gets claims and queues from today's provided code, but no
-lanes: its log entries must mean the same to every kit's lab code."""
+"""Lab 11 of an older kit gets claims and queues from today's provided code,
+but no lanes: its log entries must mean the same to every kit's lab code."""
 
 import pathlib
 import tarfile
@@ -14,17 +14,19 @@ from sim_world import BUILD, ROOT, make, reference
 
 discover.load_all(ROOT / "labs")
 
-from conclave_lab_10_sharding.words import key_in
-from conclave_lab_11_transactions.progress import CONFIG, Clients
-from conclave_lab_11_transactions.words import FIVE, spread
+from conclave_lab_10_sharding.words import key_in  # noqa: E402
+from conclave_lab_11_transactions.progress import CONFIG, Clients  # noqa: E402
+from conclave_lab_11_transactions.words import FIVE, spread  # noqa: E402
 
-SLOW = "handout/apps/transactions/", "handout/apps/sharding/", "solution/11-transactions/"
+SLOW = ("handout/apps/transactions/", "handout/apps/sharding/",
+        "solution/11-transactions/")
 ARCHIVE = ROOT / "solution/released/1.3/stages.tar.gz"
 PREPARE, PREPARE_IN_LANE = 1, 4
 
 
 async def contend(c):
-    """Runs four clients over slow links. Returns the acts of the applied steps."""
+    """Runs four clients over slow links. Returns the acts of the applied
+    steps."""
     keys = [*await spread(c), *(key_in(shard) for shard in (1, 2, 3))]
     await c.sleep(3000)
     await c.link("*", "*", delay_ms=40)
@@ -43,7 +45,8 @@ async def contend_without_lanes(c):
             expected="Prepares without lanes", observed=f"the acts {acts}")
 
 
-@test("Only older labs", points=1, groups=FIVE, config=CONFIG, guests=[1, 2, 3, 4, 5])
+@test("Only older labs", points=1, groups=FIVE, config=CONFIG,
+      guests=[1, 2, 3, 4, 5])
 async def all_older(c):
     """They no longer livelock."""
     await contend_without_lanes(c)
@@ -59,7 +62,8 @@ async def one_older(c):
 async def none_older(c):
     """The control: lanes are used."""
     acts = await contend(c)
-    c.check(PREPARE_IN_LANE in acts, expected="lanes", observed=f"the acts {acts}")
+    c.check(PREPARE_IN_LANE in acts, expected="lanes",
+            observed=f"the acts {acts}")
 
 
 @unittest.skipUnless(ARCHIVE.exists(), "solution/ is missing")
@@ -69,12 +73,14 @@ class OlderLabs(unittest.TestCase):
         with tempfile.TemporaryDirectory(dir=ROOT / BUILD) as work:
             with tarfile.open(ARCHIVE) as tar:
                 tar.extractall(f"{work}/stages")
-            make("node-transactions.so", f"STAGES={work}/stages", f"OUT={work}/out")
+            make("node-transactions.so", f"STAGES={work}/stages",
+                 f"OUT={work}/out")
             for scenario in (all_older, one_older, none_older):
                 result = trial.run_sim(trial.Trial(
-                    spec=scenario.conclave_test, name=f"transactions/{scenario.__name__}",
-                    stack=results.OWN, binary=today, proxy=sim, seed=1, replay="none",
+                    spec=scenario.conclave_test, name=scenario.__name__,
+                    stack=results.OWN, binary=today, proxy=sim, seed=1,
+                    replay="none",
                     raft=True, sanitized=False, trace=False, world=SIM,
                     guests=(pathlib.Path(work, "out/node-transactions.so"),)))
-                self.assertTrue(result.passed, f"{result.name}: {result.expected}, "
-                                f"{result.observed}")
+                self.assertTrue(result.passed,
+                                (result.name, result.observed))
