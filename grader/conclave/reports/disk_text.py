@@ -224,10 +224,10 @@ def _overdue(fault: Event, history: DiskHistory) -> Optional[Change]:
     """The lost change whose source line is most likely to help, if any."""
     last = {(loss.change.kind, loss.change.name): loss.change
             for loss in _losses(fault)}
-    return max((change for change in last.values()
-                if _was_relied_on(change, fault, history)),
-               key=lambda change: (change.file == DIRECTORY, change.number),
-               default=None)
+    overdue = [change for change in last.values()
+               if _was_relied_on(change, fault, history)]
+    overdue.sort(key=lambda change: (change.file == DIRECTORY, change.number))
+    return overdue[-1] if overdue else None
 
 
 def _was_relied_on(change: Change, fault: Event, history: DiskHistory) -> bool:
