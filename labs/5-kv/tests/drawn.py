@@ -129,7 +129,10 @@ class Drawn:
             return STATE, ("The node has restarted since the last check. Look "
                            "for state that your snapshot omits, or a counter "
                            "that restarts from zero.")
-        if self.model.gone and words[0] in READS:
+        is_of_gone = words[0] == "DBSIZE" or any(
+            key in self.model.gone for key in words[1:])
+        if self.model.gone and words[0] in READS and is_of_gone \
+                and reply != -1:  # an expired key that is shown has an expiry
             return EXPIRY, (f"{' and '.join(self.model.gone)} had expired. "
                             "Every kind of read must put the current time "
                             "into the log (with a KV_TICK) when it finds "
