@@ -157,15 +157,15 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
     faults = [event for event in history.events if _is_fault(event)
               and (not isinstance(event, Crash) or is_shown(event))]
     lines: List[str] = []
-    has_site = False
-    for event, count in _chosen_faults(faults, culprit):
+    chosen = _chosen_faults(faults, culprit)
+    overdue = _overdue([event for event, _ in chosen], history)
+    site = stack_text(overdue) if overdue else ""
+    for event, count in chosen:
         lines.append(f"{_time_of(event) / 1e6:.3f} s  {_sentence(event, ends)}"
                      + f" (last of {count})" * (count > 1))
-        overdue = _overdue(event, history)
-        site = stack_text(overdue) if overdue and not has_site else ""
-        if overdue and site:
-            lines.append(f"  {_MADE[overdue.kind]} at {site}")
-            has_site = True
+        lines += [f"  {_MADE[loss.change.kind]} at {site}"
+                  for loss in _losses(event)
+                  if site and loss.change is overdue]
     nodes = sorted({change.node for change in unsynced})
     for node in [culprit] if culprit in nodes else nodes[:MAX_FAULTS]:
         lines.append(f"not yet durable on node {node}: " + _changes(
@@ -220,13 +220,14 @@ def _sentence(event: Event, ends: Sequence[End]) -> str:
     return f"node {event.node} {how}; this {_effect(event)}"
 
 
-def _overdue(fault: Event, history: DiskHistory) -> Optional[Change]:
+def _overdue(faults: Sequence[Event], history: DiskHistory
+             ) -> Optional[Change]:
     """The lost change whose source line is most likely to help, if any."""
-    last = {(loss.change.kind, loss.change.name): loss.change
-            for loss in _losses(fault)}
-    overdue = [change for change in last.values()
+    last = {(loss.change.kind, loss.change.name): (loss.change, fault)
+            for fault in faults for loss in _losses(fault)}
+    overdue = [change for change, fault in last.values()
                if _was_relied_on(change, fault, history)]
-    overdue.sort(key=lambda change: (change.file == DIRECTORY, change.number))
+    overdue.sort(key=lambda change: (change.file == DIRECTORY, change.time_us))
     return overdue[-1] if overdue else None
 
 
