@@ -151,7 +151,8 @@ async def says(c: Any, whom: Whom, wanted: Any, *words: Any,
             word_of(reply) == wanted[1:]
     else:
         holds = not isinstance(reply, RespError) and reply == wanted
-    shown = " ".join(str(one)[:40] for one in words)
+    shown = " ".join(str(one)[:40] for one in words[:8])
+    shown += f" ... ({len(words) - 1} arguments)" * (len(words) > 8)
     check_answer(c, holds, reply, rule=rule, node=node,
                  expected=f"{shown} returns {str(wanted)[:60]}",
                  observed=f"node {node} returned {str(repr(reply))[:80]}")
