@@ -11,6 +11,7 @@ import contextlib
 import ctypes
 import os
 import resource
+import select
 import signal
 import subprocess
 import time
@@ -168,17 +169,28 @@ def wait(child: "subprocess.Popen[bytes]", limit_s: float,
     idle_s = 0.0
     try:
         while True:
-            try:
-                status = child.wait(timeout=_LOOK_S)
-                return f"status {status}" if status else ""
-            except subprocess.TimeoutExpired:
-                look()
+            if _exits_within(child, _LOOK_S):
+                return f"status {child.returncode}" if child.returncode else ""
+            look()
             used_s, is_busy = effort_of(child.pid)
             idle_s += 0.0 if is_busy else _LOOK_S
             if used_s + idle_s > limit_s:
                 return TIME_RAN_OUT
     finally:
         end_group(child)
+
+
+def _exits_within(child: "subprocess.Popen[bytes]", timeout_s: float) -> bool:
+    """Popen.wait polls, and notices an exit up to 50 ms late."""
+    try:
+        with open(os.pidfd_open(child.pid), "rb", buffering=0) as process:
+            poller = select.poll()
+            poller.register(process, select.POLLIN)
+            poller.poll(1000 * timeout_s)
+    except (OSError, AttributeError):  # Linux before 5.3
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            child.wait(timeout=timeout_s)
+    return child.poll() is not None
 
 
 def kept_waiting_s(pid: int) -> float:

@@ -7,6 +7,7 @@
 #include "fork_server.h"
 
 #include <errno.h>
+#include <execinfo.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -73,9 +74,11 @@ _Noreturn static void be_node(int number)
 
 _Noreturn static void be_server(int orders)
 {
+    void *frame;
     int number;
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    backtrace(&frame, 1); /* loads a library once, instead of in every node */
     dup2(STDERR_FILENO, STDOUT_FILENO); /* what nodes print */
     while (read(orders, &number, sizeof(number)) == sizeof(number)) {
         long pid = try_often(fork_sibling);
