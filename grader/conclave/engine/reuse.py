@@ -1,11 +1,12 @@
 """Keeps passing results, so that a local grade runs only what has changed.
 
-An entry is one file in the build directory, replaced atomically:
+An entry is one file in the build directory:
 
-    SHA-256 of the key and the rest | newline | JSON | newline | sim_script
+    SHA-256 of the key and the rest | JSON | newline | sim_script, compressed
 
 The key covers everything that a run depends on. An entry with another key, a
-damaged entry and a missing one all look alike, and the test runs again.
+damaged or half-written entry and a missing one all look alike, and the test
+runs again. Grades that run at the same time therefore need no lock.
 """
 
 from __future__ import annotations
@@ -18,9 +19,10 @@ import os
 import pathlib
 import sys
 import time
+import zlib
 from typing import Any, Dict, Iterator, Optional, Sequence, Tuple
 
-from ..course.results import TestResult, replace_file
+from ..course.results import TestResult
 from ..course.spec import HUNTING, SIM
 from ..submissions.build import CHECKER
 from ..worlds import sim_script
@@ -40,7 +42,7 @@ class Reuse:
     def __init__(self, directory: pathlib.Path, root: pathlib.Path,
                  inputs: Sequence[pathlib.Path], reads: bool = True):
         """`inputs` are the course file and the directories of added tests.
-        If `reads` is false, entries are only brought up to date."""
+        If `reads` is false, entries are only removed, after a failure."""
         self._directory = directory
         self._reads = reads
         self._programs: Dict[pathlib.Path, str] = {}
@@ -51,19 +53,19 @@ class Reuse:
                               for path in (lab / "tests", *lab.glob("*.py"))))
             for one in _files(str(top)))
         # This grade may have read the old text of a file that just changed.
-        self._writes = all(one[-1] < _STARTED_NS for one in files)
-        self._kit = _digest(
-            repr((files, sys.version,
-                  [os.environ.get(one) for one in _ENVIRONMENT])))
+        self._writes = reads and all(one[-1] < _STARTED_NS for one in files)
+        environment = [os.environ.get(name) for name in _ENVIRONMENT]
+        self._kit = hashlib.sha256(
+            ascii((files, sys.version, environment)).encode())
 
     def find(self, trial: Trial) -> Optional[TestResult]:
         """The result, if the trial has passed before and nothing changed."""
-        entry = self.read(_name(trial), self._key(trial))
-        if entry is None:
+        entry = self._reads and self.read(_name(trial), self._key(trial))
+        if not entry:
             return None
         if entry[1] and trial.scripts is not None:
             try:
-                _script(trial).write_text(entry[1])
+                _script(trial).write_bytes(entry[1])
             except OSError:
                 return None
         return dataclasses.replace(TestResult(**entry[0]), reused=True,
@@ -76,33 +78,37 @@ class Reuse:
             if not result.passed or trial.spec.kind == HUNTING or \
                     any("differ" in text for text in result.advice):
                 (self._directory / _name(trial)).unlink()
-                return
-            has_script = trial.scripts is not None and trial.world == SIM \
-                and _script(trial).exists()
-            self.write(_name(trial), self._key(trial), vars(result),
-                       _script(trial).read_text() if has_script else "")
+            elif self._writes:
+                has_script = trial.scripts is not None and \
+                    trial.world == SIM and _script(trial).exists()
+                self.write(_name(trial), self._key(trial), vars(result),
+                           _script(trial).read_bytes() if has_script else b"")
 
-    def read(self, name: str, key: Any) -> Optional[Tuple[Any, str]]:
-        """The value and the text of an entry, if it has this key."""
+    def read(self, name: str, key: Any) -> Optional[Tuple[Any, bytes]]:
+        """The value and the data of an entry, if it has this key."""
         if not self._reads:
             return None
         try:
-            digest, _, rest = (self._directory / name).read_text(
-                encoding="utf-8").partition("\n")
-        except (OSError, ValueError):
+            entry = (self._directory / name).read_bytes()
+        except OSError:
             return None
-        if digest != self._seal(key, rest):
+        size = self._kit.digest_size
+        if entry[:size] != self._seal(key, entry[size:]):
             return None
-        value, _, text = rest.partition("\n")
-        return json.loads(value), text
+        value, _, data = entry[size:].partition(b"\n")
+        return json.loads(value), zlib.decompress(data)
 
-    def write(self, name: str, key: Any, value: Any, text: str = "") -> None:
+    def write(self,
+              name: str,
+              key: Any,
+              value: Any,
+              data: bytes = b"") -> None:
         if self._writes:
-            rest = f"{json.dumps(value)}\n{text}"
+            rest = json.dumps(value).encode() + b"\n" + zlib.compress(data, 1)
             with contextlib.suppress(OSError):
                 self._directory.mkdir(parents=True, exist_ok=True)
-                replace_file(self._directory / name,
-                             f"{self._seal(key, rest)}\n{rest}")
+                (self._directory /
+                 name).write_bytes(self._seal(key, rest) + rest)
 
     def programs(self, trial: Trial) -> Sequence[str]:
         """The digests of the nodes and tools that a trial runs."""
@@ -115,8 +121,10 @@ class Reuse:
     def _key(self, trial: Trial) -> Any:
         return self.programs(trial), _described(trial)
 
-    def _seal(self, key: Any, rest: str) -> str:
-        return _digest(f"{self._kit}\n{key!r}\n{rest}")
+    def _seal(self, key: Any, rest: bytes) -> bytes:
+        digest = self._kit.copy()
+        digest.update(ascii(key).encode() + b"\n" + rest)
+        return digest.digest()
 
 
 def _name(trial: Trial) -> str:
@@ -127,10 +135,6 @@ def _script(trial: Trial) -> pathlib.Path:
     assert trial.scripts is not None
     return sim_script.path_of(trial.scripts, trial.name, trial.stack,
                               trial.seed)
-
-
-def _digest(text: str) -> str:
-    return hashlib.sha256(text.encode(errors="replace")).hexdigest()
 
 
 def _described(value: Any) -> Any:
