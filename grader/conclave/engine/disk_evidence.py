@@ -26,16 +26,15 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
     """
     history = DiskHistory(scene.record.disk_lines[:moment.disk_lines])
     is_demanded = bool(_ABOUT_DURABILITY.search(demand))
-
     wants_crashes = is_demanded or _ABOUT_CRASHES.search(result.name + demand)
-    starts = {int(node): time_us for time_us, node, text
+    starts = {node: time_us for time_us, node, text
               in scene.record.notes[:moment.notes]
               if text.startswith("start ")}
 
     def can_explain(crash: Crash) -> bool:
         """A loss matters only after a restart."""
         return bool(wants_crashes) and \
-            crash.time_us <= starts.get(crash.node, -1)
+            crash.time_us <= starts.get(str(crash.node), -1)
 
     def stack_text(change: Change) -> str:
         return "; ".join(backtrace.student_calls(binary_of(change.node),
