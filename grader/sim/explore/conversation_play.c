@@ -59,8 +59,8 @@ static void start_node(struct conversation *c)
 {
     if (c->starts++ == 0)
         TELL(c,
-             "node 1 starts, and the test plays nodes 2 to %d; a log is "
-             "shown as its entries' terms",
+             "node 1 starts; the test plays nodes 2 to %d; [1 3] lists "
+             "entries' terms",
              c->nodes);
     else
         TELL(c, "node 1 restarts");

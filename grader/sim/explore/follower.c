@@ -98,7 +98,7 @@ static void tell_request(const struct follower *f, const struct request *r,
                        "sends chunk %u of %u of a snapshot up to entry %u",
                        r->chunk + 1, r->count, r->index);
     else
-        used = sprintf(what, "sends %s after entry %u, with commit index %u",
+        used = sprintf(what, "sends %s after entry %u, commit index %u",
                        r->count > 0
                            ? log_text(log, r->index, r->index + r->count).text
                            : "no entries",
@@ -132,6 +132,10 @@ static struct call *send_request(struct follower *f, const struct request *r,
                           .shown_term = f->shown_term,
                           .is_open = true};
     f->top_term = max_u64(f->top_term, r->term);
+    call->overlaps_install = follower_is_installing(f);
+    for (uint32_t id = 1; r->method == METHOD_SNAPSHOT && id <= f->call_count;
+         id++)
+        f->calls[id].overlaps_install = true;
     frame_begin_request(&frame, r->method, ++f->call_count,
                         r->budget_ms != 0 ? r->budget_ms : PATIENT_MS);
     if (r->method == METHOD_VOTE) {

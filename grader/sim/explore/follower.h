@@ -75,6 +75,7 @@ struct call {
     struct promises before; /* when the request was sent */
     uint64_t shown_term;    /* by node 1, at that time */
     bool is_open;           /* a reply may still come */
+    bool overlaps_install;  /* an InstallSnapshot was open at some time */
     bool is_accepted;
     uint32_t match_index; /* if it is accepted */
 };
@@ -99,6 +100,9 @@ struct follower {
     uint32_t calls_at_end;    /* call_count when node 1 last went down */
     uint32_t inspected_start; /* c.starts at the last check after a restart */
 };
+
+/* Whether an InstallSnapshot has no reply yet. */
+bool follower_is_installing(const struct follower *f);
 
 /* A reply to a call leaves node 1. */
 void follower_check_reply(struct follower *f, const struct seen_frame *seen);

@@ -39,6 +39,23 @@ uint32_t follower_must_hold(const struct follower *f,
     return (uint32_t)count;
 }
 
+bool follower_is_installing(const struct follower *f)
+{
+    for (uint32_t id = 1; id <= f->call_count; id++)
+        if (f->calls[id].is_open &&
+            f->calls[id].request.method == METHOD_SNAPSHOT)
+            return true;
+    return false;
+}
+
+/* Saying no is always safe. It is no failure if the node may have been unable to
+ * handle the request: in time, on a failing disk, or during an installation. */
+static bool may_decline(const struct follower *f, const struct call *call)
+{
+    return call->request.budget_ms != 0 || f->c.run->had_bad_disk[0] ||
+           call->overlaps_install;
+}
+
 /* ---- Replies ----------------------------------------------------------- */
 
 /* Returns whether the node replied in the request's term. */
@@ -111,7 +128,7 @@ static void check_refused(struct follower *f, const struct call *call)
                              : r->index < f->offered_index;
 
     if (record->candidates == 1u << r->from && !record->has_leader &&
-        !may_be_behind && !f->c.has_members)
+        !may_be_behind && !f->c.has_members && !may_decline(f, call))
         FAIL(&f->c, "vote-granted",
              "node 1 votes for the only candidate of a term, if no entry that "
              "node 1 has received is more up to date than the candidate's log",
@@ -149,7 +166,7 @@ static void check_append(struct follower *f, struct call *call,
     /* A request that starts inside a snapshot may be accepted or rejected. */
     if (m->success)
         acknowledge(f, call, m->match_index);
-    else if (r->index >= f->c.highest_base &&
+    else if (r->index >= f->c.highest_base && !may_decline(f, call) &&
              r->index <= follower_must_hold(f, &call->before, log))
         FAIL(&f->c, "match-kept",
              "node 1 accepts a request that follows entries that it has "
@@ -261,20 +278,12 @@ static void check_view(struct follower *f, const struct view *view,
              view->voters != 0 ? nodes_text(view->voters).text : "none");
 }
 
-static bool is_installing(const struct follower *f)
-{
-    for (uint32_t id = 1; id <= f->call_count; id++)
-        if (f->calls[id].is_open &&
-            f->calls[id].request.method == METHOD_SNAPSHOT)
-            return true;
-    return false;
-}
-
 static void check_running(struct follower *f, const char *lost_rule)
 {
     struct promises promises =
         f->promises; /* later ones may not be in the view */
-    struct holder holder = {"node 1 has", lost_rule, !is_installing(f)};
+    struct holder holder = {"node 1 has", lost_rule,
+                            !follower_is_installing(f)};
     uint32_t applied = f->c.applied;
     struct view view;
 

@@ -80,6 +80,7 @@ struct rival {
     int id;        /* 0: there has been none */
     uint64_t term; /* of that election */
     bool has_won;
+    bool has_contacted_node;
     struct log log;
     uint32_t commit;
 };

@@ -260,9 +260,16 @@ void peer_resume(struct leader *l, struct peer *peer)
     peer->delay = DELAY_NOTHING;
     peer->limit = NO_LIMIT;
     peer->lag = 0;
-    l->c.is_quiet = true;
-    while (peer->delayed_count > 0)
+    while (peer->delayed_count > 0) {
+        struct exchange *e = peer->delayed[0];
+
+        if (!e->is_handled)
+            handle(l, peer, e);
+        /* The report shows only the replies that acknowledge entries. */
+        l->c.is_quiet = was_quiet || e->append.count == 0 ||
+                        !e->append_reply.success;
         peer_release(l, peer, 0, CALL_ANSWERED);
+    }
     l->c.is_quiet = was_quiet;
 }
 
@@ -400,6 +407,7 @@ void rival_campaign(struct leader *l, int id, uint32_t entries, uint32_t nodes)
     peer->voted_for = (uint32_t)id;
     l->acked_index = 0;
     rival->id = id;
+    rival->has_contacted_node = false;
     rival->term = peer->term;
     rival->has_won = collect_votes(l, peer);
     if (rival->has_won)
@@ -421,6 +429,7 @@ void rival_contact_node(struct leader *l, uint32_t entries)
 
     if (rival->id == 0)
         return;
+    l->rival.has_contacted_node = true;
     if (rival->has_won) {
         uint32_t prev = (uint32_t)min_u64(c->applied, log->count);
         struct append_request head = {
@@ -431,8 +440,8 @@ void rival_contact_node(struct leader *l, uint32_t entries)
             .count = (uint32_t)min_u64(entries, log->count - prev)};
 
         TELL(c,
-             "node %d (term %llu) sends node 1 %s after entry %u, with commit "
-             "index %u",
+             "node %d (term %llu) sends node 1 %s after entry %u, commit index "
+             "%u",
              rival->id, ULL(rival->term),
              head.count > 0 ? log_text(log, prev, prev + head.count).text
                             : "no entries",
