@@ -17,7 +17,7 @@ from .mutants import Mutant
 CONTEXT_LINES = 12  # of code before the change, and after it
 MAX_PER_FUNCTION = 2
 # Failures that show only that something is stuck.
-_STUCK = re.compile(r"no progress|did not reply|sent nothing|other requests")
+_STUCK = re.compile(r"no progress|did not (reply|connect)|sent nothing")
 
 
 @dataclass

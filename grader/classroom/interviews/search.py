@@ -40,7 +40,7 @@ from . import mutants
 from .questions import Author, Question
 
 MAX_QUESTIONS = 5        # per lab
-MAX_CHANGES = 36         # per submission
+MAX_CHANGES = 32         # per submission
 CHANGE_LIMIT_S = 8.0     # of CPU time; a change that takes longer is discarded
 # Long tests are slow, and hard to discuss. A test is used if its trace has at
 # most this many lines, or is among this share of the lab's shortest.
@@ -243,7 +243,7 @@ def _in_child(function: Callable[[], List[Any]], limit_s: float) -> List[Any]:
     child.start()
     theirs.close()
     try:
-        while not ours.poll(0.25):
+        while not ours.poll(0.5):
             if reaper.effort_of(os.getpid())[0] > limit_s:
                 return []
         result = ours.recv()

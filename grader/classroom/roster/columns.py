@@ -79,6 +79,10 @@ def find(sheet: Sheet, chosen: Mapping[str, str]
     to the roles that the instructor gave them. Trouble."""
     chosen = {letters(heading): role for heading, role in chosen.items()}
     header = _header(sheet, chosen)
+    if header is None and len(sheet.sheet_names) > 1:
+        raise Trouble(f"{sheet.path}: only the first sheet is read, and "
+                      f"'{sheet.sheet_names[0]}' has no name or id column; "
+                      "move the students' sheet to the front")
     if header is None:
         raise Trouble(f"{sheet.path} has no header with a name or id column; "
                       "add a first line such as name,id,submitted, or use "
