@@ -89,11 +89,11 @@ class Author:
         return Question(
             mutant.file, mutant.function, mutant.line, mutant.new,
             self._excerpt(mutant), first.name, {
+                "expected": [first.expected], "actual": [first.observed],
+                "rule": [first.rule], "hint": [first.hint],
                 "comments": self._purposes(mutant),
                 "test": [f"{first.title} ({first.name})",
                          self.specs[first.name].doc],
-                "expected": [first.expected], "actual": [first.observed],
-                "rule": [first.rule], "hint": [first.hint],
                 "last steps": first.story[-8:],
                 "last frames": first.frames[-6:],
                 "also fails": [

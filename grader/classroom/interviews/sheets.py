@@ -71,7 +71,7 @@ def outdated(results: pathlib.Path, rows: Sequence[Graded]) -> List[str]:
 
 
 def _e(text: str) -> str:
-    return html.escape(printable(text[:_MAX_CHARACTERS])
+    return html.escape(printable(text[:_MAX_CHARACTERS].replace("\n", " "))
                        + "..." * (len(text) > _MAX_CHARACTERS))
 
 

@@ -76,7 +76,7 @@ class Sheets(Results):
         self.put("ann", [one_lab("rpc", [one_test("rpc/a", 2, 2)])], name=evil)
         question = search.Question(
             evil, evil, 7, evil, [[7, evil, f"{evil} // why"]], "a/b",
-            {"actual": [f"the answer {evil}"]})
+            {"actual": [f"the\nanswer {evil}"]})
         self.pages = self.folder / "interviews"
         self.pages.mkdir()
         sheets.write(self.pages, standing.read(self.folder), {
