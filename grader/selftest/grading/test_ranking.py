@@ -1,0 +1,122 @@
+"""The ranking of suspect functions, and the parser that finds functions."""
+
+import random
+import unittest
+
+import last_screens
+from conclave.diagnosis import functions, ranking
+from conclave.diagnosis.coverage import Event, Line
+from conclave.diagnosis.functions import GIVEN, STUB, WRITTEN
+from paths import ROOT
+
+SKELETON = """\
+#define BRACE {
+static int table[] = {1, 2};
+struct point { int x; };
+
+static int given(void)
+{
+    return '}'; /* } */
+}
+
+int stub(int a)
+{
+    /* Your code here. */
+    return 0;
+}
+"""
+
+
+def events(text):
+    """Each letter is a function with one block; a capital is a comparison in it."""
+    return frozenset(Event(ord(one.lower()), "=" if one.isupper() else "b")
+                     for one in text)
+
+
+def ranked(reported, failing, passing, **origins):
+    names = set("".join([reported, *origins]).lower())
+    return "".join(one.line.function for one in ranking.rank(ranking.Spectrum(
+        events(reported), list(map(events, failing)), list(map(events, passing)),
+        {ord(name): Line("2-lab/a.c", name, 1) for name in names},
+        {("2-lab/a.c", name): origins.get(name, WRITTEN) for name in names})))
+
+
+class Ranking(unittest.TestCase):
+    def test_code_that_few_passing_tests_run_comes_first(self):
+        self.assertEqual(ranked("abcd", [], ["abc", "ab", "a", ""]), "dcb")
+
+    def test_code_that_other_failing_tests_run_comes_first(self):
+        self.assertEqual(ranked("ab", ["b"], ["", "", ""]), "ba")
+
+    def test_an_outcome_of_a_comparison_counts_like_a_block(self):
+        self.assertEqual(ranked("abB", [], ["ab", "b", "b"]), "ba")
+
+    def test_only_code_that_the_reported_test_ran_is_named(self):
+        self.assertEqual(ranked("a", ["b", "b"], ["a", "", ""], b=WRITTEN), "a")
+
+    def test_code_that_every_passing_test_runs_is_not_named(self):
+        self.assertEqual(ranked("ab", [], ["ab", "ab", "ab"]), "")
+
+    def test_given_code_is_not_named(self):
+        self.assertEqual(ranked("ab", [], ["b", "", ""], a=GIVEN), "b")
+
+    def test_there_is_no_guess_if_a_stub_is_the_best_one(self):
+        self.assertEqual(ranked("ab", [], ["b", "", ""], a=STUB), "")
+        self.assertEqual(ranked("ab", [], ["", "", ""], a=STUB), "")
+        self.assertEqual(ranked("ab", [], ["a", "a", ""], a=STUB), "b")
+
+    def test_the_other_failures_of_an_unfinished_lab_are_ignored(self):
+        case = "ab", ["b"] * 9, ["b", "", ""]
+        self.assertEqual(ranked(*case), "ba")
+        self.assertEqual(ranked(*case, z=STUB), "ab")
+
+
+class Functions(unittest.TestCase):
+    def origins(self, source):
+        skeleton = functions.functions_in(SKELETON)
+        return {name: functions.origin(name, one, skeleton)
+                for name, one in functions.functions_in(source).items()}
+
+    def test_lines(self):
+        self.assertEqual({name: (one.first, one.last) for name, one
+                          in functions.functions_in(SKELETON).items()},
+                         {"given": (5, 8), "stub": (10, 14)})
+
+    def test_layout_and_comments_do_not_make_a_function_written(self):
+        source = SKELETON.replace(")\n{", ") {").replace("Your code here", "Later")
+        self.assertEqual(self.origins(source.replace("\n", "\r\n")),
+                         {"given": GIVEN, "stub": STUB})
+
+    def test_changed_and_new_functions_are_written(self):
+        source = SKELETON.replace("return 0", "return a") + (
+            "__attribute__((format(printf, 1, 2)))\n"
+            "static void say(const char *text, ...) { if (text) { } }\n")
+        self.assertEqual(self.origins(source),
+                         {"given": GIVEN, "stub": WRITTEN, "say": WRITTEN})
+
+    def test_any_text_can_be_parsed(self):
+        rng = random.Random(1)
+        pieces = [*"{}();=\"'#\\\n ", "/*", "*/", "//", "f(", "int g(void) {"]
+        for _ in range(2000):
+            text = "".join(rng.choices(pieces, k=rng.randrange(40)))
+            for name, one in functions.functions_in(text).items():
+                self.assertIn(name, text.split("\n")[one.first - 1])
+                self.assertIn("}", text.split("\n")[one.last - 1])
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")
+class Benchmark(unittest.TestCase):
+    def test_a_screen_names_the_functions_around_its_lines(self):
+        solution = ROOT / "solution"
+        vote = functions.functions_in(
+            (solution / "2-election/election.c").read_text())["await_vote"]
+        screen = (f"a/2-election/election.c:{vote.last} 2-election/election.c:1 "
+                  "2-election/other.c:50")
+        self.assertEqual(last_screens.named_functions(screen, solution),
+                         {("election.c", "await_vote")})
+
+    def test_a_screen_with_too_many_functions_is_a_miss(self):
+        for count, is_found in (6, True), (7, False):
+            named = {("a.c", str(number)) for number in range(count)}
+            self.assertEqual(last_screens.Measured(
+                faulty={("a.c", "0")}, named=named).is_found, is_found)
