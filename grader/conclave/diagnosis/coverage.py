@@ -13,8 +13,6 @@ from ..processes.sandbox import OPEN
 from ..worlds.sim_process import MAX_OUTPUT_BYTES, launch
 from .rerun import LIMIT_S
 
-BLOCK = "b"
-
 _LINE = re.compile(r"(?:.*/)?(?P<file>[^/]+/[^/]+):(?P<line>\d+)")
 
 
@@ -22,7 +20,7 @@ class Event(NamedTuple):
     """A basic block ran, or a comparison had one of its three outcomes."""
 
     offset: int  # in the node's image
-    kind: str    # BLOCK, "<", "=" or ">"
+    kind: str    # "b" for a block, or "<", "=" or ">"
 
 
 class Line(NamedTuple):

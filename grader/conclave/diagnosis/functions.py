@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Dict, FrozenSet
+from typing import Dict
 
 GIVEN = "given"      # complete in the skeleton, and unchanged
 STUB = "stub"        # left for the student to write, and unchanged
@@ -13,7 +13,7 @@ WRITTEN = "written"  # new or changed
 _NOT_CODE = re.compile(
     r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
     r"|^[ \t]*#(?:\\\n|[^\n])*", re.DOTALL | re.MULTILINE)
-_NAME = re.compile(r"\b(?!__attribute__)([A-Za-z_]\w*)\s*\(")
+_NAME = re.compile(r"\b([A-Za-z_]\w*)\s*\(")
 _ATTRIBUTE = re.compile(r"__attribute__\s*\(\((?:[^()]|\([^()]*\))*\)\)")
 _TO_DO = "Your code here"
 
@@ -22,11 +22,10 @@ _TO_DO = "Your code here"
 class Function:
     """One definition."""
 
-    first: int             # the line of its name
-    last: int              # the line of its closing brace
-    code: str              # without comments, literals and white space
-    lines: FrozenSet[str]  # the same, line by line
-    is_to_do: bool         # a comment asks the student for code
+    first: int      # the line of its name
+    last: int       # the line of its closing brace
+    code: str       # without comments, strings and white space
+    is_to_do: bool  # a comment asks the student for code
 
 
 def functions_in(source: str) -> Dict[str, Function]:
@@ -46,11 +45,10 @@ def functions_in(source: str) -> Dict[str, Function]:
             if name and head.rstrip().endswith(")") and "=" not in head:
                 line += code.count("\n", counted, start + name.start())
                 counted = start + name.start()
-                lines = ["".join(one.split())
-                         for one in code[counted:mark.end()].split("\n")]
+                text = code[counted:mark.end()]
                 found[name[1]] = Function(
-                    line + 1, line + len(lines), "".join(lines),
-                    frozenset(lines), _TO_DO in source[body:mark.end()])
+                    line + 1, line + 1 + text.count("\n"), "".join(text.split()),
+                    _TO_DO in source[body:mark.end()])
         if not depth:
             start = mark.end()
     return found

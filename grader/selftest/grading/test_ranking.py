@@ -51,6 +51,9 @@ class Ranking(unittest.TestCase):
     def test_an_outcome_of_a_comparison_counts_like_a_block(self):
         self.assertEqual(ranked("abB", [], ["ab", "b", "b"]), "ba")
 
+    def test_a_tie_goes_to_the_larger_function(self):
+        self.assertEqual(ranked("abB", [], ["", "", ""]), "ba")
+
     def test_only_code_that_the_reported_test_ran_is_named(self):
         self.assertEqual(ranked("a", ["b", "b"], ["a", "", ""], b=WRITTEN), "a")
 
