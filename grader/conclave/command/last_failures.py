@@ -1,8 +1,8 @@
 """Remembers which tests failed, and with which seed, for --failed.
 
 Each submission directory has one JSON file under the build directory. A seed
-stays in it until its test passes with that seed, in the same mode. --failed runs
-each test's oldest seed.
+stays in it until its test passes with that seed, in the same mode. --failed
+runs each test's oldest seed.
 """
 
 from __future__ import annotations
@@ -56,7 +56,8 @@ class LastFailures:
         try:
             return {name: [Failed(int(seed), str(world)) for seed, world
                            in zip(flat[::2], flat[1::2])]
-                    for name, flat in json.loads(self._path.read_text()).items()
+                    for name, flat
+                    in json.loads(self._path.read_text()).items()
                     if len(flat) > 1}
         except (OSError, ValueError, TypeError, AttributeError, KeyError,
                 OverflowError):

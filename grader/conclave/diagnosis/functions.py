@@ -1,4 +1,4 @@
-"""Finds the functions in a C file, and tells the student's from the given ones."""
+"""Finds the functions in a C file, and tells which ones the student wrote."""
 
 from __future__ import annotations
 
@@ -47,14 +47,15 @@ def functions_in(source: str) -> Dict[str, Function]:
                 counted = start + name.start()
                 text = code[counted:mark.end()]
                 found[name[1]] = Function(
-                    line + 1, line + 1 + text.count("\n"), "".join(text.split()),
-                    _TO_DO in source[body:mark.end()])
+                    line + 1, line + 1 + text.count("\n"),
+                    "".join(text.split()), _TO_DO in source[body:mark.end()])
         if not depth:
             start = mark.end()
     return found
 
 
-def origin(name: str, function: Function, skeleton: Dict[str, Function]) -> str:
+def origin(name: str, function: Function, skeleton: Dict[str, Function]
+           ) -> str:
     """GIVEN, STUB or WRITTEN."""
     given = skeleton.get(name)
     if given is None or given.code != function.code:

@@ -78,5 +78,6 @@ def find(folder: pathlib.Path, test: str, stack: str, seeds: Sequence[int]
          ) -> Optional[Script]:
     """The script of the first of these seeds that has one. A test with several
     seeds saves its first one and those that fail."""
-    scripts = (load(path_of(folder, test, stack, seed), test) for seed in seeds)
+    scripts = (load(path_of(folder, test, stack, seed), test)
+               for seed in seeds)
     return next(filter(None, scripts), None)

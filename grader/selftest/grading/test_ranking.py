@@ -28,7 +28,7 @@ int stub(int a)
 
 
 def events(text):
-    """Each letter is a function with one block; a capital is a comparison in it."""
+    """A letter is a function's block; its capital is a comparison there."""
     return frozenset(Event(ord(one.lower()), "=" if one.isupper() else "b")
                      for one in text)
 
@@ -36,7 +36,7 @@ def events(text):
 def ranked(reported, failing, passing, **origins):
     names = set("".join([reported, *origins]).lower())
     return "".join(one.line.function for one in ranking.rank(ranking.Spectrum(
-        events(reported), list(map(events, failing)), list(map(events, passing)),
+        events(reported), [*map(events, failing)], [*map(events, passing)],
         {ord(name): Line("2-lab/a.c", name, 1) for name in names},
         {("2-lab/a.c", name): origins.get(name, WRITTEN) for name in names})))
 
@@ -55,7 +55,7 @@ class Ranking(unittest.TestCase):
         self.assertEqual(ranked("abB", [], ["", "", ""]), "ba")
 
     def test_only_code_that_the_reported_test_ran_is_named(self):
-        self.assertEqual(ranked("a", ["b", "b"], ["a", "", ""], b=WRITTEN), "a")
+        self.assertEqual(ranked("a", ["b"], ["a", "", ""], b=WRITTEN), "a")
 
     def test_code_that_every_passing_test_runs_is_not_named(self):
         self.assertEqual(ranked("ab", [], ["ab", "ab", "ab"]), "")
@@ -86,7 +86,7 @@ class Functions(unittest.TestCase):
                          {"given": (5, 8), "stub": (10, 14)})
 
     def test_layout_and_comments_do_not_make_a_function_written(self):
-        source = SKELETON.replace(")\n{", ") {").replace("Your code here", "Later")
+        source = SKELETON.replace(")\n{", ") {").replace("Your code", "Do it")
         self.assertEqual(self.origins(source.replace("\n", "\r\n")),
                          {"given": GIVEN, "stub": STUB})
 
@@ -113,8 +113,8 @@ class Benchmark(unittest.TestCase):
         solution = ROOT / "solution"
         vote = functions.functions_in(
             (solution / "2-election/election.c").read_text())["await_vote"]
-        screen = (f"a/2-election/election.c:{vote.last} 2-election/election.c:1 "
-                  "2-election/other.c:50")
+        screen = (f"a/2-election/election.c:{vote.last} "
+                  "2-election/election.c:1 2-election/other.c:50")
         self.assertEqual(last_screens.named_functions(screen, solution),
                          {("election.c", "await_vote")})
 

@@ -1,4 +1,4 @@
-"""A local grade guesses the function that has a protocol bug, or stays silent."""
+"""A local grade guesses the function with a protocol bug, or stays silent."""
 
 import hashlib
 import re
@@ -20,10 +20,11 @@ class Suspects(Planted):
         self.file.write_text(self.original.replace(old, new))
 
     def suspects(self, *args, **environment):
-        """The functions that the last screen lists, after checking their lines."""
-        screen = self.grade(*args, **{"CONCLAVE_SUSPECTS": "1",
-                                      "CONCLAVE_MEMORY_CHECKS": "0", **environment})
-        rows = re.findall(r"election\.c:(\d+) (\w+) \(\d+ of \d+ passing", screen)
+        """The functions on the last screen. Each line must be in its own."""
+        screen = self.grade(*args, **{
+            "CONCLAVE_SUSPECTS": "1", "CONCLAVE_MEMORY_CHECKS": "0",
+            **environment})
+        rows = re.findall(r"\.c:(\d+) (\w+) \(\d+ of \d+ passing", screen)
         self.assertEqual("suspects A guess" in screen, bool(rows), screen)
         lines = self.file.read_text().split("\n")
         for number, name in rows:
@@ -39,7 +40,7 @@ class Suspects(Planted):
         score = self.results["score"]
         self.assertEqual(self.suspects(*LAB, CONCLAVE_SUSPECTS="0"), [])
         self.assertEqual(self.results["score"], score)
-        self.assertEqual(self.suspects(*ONE_TEST), [], "nothing to compare with")
+        self.assertEqual(self.suspects(*ONE_TEST), [], "nothing to compare")
         self.assertEqual(self.status, 1)
 
     def test_a_passing_lab_is_not_built_with_probes(self):
