@@ -12,7 +12,8 @@ from __future__ import annotations
 import hashlib
 from dataclasses import replace
 from functools import partial
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import (Callable, Dict, List, NamedTuple, Optional, Sequence, Set,
+                    Tuple)
 
 from ..common.failure import PASSED
 from ..course.results import Grade, LabResult, TestResult, award
@@ -27,8 +28,14 @@ from .reuse import Reuse
 from .trial import Trial
 from .workers import Task
 
-# The bugs, the notices, the bug in the failure's run, and the missing tools.
-Found = Tuple[List[Bug], List[str], Optional[Bug], List[str]]
+
+class Found(NamedTuple):
+    """The outcome of one lab's check."""
+
+    bugs: List[Bug]
+    notices: List[str]
+    cause: Optional[Bug] = None  # the bug in the failure's own run
+    is_complete: bool = True     # every tool that was tried has worked
 
 
 class MemoryTasks:
@@ -75,11 +82,9 @@ class MemoryTasks:
         if found is None:
             found = self._check(job, checks.on_step)
             self._keep(job, found)
-        checks.bugs += found[0]
-        checks.notices += [
-            one for one in found[1] if one not in checks.notices
-        ]
-        return found[2]
+        checks.bugs += found.bugs
+        checks.notices = list(dict.fromkeys(checks.notices + found.notices))
+        return found.cause
 
     def _expected(self, name: str) -> LabResult:
         """A copy of a lab in which every unfinished test has passed."""
@@ -92,25 +97,26 @@ class MemoryTasks:
         award(runs)
         return replace(lab, runs=runs)
 
-    def _check(self, job: Job, on_step: Any = lambda _: None) -> Found:
+    def _check(self, job: Job,
+               on_step: Callable[[str], None] = lambda _: None) -> Found:
         checks = MemoryChecks(Sources(self._builder.sources), on_step)
         bug = checks.check(job)
-        return checks.bugs, checks.notices, bug, checks.unavailable
+        return Found(checks.bugs, checks.notices, bug, not checks.unavailable)
 
     def _known(self, job: Job) -> Optional[Found]:
         key = self._key(job)
         if key not in self._found and self._reuse is not None:
             entry = self._reuse.read(_entry(job), key)
             if entry is not None:
-                self._found[key] = [], entry[0], None, []
+                self._found[key] = Found([], entry[0])
         return self._found.get(key)
 
     def _keep(self, job: Job, found: Found) -> None:
         """Only a complete check that found nothing outlives the grade."""
         key = self._key(job)
         self._found[key] = found
-        if self._reuse is not None and not (found[0] or found[3]):
-            self._reuse.write(_entry(job), key, found[1])
+        if self._reuse is not None and found.is_complete and not found.bugs:
+            self._reuse.write(_entry(job), key, found.notices)
 
     def _key(self, job: Job) -> str:
         """A digest of all that a check depends on."""

@@ -46,12 +46,10 @@ class Reuse:
         self._directory = directory
         self._reads = reads
         self._programs: Dict[pathlib.Path, str] = {}
-        labs = [path.parent for path in root.glob("labs/*/lab.mk")]
-        files = sorted(
-            one for top in (root / "grader" / "conclave", *inputs,
-                            *(path for lab in labs
-                              for path in (lab / "tests", *lab.glob("*.py"))))
-            for one in _files(str(top)))
+        tops = [root / "grader" / "conclave", *inputs]
+        for lab in (path.parent for path in root.glob("labs/*/lab.mk")):
+            tops += [lab / "tests", *lab.glob("*.py")]
+        files = sorted(one for top in tops for one in _files(str(top)))
         # This grade may have read the old text of a file that just changed.
         self._writes = reads and all(one[-1] < _STARTED_NS for one in files)
         environment = [os.environ.get(name) for name in _ENVIRONMENT]
@@ -60,8 +58,8 @@ class Reuse:
 
     def find(self, trial: Trial) -> Optional[TestResult]:
         """The result, if the trial has passed before and nothing changed."""
-        entry = self._reads and self.read(_name(trial), self._key(trial))
-        if not entry:
+        entry = self.read(_name(trial), self._key(trial))
+        if entry is None:
             return None
         if entry[1] and trial.scripts is not None:
             try:
