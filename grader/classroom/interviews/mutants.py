@@ -26,12 +26,12 @@ _JUMPS = {"return", "continue", "break", "goto"}
 _KEYWORDS = {*_JUMPS, "if", "else", "for", "while", "do", "switch", "sizeof"}
 _BOUND = re.compile(r"(?i)(\w+_)?(min|max)(_?u?\d+)?")
 _SYNC = re.compile(r"await_\w*(sync|durable|leadership)\w*")
-# Removing logging, cleanup or encoding says little about the protocol.
+# Removing logs, cleanup, encoding or a reply says little about the protocol.
 _NOISE = re.compile(r"LOG|log_term|printf|fatal|abort|assert|free|mem[cs]|"
-                    r"\b(put|buf)_|= get_u\d")
-_TOPIC = re.compile(r"term|commit|vote|sync|durable|match|leader|version|"
-                    r"expir|sequence|applied|crc|checksum|truncat|compact",
-                    re.I)
+                    r"\b(put|buf|answer)_\w+\(|[=,] get_u\d")
+_TOPIC = re.compile(
+    r"term|commit|vote|sync|durable|match|leader|version|expir|session|"
+    r"sequence|time_ms|applied|crc|checksum|truncat|compact", re.I)
 # How often each operator is drawn, compared with the others.
 _WEIGHTS = {"bound": 20, "sync": 12, "call": 12, "guard": 6, "operand": 2,
             "update": 1}
@@ -156,7 +156,11 @@ class _File:
                     "false" if _JUMPS.intersection(body) else "true"
         elif _SYNC.fullmatch(token) and self.tokens[at + 1] == "(" and \
                 before in ("=", "return", "(", "&&", "||"):
-            yield "sync", at, self.mate[at + 1], "OK"
+            end = self.mate[at + 1]
+            sign, value = self.tokens[end + 1], self.tokens[end + 2]
+            yield ("sync", at, end + 2, str(sign == "==").lower()) \
+                if sign in ("==", "!=") and value == "OK" else \
+                ("sync", at, end, "OK")
         elif _BOUND.fullmatch(token) and self.tokens[at + 1] == "(":
             comma, end = self._reach(at + 1, 1, (",",)) + 1, self.mate[at + 1]
             if comma != end:

@@ -23,6 +23,7 @@ static int f(int a, int b)
     raft.vote = 1;
     LOG("x", a && b);
     given_call(a);
+    return await_store_sync() == OK;
 }
 """
 
@@ -40,7 +41,7 @@ class Changes(unittest.TestCase):
             [(6, "if (a > term)"), (6, "if (b)"), (6, "if (false)"),
              (8, "commit = a;"), (8, "commit = b;"), (9, "int c = a;"),
              (9, "int c = b;"), (10, "if (true)"), (11, ";"),
-             (12, "outcome = OK;"), (13, "")])
+             (12, "outcome = OK;"), (13, ""), (16, "return true;")])
 
     def test_comments_go_and_strings_stay(self):
         text = mutants.without_comments(CODE)
