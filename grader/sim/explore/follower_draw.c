@@ -21,7 +21,7 @@
 #define STEPS           60 /* actions in one conversation */
 #define MAX_ELECTIONS   9
 #define MAX_PROPOSED    12 /* a longer log grows only by new leaders' entries */
-#define MAX_CHANGES     4  /* configuration entries in one log */
+#define MAX_CHANGES     6  /* configuration entries in one log */
 #define ALL_NODES       0x3eu
 #define FOLLOWER_CHANCE 0x666f6c6c /* names the random stream */
 
@@ -50,6 +50,7 @@ struct cluster {
     uint64_t top_term;
     uint32_t elections;
     double divergence; /* how often a leader fails with entries of its own */
+    double ask_rate; /* in lab 9: how often a request is followed by MEMBERS */
     struct leadership leaders[MAX_ELECTIONS];
     uint32_t leader_count;
     struct in_flight sent[3 * STEPS];
@@ -84,6 +85,12 @@ static void update_guess(struct cluster *a, const struct request *r,
                                         min_u64(r->commit, last));
 }
 
+static void inspect(struct cluster *a, struct leadership *unused)
+{
+    script_pause(&a->script);
+    SCRIPT_ADD(&a->script, "inspect");
+}
+
 static void deliver(struct cluster *a, const struct in_flight *message)
 {
     struct script *s = &a->script;
@@ -97,6 +104,9 @@ static void deliver(struct cluster *a, const struct in_flight *message)
     script_pause(s);
     request_add(s->schedule, s->at_us, &request, &message->log);
     update_guess(a, &request, &message->log);
+    /* A cache of the voters is filled, and checked, only when a client asks. */
+    if (a->kind == TRIAL_FOLLOWER_MEMBERS && script_chance(s, a->ask_rate))
+        inspect(a, NULL);
 }
 
 static void send(struct cluster *a, struct request request,
@@ -199,23 +209,24 @@ static void replicate(struct cluster *a, struct leadership *l)
 }
 
 /* One voter joins or leaves, once the last change and an entry of the leader's
- * term are committed. The abstract voters remain a majority. */
+ * term are committed. The leader stays, and the abstract voters remain a majority. */
 static void change_voters(struct cluster *a, struct leadership *l)
 {
-    uint32_t id = script_between(&a->script, NODE, LAST_PEER);
-    uint32_t voters = voters_of(a, &l->log) ^ 1u << id;
+    uint32_t voters;
     uint32_t changes = 0;
     uint32_t needed = 0; /* must be committed first */
 
+    do {
+        voters = voters_of(a, &l->log) ^
+                 1u << script_between(&a->script, NODE, LAST_PEER);
+    } while (!(voters >> l->id & 1) || !is_majority(~(1u << NODE), voters));
     for (uint32_t index = 1; index <= l->log.count; index++) {
         changes += l->log.at[index].voters != 0;
         if (l->log.at[index].voters != 0 || l->log.at[index - 1].term < l->term)
             needed = index;
     }
     replicate_to(a, l, bare_majority(a, l->id, ~(1u << NODE)), needed);
-    if (still_leads(a, l) && l->commit >= needed && id != l->id &&
-        changes < MAX_CHANGES && l->log.count < MAX_PROPOSED &&
-        is_majority(~(1u << NODE), voters))
+    if (still_leads(a, l) && l->commit >= needed && changes < MAX_CHANGES)
         append(a, l, voters);
 }
 
@@ -296,7 +307,7 @@ static void send_last_entries(struct cluster *a, struct leadership *l)
     uint32_t prev = log_common(&a->guess, &l->log);
 
     do {
-        if (a->kind == TRIAL_FOLLOWER_MEMBERS && script_chance(&a->script, 0.6))
+        if (a->kind == TRIAL_FOLLOWER_MEMBERS && script_chance(&a->script, 0.7))
             change_voters(a, l);
         else
             propose(a, l);
@@ -322,7 +333,8 @@ static void hold_election(struct cluster *a, struct leadership *l)
         if (id == l->id)
             id = next_peer(id);
     }
-    a->top_term += PICK(s, 1, 1, 3);
+    /* Configurations need the room in a schedule's line that larger terms take. */
+    a->top_term += a->kind == TRIAL_FOLLOWER_MEMBERS ? 1 : PICK(s, 1, 1, 3);
     for (; tries > 0 && !can_win(a, id, supporters(a, id)); tries--)
         id = next_peer(id);
     uint32_t votes = supporters(a, id);
@@ -369,12 +381,6 @@ static void take_snapshot(struct cluster *a, struct leadership *unused)
     a->guess_base = a->guess_commit;
 }
 
-static void inspect(struct cluster *a, struct leadership *unused)
-{
-    script_pause(&a->script);
-    SCRIPT_ADD(&a->script, "inspect");
-}
-
 static void inject_fault(struct cluster *a, struct leadership *unused)
 {
     script_pause(&a->script);
@@ -388,11 +394,11 @@ static const struct {
     uint32_t weights[3]; /* in labs 3, 4 and 9 */
     bool is_optional;    /* some seeds leave it out */
 } actions[] = {
-    {hold_election, {20, 20, 20}, false}, {send_entries, {90, 80, 70}, false},
-    {replicate, {25, 25, 15}, false},     {propose, {10, 10, 5}, true},
-    {change_voters, {0, 0, 15}, false},   {send_chunk, {0, 25, 20}, true},
-    {deliver_again, {20, 20, 10}, true},  {take_snapshot, {15, 12, 12}, true},
-    {inspect, {5, 5, 40}, false},         {inject_fault, {8, 10, 6}, true},
+    {hold_election, {20, 20, 25}, false}, {send_entries, {90, 80, 70}, false},
+    {replicate, {25, 25, 15}, false},     {propose, {10, 10, 3}, true},
+    {change_voters, {0, 0, 8}, false},    {send_chunk, {0, 25, 20}, true},
+    {deliver_again, {20, 20, 10}, true},  {take_snapshot, {15, 12, 25}, true},
+    {inspect, {5, 5, 5}, false},          {inject_fault, {8, 10, 6}, true},
 };
 
 #define ACTION_COUNT (sizeof(actions) / sizeof(actions[0]))
@@ -409,6 +415,8 @@ void follower_draw(struct schedule *schedule, enum trial_kind kind,
     rng_init(&s->rng, seed, FOLLOWER_CHANCE, kind, 0);
     script_begin(s);
     a->divergence = PICK(s, 2, 6, 9) / 10.0;
+    if (kind == TRIAL_FOLLOWER_MEMBERS)
+        a->ask_rate = PICK(s, 2, 5, 9) / 10.0;
     if (kind == TRIAL_FOLLOWER_DISK && script_chance(s, 0.2))
         SCRIPT_ADD(s, "entries 700"); /* the log then needs several files */
     for (size_t i = 0; i < ACTION_COUNT; i++)
