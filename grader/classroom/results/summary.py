@@ -48,7 +48,8 @@ def read_all(results: pathlib.Path) -> List[Graded]:
 
 def failed(one: Graded) -> List[Test]:
     """The tests that cost the student points."""
-    return [test for _, test in one.tests() if test["score"] < test["max_score"]
+    return [test for _, test in one.tests()
+            if test["score"] < test["max_score"]
             and test["status"] not in (shown.PASSED, shown.OURS)]
 
 

@@ -1,5 +1,5 @@
-"""A hidden test passes on the reference solution cut off after the test's part,
-so a course that drops the later parts can keep it."""
+"""A hidden test passes on the reference solution cut off after the test's
+part, so a course that drops the later parts can keep it."""
 
 import pathlib
 import shutil

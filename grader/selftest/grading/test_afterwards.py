@@ -58,7 +58,8 @@ class Judged(unittest.TestCase):
         self.assertEqual(self.broken(), [])
 
     def test_two_leaders_of_a_group_in_a_term(self):
-        for voter, candidate, term in (2, 1, 4), (3, 2, 5), (5, 4, 4), (1, 3, 4):
+        for voter, candidate, term in ((2, 1, 4), (3, 2, 5), (5, 4, 4),
+                                       (1, 3, 4)):
             self.votes(voter, candidate, term)
         self.leads(1, 2, 4)
         self.leads(2, 3, 5)

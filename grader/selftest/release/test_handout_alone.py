@@ -8,6 +8,7 @@ import io
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -91,8 +92,7 @@ class Alone(unittest.TestCase):
                 machine.write_text("pdp11-unix\n")
                 self.assertIn("pdp11",
                               self.grade(kit, status=2))
-                for path in (kit / "reference" / "1-rpc").iterdir():
-                    path.unlink()
+                shutil.rmtree(kit / "reference" / "1-rpc")
 
         self.put(kit, "1-rpc")
         header = kit / "labs" / "1-rpc" / "warmup.h"

@@ -1,6 +1,7 @@
-"""One node against every legal peer (grader/sim/explore/peers.h): the reference
-solution passes, and schedules can be written, shrunk and told. The seeded bugs that
-name legal_leaders or legal_followers show that the checks can fail."""
+"""One node against every legal peer (grader/sim/explore/peers.h): the
+reference solution passes, and schedules can be written, shrunk and told. The
+seeded bugs that name legal_leaders or legal_followers show that the checks can
+fail."""
 
 import random
 import re
@@ -34,7 +35,8 @@ def simulate(command, plan, *words, schedule=None, options=()):
 
 def timed(*orders):
     """A schedule with time for each command to take effect."""
-    return "".join(f"{50000 * at} {order}\n" for at, order in enumerate(orders))
+    return "".join(f"{50000 * at} {order}\n"
+                   for at, order in enumerate(orders))
 
 
 def steps(plan, *words, schedule=None):
@@ -59,11 +61,13 @@ class LegalPeers(unittest.TestCase):
         rng = random.Random(1)
         for plan in PLANS:
             for seed in range(1, 11):
-                shown = simulate("explore", plan, f"seed={seed}", "seeds=1", "show=1")
+                shown = simulate("explore", plan, f"seed={seed}", "seeds=1",
+                                 "show=1")
                 kept = "".join(line for line in shown.splitlines(True)
                                if rng.random() < 0.6)
                 self.assertIn("failed=0", simulate(
-                    "explore", plan, f"seed={seed}", "seeds=1", schedule=kept), kept)
+                    "explore", plan, f"seed={seed}", "seeds=1",
+                    schedule=kept), kept)
 
     def test_a_node_in_its_own_process_does_the_same(self):
         for plan in PLANS:
@@ -76,7 +80,8 @@ class LegalPeers(unittest.TestCase):
     def test_the_generators_reach_every_kind_of_step(self):
         for plan, wanted in {
                 "follower": ("votes for", "refuses its vote", "rejects node",
-                             "compacts node 1's log up to entry 3", "restarts"),
+                             "compacts node 1's log up to entry 3",
+                             "restarts"),
                 "follower-disk": ("restores a snapshot", "takes a snapshot",
                                   "bytes from", "crashed right after"),
                 "follower-members": ("restores a snapshot", "{2, 3}"),
@@ -85,41 +90,53 @@ class LegalPeers(unittest.TestCase):
                 "leader-disk": ("next_offset", "second copy")}.items():
             told = "\n".join(step for seed in range(1, 26)
                              for step in steps(plan, f"seed={seed}"))
-            self.assertEqual([one for one in wanted if one not in told], [], plan)
+            self.assertEqual([one for one in wanted if one not in told],
+                             [], plan)
 
     def test_a_followers_conversation_is_told(self):
         self.assert_in_order([
-            "node 2 (term 1, log [1 1]) sends [1 1] after entry 0, commit index 1",
+            "node 2 (term 1, log [1 1]) sends [1 1] after entry 0, "
+            "commit index 1",
             "node 1 acknowledges entries up to 2 to node 2",
             "the test compacts node 1's log up to entry 1",
             "node 3 (term 2, log [1]) requests a vote",
-            "node 1 refuses its vote to node 3"], steps("follower", schedule=timed(
-                "append from=2 term=1 log=1,1 prev=0 count=2 commit=1", "snapshot",
+            "node 1 refuses its vote to node 3"
+        ], steps("follower", schedule=timed(
+                "append from=2 term=1 log=1,1 prev=0 count=2 commit=1",
+                "snapshot",
                 "vote from=3 term=2 log=1")))
 
     def test_a_reply_can_outlive_a_reelection(self):
         self.assert_in_order([
             "node 1 leads term 1", "node 3 is elected in term 2",
-            "node 1 leads term 3", "node 2 replies to a delayed request (term 1,"],
+            "node 1 leads term 3",
+            "node 2 replies to a delayed request (term 1,"],
             steps("leader", "seed=2", schedule=timed(
-                "elect", "mute 2", "propose 1 0", "rival 3 1 4", "depose 9", "elect",
+                "elect", "mute 2", "propose 1 0", "rival 3 1 4", "depose 9",
+                "elect",
                 "answer 2 0")))
 
     def test_a_leaders_snapshot_brings_voters_in_the_nodes_own_format(self):
-        schedule = timed("append from=2 term=1 log=1,1:1234 prev=0 count=2 commit=0",
-                         "install from=3 term=2 log=1,2,2:23 last=3 chunk=0 of=1")
+        schedule = timed(
+            "append from=2 term=1 log=1,1:1234 prev=0 count=2 commit=0",
+            "install from=3 term=2 log=1,2,2:23 last=3 chunk=0 of=1")
         self.assertIn("node 1 restores a snapshot up to entry 3 of term 2",
                       steps("follower-members", schedule=schedule))
-        self.assertIn("failed=0", simulate("explore", "follower-members", "seeds=1",
+        self.assertIn("failed=0", simulate("explore", "follower-members",
+                                           "seeds=1",
                                            schedule=schedule))
 
     def test_an_illegal_schedule_is_refused(self):
         first = "append from=2 term=2 log=1,2 prev=0 count=2 commit=2"
         for second, why in (
-                ("append from=3 term=2 log=1,2 prev=0 count=0 commit=0", "two leaders"),
-                ("append from=2 term=2 log=2 prev=0 count=0 commit=0", "its own log"),
-                ("append from=3 term=3 log=3 prev=0 count=0 commit=1", "different"),
-                ("append from=2 term=2 log=1,2 prev=2 count=1 commit=0", "append")):
+                ("append from=3 term=2 log=1,2 prev=0 count=0 commit=0",
+                 "two leaders"),
+                ("append from=2 term=2 log=2 prev=0 count=0 commit=0",
+                 "its own log"),
+                ("append from=3 term=3 log=3 prev=0 count=0 commit=1",
+                 "different"),
+                ("append from=2 term=2 log=1,2 prev=2 count=1 commit=0",
+                 "append")):
             self.assertRegex(simulate("explore", "follower", "seeds=1",
                                       schedule=timed(first, second)),
                              f"rule=schedule .*{why}")

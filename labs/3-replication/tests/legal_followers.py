@@ -1,4 +1,5 @@
-"""Lab 3, part B: a leader of any legal followers (grader/sim/explore/leader.h)."""
+"""Lab 3, part B: a leader of any legal followers
+(grader/sim/explore/leader.h)."""
 
 from __future__ import annotations
 
@@ -9,7 +10,8 @@ from conclave import exploration
              points=2, seeds=600, plan="leader", needs="commits")
 def legal_followers():
     """The test plays two to four followers. Their replies are late, reordered,
-    partial, lost, or from an earlier term. Other nodes become leader and replace
-    node 1's entries, and node 1 is elected again. Node 1 also crashes, and the
-    test compacts its applied entries. Node 1 must commit only what a majority has
-    on disk. After the faults stop, it must bring every follower up to date."""
+    partial, lost, or from an earlier term. Other nodes become leader and
+    replace node 1's entries, and node 1 is elected again. Node 1 also crashes,
+    and the test compacts its applied entries. Node 1 must commit only what a
+    majority has on disk. After the faults stop, it must bring every follower
+    up to date."""
