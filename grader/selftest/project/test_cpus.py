@@ -8,6 +8,7 @@ import unittest
 from unittest import mock
 
 from conclave.common.cpus import usable_cpus
+from conclave.processes import affinity
 from paths import ROOT
 
 V2 = "30 20 0:26 {root} {point} rw shared:4 - cgroup2 cgroup2 rw\n"
@@ -54,6 +55,17 @@ class UsableCpus(unittest.TestCase):
             env={"PATH": os.environ["PATH"]},
             preexec_fn=lambda: os.sched_setaffinity(0, one))
         self.assertRegex(rules, r"(?m)^MAKEFLAGS = .*-j1\b")
+
+    def test_a_kept_process_follows_a_pinned_test(self):
+        allowed = os.sched_getaffinity(0)
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as kept:
+            with affinity.current_cpu_only():
+                pinned = os.sched_getaffinity(0)
+                affinity.inherit(kept.pid)
+            self.assertEqual(os.sched_getaffinity(kept.pid), pinned)
+        self.assertEqual(len(pinned & allowed), 1)
+        self.assertEqual(len(pinned), 1)
+        self.assertEqual(os.sched_getaffinity(0), allowed)
 
     def test_no_other_module_counts_the_machines_cpus(self):
         self.assertEqual([

@@ -50,7 +50,7 @@ class Trials(Base):
         self.assertEqual(again.splitlines()[0], lines[0][2:])
 
     def test_words_that_make_no_sense_are_refused(self):
-        for words in (("nodes=1",), ("seed=x",), ("hello",),
+        for words in (("nodes=1",), ("seed=x",), ("hello",), ("only=1,x",),
                       ("schedule=/does/not/exist",)):
             self.assertEqual(self.explore("explore", *words)[0], 2)
 
@@ -74,6 +74,8 @@ class Reference(unittest.TestCase):
                          self.explore(sim, code, "seeds=30", "hashes=1"))
         alone = self.explore(sim, code, "seed=17", "seeds=1", "hashes=1")
         self.assertEqual([together[16]], alone)
+        self.assertEqual([together[16], together[2]],
+                         self.explore(sim, code, "only=17,3", "hashes=1"))
 
     def test_no_alarm_in_five_hundred_seeds(self):
         sim, code = reference()

@@ -5,6 +5,7 @@
 
 #include "explore.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 
@@ -52,6 +53,21 @@ static bool take(void *arg, uint64_t seed, const struct trial_result *result)
                (unsigned long long)result->counts.hash);
     }
     return !(totals->plan->stops && result->has_failed);
+}
+
+static void run_range(struct totals *totals, uint64_t first, uint64_t count)
+{
+    while (count > 0 && !(totals->plan->stops && totals->failed > 0)) {
+        uint64_t done = child_run(&(struct batch){
+            .run = run,
+            .take = take,
+            .arg = totals,
+            .first = first,
+            .count = count < BATCH_SEEDS ? count : BATCH_SEEDS});
+
+        first += done;
+        count -= done;
+    }
 }
 
 /* What the nodes of a seed are configured with, as comments. */
@@ -125,15 +141,13 @@ int explore_main(const struct code *code, int argc, char **argv)
         show(&plan);
         return 0;
     }
-    while (totals.done < plan.seeds && !(plan.stops && totals.failed > 0)) {
-        uint64_t left = plan.seeds - totals.done;
+    if (plan.only == NULL)
+        run_range(&totals, plan.seed, plan.seeds);
+    for (const char *at = plan.only; at != NULL && *at != '\0';) {
+        char *end;
 
-        child_run(
-            &(struct batch){.run = run,
-                            .take = take,
-                            .arg = &totals,
-                            .first = plan.seed + totals.done,
-                            .count = left < BATCH_SEEDS ? left : BATCH_SEEDS});
+        run_range(&totals, strtoull(at, &end, 10), 1);
+        at = end + (*end == ',');
     }
     print_totals(&totals);
     schedule_free(&plan.fixed);

@@ -8,6 +8,7 @@
  *                       where there are clients, 3 or 5
  *         seed=S        the first (1)
  *         seeds=K       how many (100)
+ *         only=A,B      these seeds instead (crash points of the story of S)
  *         without=A,B   rules that these nodes have others for (rule.h)
  *         schedule=FILE the same schedule for all (else drawn, swarm.h)
  *         operated=1    with PreVote, leader handover and backups (operator.h)
@@ -59,6 +60,7 @@ struct plan {
     enum trial_kind kind;    /* what is tried */
     uint64_t seed;           /* the first */
     uint64_t seeds;          /* how many */
+    const char *only;        /* a list of seeds instead, or NULL: 7,12 */
     int nodes;               /* in a cluster; 0: drawn */
     const char *file;        /* a schedule for all seeds, or NULL */
     const char *without;     /* rules of Raft that do not hold: a,b */

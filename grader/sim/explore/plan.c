@@ -126,6 +126,10 @@ static bool read_word(struct plan *plan, const char *word)
         plan->without = word + 8;
         return true;
     }
+    if (strncmp(word, "only=", 5) == 0) {
+        plan->only = word + 5;
+        return word[5 + strspn(word + 5, "0123456789,")] == '\0';
+    }
     if (strncmp(word, "plan=", 5) == 0) {
         plan->kind = trial_kind(word + 5);
         return plan->kind != TRIAL_KINDS;
