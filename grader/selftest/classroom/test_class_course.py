@@ -188,6 +188,13 @@ class Settings(Course):
                       "before the lab above"):
             self.assertIn(cause, self.doubted())
 
+    def test_tests_that_were_chosen_after_grading_are_a_warning(self):
+        for changes in {"rpc": "parts = A"}, {"course": "kit = 1.2"}:
+            self.course(**changes)
+            self.assertIn("grade the class again", self.lab("rpc", status=1))
+        self.course(election="parts = A")
+        self.lab("rpc", status=0)
+
     def test_a_deadline_that_disappears_is_a_warning(self):
         self.lab("election", status=0)
         self.write("course.ini", "[lab election]")
