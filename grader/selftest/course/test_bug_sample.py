@@ -18,11 +18,13 @@ BUGS, VARIANTS = 30, 6
 
 
 def commit():
-    """Outside a git clone, the digest of the kit stands in for the commit."""
+    """Its content, so that a rebase or a new message keeps the sample. Outside
+    a git clone, the digest of the kit stands in for it."""
     if not (ROOT / ".git").exists():
         return kit.version(ROOT)
-    return subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, check=True,
-                          capture_output=True, text=True).stdout.strip()
+    return subprocess.run(["git", "rev-parse", "HEAD^{tree}"], cwd=ROOT,
+                          check=True, capture_output=True,
+                          text=True).stdout.strip()
 
 
 class Sample(unittest.TestCase):
