@@ -114,6 +114,15 @@ class Restore(BackupCluster):
         new.rename(self.where / "last")
         self.assertEqual(self.restored_keys("last/node-1"), KEYS)
 
+    def test_a_source_inside_an_unfinished_output_is_kept(self):
+        new = self.where / "new"
+        (new / ".import").mkdir(parents=True)
+        shutil.copytree(self.where / "1", new / "node-2")
+        (new / "node-2" / ".incarnation").unlink()
+        self.fails("contains the source", "--restore", new / "node-2",
+                   "--data", new)
+        self.assertTrue((new / "node-2" / "snapshot").exists())
+
     def test_the_file_of_a_killed_backup_is_removed(self):
         def partials():
             return list(self.where.glob("good.partial-*"))
