@@ -98,7 +98,7 @@ def _template(name: str, program: bool = False) -> Entry:
     return Entry((TEMPLATES / name).read_bytes(), program)
 
 
-def _settings(root: pathlib.Path, asked: Asked, minutes: float) -> Entry:
+def _settings(asked: Asked, minutes: float) -> Entry:
     """conclave.json: all that can be changed afterwards."""
     courses = asked.graded(asked.secret is not None)
     return Entry((json.dumps({
@@ -152,7 +152,7 @@ def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
         if course.lab.name in (asked.labs or asked.plan.labs) and \
                 course.tests[0].kind == HUNTING:
             hunting.add(files, root, course, has_hidden=asked.secret is not None)
-    files[SETTINGS] = _settings(root, asked, minutes)
+    files[SETTINGS] = _settings(asked, minutes)
     stamp(files)  # Students see the version, so it must not depend on the secret.
     if asked.secret is not None:
         files[SECRET] = Entry(asked.secret + b"\n")
@@ -210,7 +210,7 @@ def classroom50(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
     published: it holds what students have."""
     kit_files = _for_students(root, asked)
     kit_files.update(_read(root, lambda name: name.startswith(_DRIVER)))
-    kit_files[SETTINGS] = _settings(root, asked, minutes)
+    kit_files[SETTINGS] = _settings(asked, minutes)
     return {"autograder.py": _template("classroom50-autograder.py"),
             "kit.tar.gz": Entry(tar_gz_bytes(kit_files))}
 
