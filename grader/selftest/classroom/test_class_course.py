@@ -1,6 +1,7 @@
 """Checks a course of two labs: slip days that are never out of date, partners,
 the term's ids, and warnings about settings that are probably mistakes."""
 
+import hashlib
 import os
 import zipfile
 
@@ -135,6 +136,11 @@ class People(Course):
         self.assertEqual([self.final(lab, "Cem Cedar")
                           for lab in ("rpc", "election")], ["10", "5"])
 
+    def test_a_lab_can_be_without_teams(self):
+        self.course(course="partners = bob, cem", rpc="partners =")
+        self.lab("rpc", status=0)
+        self.assertEqual(self.final("rpc", "Cem Cedar"), "0")
+
     def test_doubtful_teams_are_named(self):
         for text, status, cause in (
                 ("ann, bob", 1, "also submitted"), ("ann", 2, "one team per"),
@@ -194,6 +200,22 @@ class Settings(Course):
             self.assertIn("grade the class again", self.lab("rpc", status=1))
         self.course(election="parts = A")
         self.lab("rpc", status=0)
+
+    def test_another_secret_or_kit_after_grading_is_a_warning(self):
+        self.write("secret", "the first secret")
+        digest = hashlib.sha256(b"the first secret").hexdigest()[:8]
+        self.folder = self.top / "rpc-results"
+        for path in self.folder.glob("*/*/meta.json"):
+            path.write_text(path.read_text().replace(
+                "all labs", f"all labs, kit 1.2, secret {digest}"))
+        self.folder = self.top
+        self.course(course="secret = secret\nkit = 1.2")
+        self.lab("rpc", status=0)
+        self.course(course="secret = secret\nkit = 1.3")
+        self.assertIn("grade the class again", self.lab("rpc", status=1))
+        self.course(course="secret = secret\nkit = 1.2")
+        self.write("secret", "the second secret")
+        self.assertIn("grade the class again", self.lab("rpc", status=1))
 
     def test_a_deadline_that_disappears_is_a_warning(self):
         self.lab("election", status=0)
