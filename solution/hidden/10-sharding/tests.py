@@ -43,6 +43,9 @@ async def drawn_steps(c):
         await some_again()
         if c.rng.random() < 0.2:
             await c.restart(target)
+            # A node may redirect a read until it has applied its log. It has
+            # done so when it answers this entry, which changes nothing.
+            await ask(c, target, "SHARD", "DELETE", 0, 0)
         holder = target
         await says(c, holder, said.encode(), "GET", key, rule=STEPS)
     for node in set(ONES) - {holder}:
