@@ -238,7 +238,7 @@ def describe(words: Any) -> str:
         if not text.isprintable():
             text = f"({len(word)} bytes)" if len(word) > 16 else \
                 ascii(text)[1:-1]
-        shown.append(text if len(text) <= 32 else
+        shown.append((text or '""') if len(text) <= 32 else
                      f"{text[:24]}...({len(text)} characters)")
     return " ".join(shown)
 

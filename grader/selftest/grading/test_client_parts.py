@@ -21,6 +21,7 @@ from conclave.common.patience import (Patience, set_pace,
                                       within)
 from conclave.common.resp import (BadReply, Connection, RespError,
                                   encode_command, read_reply)
+from conclave.language.client import describe
 from conclave.language.node import Node
 from conclave.language.story import Story
 from conclave.language.text_client import TextClient
@@ -44,6 +45,9 @@ class Resp(unittest.TestCase):
     def test_commands(self):
         self.assertEqual(encode_command("ECHO", b"\0\xff", 42),
                          b"*3\r\n$4\r\nECHO\r\n$2\r\n\0\xff\r\n$2\r\n42\r\n")
+
+    def test_a_step_shows_an_empty_argument(self):
+        self.assertEqual(describe(["APPEND", "k", b""]), 'APPEND k ""')
 
     def test_replies(self):
         for data, value in ((b"+PONG\r\n", b"PONG"), (b":-7\r\n", -7),

@@ -115,8 +115,7 @@ async def versions(c):
                          (("INCR", "k"), b"2"), (("APPEND", "k", "0"), b"20"),
                          (("SET", "other", "x"), None),
                          (("SET", "k", "text"), b"text")):
-        reply = await c.cmd(one, *words)
-        c.note(f"{words} returned {reply!r}")
+        await c.cmd(one, *words)
         version = await version_of(c, one, "k" if value is not None else
                                    "other", value or b"x")
         c.check(version > seen, expected=f"a version above {seen} after "
