@@ -19,7 +19,7 @@ def run(*arguments):
     output = io.StringIO()
     with contextlib.redirect_stdout(output):
         status = soak.run(ROOT, soak._parse(
-            [*arguments, "--variant-secrets", "0", "--seed", "1"]),
+            ["--variant-secrets", "0", "--seed", "1", *arguments]),
             Report(output))
     rows = re.findall(r"^(\w+/\w+) +(\d+) +(\d+) +(\d+) +[\d.]+%$",
                       output.getvalue(), re.MULTILINE)
@@ -54,3 +54,17 @@ class Soak(unittest.TestCase):
         self.assertTrue(0 < failures < grades, text)
         self.assertIn("failed with reference-election: bad luck", text)
         self.assertRegex(text, r"--replay election/one_vote_a_term:\d+")
+
+    def test_variants_that_need_a_patient_test_pass(self):
+        """One acknowledges a request in parts; the other redirects reads
+        until it has applied its log."""
+        load_all = soak.load_all
+        for variant, test in (
+                ("stores-eight-at-once", "replication/legal_followers"),
+                ("looks-before-and-after", "sharding/drawn_steps")):
+            with mock.patch.object(soak, "load_all", lambda *args: [
+                    one for one in load_all(*args) if one.name == variant]):
+                status, text, rows = run(test, "--secrets", "0", "--public",
+                                         "--variant-secrets", "2",
+                                         "--seed", "879084")
+            self.assertEqual((status, rows[test][0]), (0, 2), text)

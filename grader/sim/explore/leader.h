@@ -83,6 +83,7 @@ struct rival {
     bool has_contacted_node;
     struct log log;
     uint32_t commit;
+    uint32_t match_index; /* the highest that node 1 has acknowledged */
 };
 
 struct test_client {
@@ -136,7 +137,9 @@ void peer_release(struct leader *l, struct peer *peer, int position,
 void peer_resume(struct leader *l, struct peer *peer);
 
 void rival_campaign(struct leader *l, int id, uint32_t entries, uint32_t nodes);
-void rival_contact_node(struct leader *l, uint32_t entries);
+
+/* Sends at most so many entries, after those that are applied or `matched`. */
+void rival_contact_node(struct leader *l, uint32_t matched, uint32_t entries);
 
 /* ---- leader_check.c ---------------------------------------------------- */
 

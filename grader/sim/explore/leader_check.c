@@ -187,6 +187,8 @@ static void note_reply_to_rival(struct leader *l, const struct frame *frame)
     TELL(&l->c, "node 1 acknowledges entries up to %llu to node %d",
          ULL(m.match_index), l->rival.id);
     l->acked_index = (uint32_t)min_u64(m.match_index, LOG_MAX_ENTRIES);
+    if (l->acked_index > l->rival.match_index)
+        l->rival.match_index = l->acked_index;
 }
 
 void leader_check_frame(struct conversation *c, const struct seen_frame *seen)

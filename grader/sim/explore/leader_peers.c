@@ -408,6 +408,7 @@ void rival_campaign(struct leader *l, int id, uint32_t entries, uint32_t nodes)
     l->acked_index = 0;
     rival->id = id;
     rival->has_contacted_node = false;
+    rival->match_index = 0;
     rival->term = peer->term;
     rival->has_won = collect_votes(l, peer);
     if (rival->has_won)
@@ -419,7 +420,7 @@ void rival_campaign(struct leader *l, int id, uint32_t entries, uint32_t nodes)
     rival->commit = l->c.committed.count;
 }
 
-void rival_contact_node(struct leader *l, uint32_t entries)
+void rival_contact_node(struct leader *l, uint32_t matched, uint32_t entries)
 {
     struct conversation *c = &l->c;
     const struct rival *rival = &l->rival;
@@ -431,7 +432,8 @@ void rival_contact_node(struct leader *l, uint32_t entries)
         return;
     l->rival.has_contacted_node = true;
     if (rival->has_won) {
-        uint32_t prev = (uint32_t)min_u64(c->applied, log->count);
+        uint32_t prev = (uint32_t)min_u64(max_u64(c->applied, matched),
+                                          log->count);
         struct append_request head = {
             .term = rival->term,
             .leader = (uint32_t)rival->id,
