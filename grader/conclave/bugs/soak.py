@@ -31,7 +31,7 @@ from ..common.failure import PASSED, GraderError
 from ..course import discover
 from ..course.discover import Course
 from ..course.official import with_hidden
-from ..course.results import TestResult, replace_file
+from ..course.results import ON_REFERENCE, TestResult, replace_file
 from ..course.spec import EXPLORATION, HUNTING, SIM, Test
 from ..engine import workers
 from ..engine.grading import Grading
@@ -54,8 +54,8 @@ class Rate:
 
     grades: int = 0
     seeds: int = 0
-    # The name of the solution, the failing seed, and what was observed.
-    failures: List[Tuple[str, int, str]] = dataclasses.field(
+    # The solution's name, the seed for --replay, and what was observed.
+    failures: List[Tuple[str, str, str]] = dataclasses.field(
         default_factory=list)
 
 
@@ -134,8 +134,9 @@ def rates(catches: Sequence[Catch]) -> Dict[str, Rate]:
             rate.grades += 1
             rate.seeds += max(1, one["seeds"])
             if one["status"] != PASSED:
+                stack = f":{ON_REFERENCE}" * (one["stack"] == ON_REFERENCE)
                 rate.failures.append(
-                    (catch.bug.name, one["seed"], one["observed"]))
+                    (catch.bug.name, f"{one['seed']}{stack}", one["observed"]))
     return found
 
 

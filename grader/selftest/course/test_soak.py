@@ -53,7 +53,7 @@ class Soak(unittest.TestCase):
         self.assertEqual(grades, 30)
         self.assertTrue(0 < failures < grades, text)
         self.assertIn("failed with reference-election: bad luck", text)
-        self.assertRegex(text, r"--replay election/one_vote_a_term:\d+")
+        self.assertRegex(text, r"--replay election/one_vote_a_term:\d+:ref")
 
     def test_variants_that_need_a_patient_test_pass(self):
         """One acknowledges a request in parts; the other redirects reads
