@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 from typing import Dict, List, Sequence
 
-from conclave.course import discover, kit
+from conclave.course import discover, kit, releases
 from conclave.course.discover import Course
 
 from .tracked import Trouble
@@ -15,7 +15,8 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
                 new: str) -> List[str]:
     """One line per changed test, under its lab's totals. Raises Trouble."""
     before, after = (_points(root, courses, one) for one in (old, new))
-    successors = _table(root / "handout" / "older" / "successors")
+    successors = _table(
+        (root / "handout" / "older" / "successors").read_text().splitlines())
     lines = []
     for course in courses:
         prefix = f"{course.lab.name}/"
@@ -45,14 +46,14 @@ def _points(root: pathlib.Path, courses: Sequence[Course], version: str
     if number == kit.number(root):
         return {discover.test_id(course.lab, test): test.points
                 for course in courses for test in course.tests}
-    released = {path.parent.name: path
-                for path in sorted(root.glob("handout/older/*/tests"))}
+    older = root / "handout" / "older"
+    released = releases.kits(older, "tests")
     if number not in released:
         raise Trouble(f"unknown kit '{version}'; use one of: "
                       + ", ".join([*released, kit.number(root)]))
-    return {name: int(points)
-            for name, points in _table(released[number]).items()}
+    return {name: int(points) for name, points in
+            _table(releases.read(older, number, "tests")).items()}
 
 
-def _table(path: pathlib.Path) -> Dict[str, str]:
-    return dict(line.split() for line in path.read_text().splitlines())
+def _table(lines: Sequence[str]) -> Dict[str, str]:
+    return dict(line.split() for line in lines)

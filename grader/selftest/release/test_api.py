@@ -7,9 +7,9 @@ import api
 import sim_world
 from conclave import Lab, test
 from conclave.language.cluster import Cluster
-from paths import ROOT
+from release_lists import released
 
-RELEASED = sorted((ROOT / "solution" / "released" / "api").iterdir())
+RELEASED = released("api")
 
 
 def split(parameters):
@@ -61,9 +61,8 @@ async def old_names(c):
 class Api(unittest.TestCase):
     def test_every_released_name_exists_and_takes_its_parameters(self):
         self.assertGreaterEqual(len(RELEASED), 3)
-        for path in RELEASED:
-            with self.subTest(kit=path.name):
-                lines = path.read_text().splitlines()
+        for kit, lines in RELEASED.items():
+            with self.subTest(kit=kit):
                 self.assertGreater(len(lines), 100)
                 self.assertEqual(list(broken_promises(lines)), [])
 

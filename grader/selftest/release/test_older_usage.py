@@ -14,9 +14,9 @@ from conclave.common.failure import GraderError
 from conclave.course import discover, kit, official
 from conclave.submissions.older import Kits
 from paths import ROOT
+from release_lists import released
 
-RELEASED = sorted(path.parent.name
-                  for path in ROOT.glob("handout/older/*/tests"))
+RELEASED = released("tests", "handout/older")
 SECRET = b"a secret that is long enough"
 MINE = '''from conclave import test
 from .tests_words import BRISK
@@ -109,9 +109,8 @@ class Seeds(Scratch):
         courses = discover.load_all(ROOT / "labs")
         path = self.top / "seeds.json"
         for number in set(RELEASED) - {kit.number(ROOT)}:
-            names = (ROOT / "handout/older" / number / "tests").read_text()
             path.write_text(json.dumps({"kit": number, "seeds": {
-                line.split()[0]: 7 for line in names.splitlines()}}))
+                line.split()[0]: 7 for line in RELEASED[number]}}))
             kits = Kits(ROOT, self.top, number)
             for given in None, number:
                 seeds, chosen = self.seeds(published_seeds=path, kit=given)

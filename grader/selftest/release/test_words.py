@@ -7,8 +7,9 @@ import subprocess
 import unittest
 
 from paths import ROOT
+from release_lists import released
 
-RELEASED = sorted((ROOT / "solution" / "released").glob("*/words"))
+RELEASED = released("words")
 
 
 def make(*words):
@@ -26,12 +27,11 @@ class Words(unittest.TestCase):
         import words
         cls.words = words
         cls.promised = {}  # who hears it -> word -> kits that had it
-        for path in RELEASED:
-            for line in path.read_text().splitlines():
+        for kit, lines in RELEASED.items():
+            for line in lines:
                 who, _, word = line.rpartition(" ") if line[:6] != "config" \
                     else line.partition(" ")
-                cls.promised.setdefault(who, {}).setdefault(word, []).append(
-                    path.parent.name)
+                cls.promised.setdefault(who, {}).setdefault(word, []).append(kit)
 
     def gone(self, who, there):
         return {word: kits for word, kits in self.promised[who].items()
