@@ -66,7 +66,7 @@ class Reuse:
                 _script(trial).write_bytes(entry[1])
             except OSError:
                 return None
-        return dataclasses.replace(TestResult(**entry[0]), reused=True,
+        return dataclasses.replace(TestResult.from_data(entry[0]), reused=True,
                                    seconds=0.0)
 
     def keep(self, trial: Trial, result: TestResult) -> None:
@@ -79,7 +79,7 @@ class Reuse:
             elif self._writes:
                 has_script = trial.scripts is not None and \
                     trial.world == SIM and _script(trial).exists()
-                self.write(_name(trial), self._key(trial), vars(result),
+                self.write(_name(trial), self._key(trial), result.as_data(),
                            _script(trial).read_bytes() if has_script else b"")
 
     def read(self, name: str, key: Any) -> Optional[Tuple[Any, bytes]]:
