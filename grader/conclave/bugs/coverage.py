@@ -1,0 +1,241 @@
+"""`make coverage`: which student-written statements does no public test run?
+
+Each lab of the reference solution takes its own public tests in the simulator,
+with the seeds of a default grade. A statement that none of them runs is a
+place where a student's bug costs nothing. Reach it, delete it, or explain in
+solution/unreached.md why no assignment requires it.
+
+The exit status is 0 only if the file explains exactly these statements.
+"""
+
+from __future__ import annotations
+
+import argparse
+import dataclasses
+import pathlib
+import re
+import sys
+from typing import Dict, Iterator, List, NamedTuple, Sequence, Set
+
+from ..command import names
+from ..command.options import UsageError
+from ..common.cpus import usable_cpus
+from ..common.failure import GraderError
+from ..course import discover
+from ..course.discover import Course
+from ..course.spec import HUNTING, SIM
+from ..engine import workers
+from ..engine.explore import CRASHES
+from ..engine.grading import Grading
+from ..engine.trial import Trial
+from ..reports.report import Report
+from . import hunt, statements
+from .patch import NewText
+from .planted import Catch, Design, Planted
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+REASONS = "solution/unreached.md"
+_FIRST_SEEDS = 4  # of each test, before any test runs its other seeds
+_REASON = re.compile(r"- `(\S+) (\w+): ([^`]+)`: \S")
+
+
+class Place(NamedTuple):
+    """A statement of the reference solution."""
+
+    file: str  # "2-election/election.c"
+    statement: statements.Statement
+
+
+class Reason(NamedTuple):
+    """An entry of REASONS. It explains one statement."""
+
+    file: str
+    function: str
+    text: str  # how the statement begins
+
+    def fits(self, place: Place) -> bool:
+        one = place.statement
+        return (place.file, one.function) == (self.file, self.function) \
+            and one.text.startswith(self.text)
+
+
+class Finding(NamedTuple):
+    """The result of comparing unreached statements with the reasons."""
+
+    explained: List[Place]
+    unexplained: List[Place]
+    unused: List[Reason]
+
+
+def read_reasons(root: pathlib.Path) -> List[Reason]:
+    """Raises GraderError if an entry is malformed."""
+    reasons = []
+    text = (root / REASONS).read_text(encoding="utf-8")
+    for number, line in enumerate(text.splitlines(), 1):
+        found = _REASON.match(line)
+        if found:
+            reasons.append(Reason(*found.groups()))
+        elif line.startswith("- "):
+            raise GraderError(f"{REASONS}:{number}: write an entry as "
+                              "- `LAB/FILE FUNCTION: STATEMENT`: REASON")
+    return reasons
+
+
+def compare(unreached: Sequence[Place], reasons: Sequence[Reason]) -> Finding:
+    """Pairs each statement with the most specific reason that is left."""
+    finding = Finding([], [], sorted(reasons, key=lambda one: -len(one.text)))
+    for place in unreached:
+        reason = next((one for one in finding.unused if one.fits(place)), None)
+        if reason is None:
+            finding.unexplained.append(place)
+        else:
+            finding.explained.append(place)
+            finding.unused.remove(reason)
+    return finding
+
+
+class ProbedLab:
+    """A lab of the reference solution, with a probe before each statement."""
+
+    def __init__(self, root: pathlib.Path, course: Course):
+        self.folder = course.lab.folder
+        self.places: List[Place] = []
+        self.reasons = [one for one in read_reasons(root)
+                        if one.file.startswith(f"{self.folder}/")]
+        texts = []
+        for path in sorted((root / "solution" / self.folder).glob("*.c")):
+            file = f"{self.folder}/{path.name}"
+            source = path.read_text(encoding="utf-8")
+            found = statements.find(source)
+            texts.append(NewText(f"solution/{file}", statements.with_probes(
+                source, found, len(self.places))))
+            self.places += [Place(file, one) for one in found]
+        self.design = Design(f"probed-{course.lab.name}", course.lab.name,
+                             "", "", tuple(texts))
+
+    def finding(self, reached: Set[int]) -> Finding:
+        return compare([one for number, one in enumerate(self.places)
+                        if number not in reached], self.reasons)
+
+
+class Coverage(hunt.Hunt):
+    """Runs the labs' tests, and notes in each result what has run so far."""
+
+    labs: Dict[str, ProbedLab]
+
+    def _shows_report(self, bugs: Sequence[Planted]) -> bool:
+        return False
+
+    def _grade(self, catch: Catch, grading: Grading) -> None:
+        lab = self.labs[catch.bug.stage]
+        marks = pathlib.Path(f"{grading.trials[0].proxy}.statements")
+        marks.write_bytes(bytes(len(lab.places)))
+        for trial in _short_runs_first(grading.trials):
+            self._read(catch, [workers.run(trial)], trial.seed)
+            reached = {at for at, ran in enumerate(marks.read_bytes()) if ran}
+            if self.options.quick and not lab.finding(reached).unexplained:
+                break
+        if catch.results:
+            catch.results[-1][0]["reached"] = sorted(reached)
+
+
+def _short_runs_first(trials: Sequence[Trial]) -> Iterator[Trial]:
+    """The same runs as `trials`, in an order that reaches most code early."""
+    later = []
+    for trial in trials:
+        trial = dataclasses.replace(trial, brief=True)
+        if trial.spec.plan in CRASHES:
+            later.append(trial)
+        elif trial.seeds <= _FIRST_SEEDS:
+            yield trial
+        else:
+            yield dataclasses.replace(trial, seeds=_FIRST_SEEDS)
+            later.append(dataclasses.replace(
+                trial, seed=trial.seed + _FIRST_SEEDS,
+                seeds=trial.seeds - _FIRST_SEEDS))
+    yield from later
+
+
+def _place_line(place: Place) -> str:
+    one = place.statement
+    text = one.text if len(one.text) <= 40 else one.text[:37] + "..."
+    return f"  {place.file}:{one.line} {one.function}: {text}"
+
+
+def describe(findings: Sequence[Finding], total: int, quick: bool
+             ) -> List[str]:
+    """The report. A quick run leaves out the explained statements."""
+    explained = [place for one in findings for place in one.explained]
+    unexplained = [place for one in findings for place in one.unexplained]
+    lines = []
+    for heading, rows in (
+            (f"Not run, and explained in {REASONS}:",
+             [] if quick else [_place_line(one) for one in explained]),
+            (f"Not run. Reach these, delete them, or add them to {REASONS}:",
+             [_place_line(one) for one in unexplained]),
+            (f"Remove these from {REASONS}; they are run, or no longer exist:",
+             [f"  {reason.file} {reason.function}: {reason.text}"
+              for one in findings for reason in one.unused])):
+        lines += ["", heading, *rows] if rows else []
+    count = len(explained) + len(unexplained)
+    return [*lines, "", f"{'At most ' * quick}{count} of {total} statements "
+            f"are not run, {len(unexplained)} of them without a reason."]
+
+
+def _parse(arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="make coverage ARGS=", description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME",
+                        help="labs, parts or tests (default: all labs)")
+    parser.add_argument("--quick", action="store_true",
+                        help="stop a lab as soon as every statement has run "
+                             "or has a reason")
+    parser.add_argument("--seed", type=int, default=1, metavar="N",
+                        help="the starting seed (default: 1)")
+    parser.add_argument("--jobs", type=int, default=usable_cpus(), metavar="N")
+    parser.set_defaults(first_seeds=1, world=SIM, seeds=None, processes=False)
+    options = parser.parse_args(arguments)
+    if options.jobs < 1:
+        parser.error("at least one job is needed")
+    return options
+
+
+def run(root: pathlib.Path, options: argparse.Namespace, report: Report
+        ) -> int:
+    """Measures, prints the report, and returns the exit status."""
+    courses = discover.load_all(root / "labs")
+    chosen = {one.lab.name: one for one in (
+        names.choose(courses, options.names)[0] if options.names else courses)
+        if one.tests[0].kind != HUNTING}
+    if not chosen:
+        raise UsageError("students write no C code in this lab")
+    courses = [chosen.get(one.lab.name, one) for one in courses]
+    coverage = Coverage(root, courses, options, report)
+    labs = coverage.labs = {name: ProbedLab(root, course)
+                            for name, course in chosen.items()}
+    catches = {one.bug.stage: one
+               for one in coverage.run([lab.design for lab in labs.values()])}
+    if not all(one.as_wanted for one in catches.values()):
+        raise GraderError("the reference solution must pass its tests first")
+    findings = [lab.finding(set(catches[name].results[-1][0]["reached"]))
+                for name, lab in labs.items()]
+    total = sum(len(lab.places) for lab in labs.values())
+    for line in describe(findings, total, options.quick):
+        report.line(line)
+    return int(any(one.unexplained or one.unused for one in findings))
+
+
+def main() -> int:
+    options = _parse(sys.argv[1:])
+    try:
+        return run(ROOT, options, Report(sys.stdout))
+    except (UsageError, GraderError) as error:
+        print(f"coverage: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+
+
+if __name__ == "__main__":
+    sys.exit(main())
