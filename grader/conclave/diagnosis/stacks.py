@@ -6,7 +6,6 @@ from __future__ import annotations
 import re
 from typing import List, Optional, Sequence, Tuple
 
-from ..common.failure import TIMEOUT
 from ..course.results import TestResult
 from ..observed import waits
 from .bug import show
@@ -15,23 +14,23 @@ from .sources import Place, Sources
 MAX_REQUESTS = 2
 MAX_LOOPS = 2
 MIN_WAIT_MS = 100  # a younger request is probably just in flight
+STUCK_MS = 1000    # the same, if the test did not wait for it
 
-_WAITED = re.compile(r"no progress|no answer|no reply|did not|has not|"
-                     r"within \d|still (wait|run)|never |timed out|TIMEOUT")
 _LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")
 
 
 def unanswered(test: TestResult, sources: Sources) -> List[str]:
-    """Where requests wait in lab code, if the test waited in vain."""
-    if test.status != TIMEOUT and not _WAITED.search(test.observed):
+    """Where requests wait in lab code, if that can explain the failure."""
+    if test.broken and not test.verdict.waited:
         return []
+    least_ms = MIN_WAIT_MS if test.verdict.waited else STUCK_MS
     found: List[Tuple[waits.Wait, str, List[Place]]] = []
     for node, log in test.logs.items():
         for line in log:
             wait = waits.Wait.parse(line[len(waits.PREFIX):]) \
                 if line.startswith(waits.PREFIX) else None
             stack = _calls(sources.places(wait.stack)) if wait else []
-            if wait and stack and wait.ms >= MIN_WAIT_MS and \
+            if wait and stack and wait.ms >= least_ms and \
                     all(stack[0] != other[0] for _, _, other in found):
                 found.append((wait, node, stack))
     found.sort(key=lambda one: -one[0].ms)

@@ -109,7 +109,7 @@ class NodeGrading(Grading):
                 if trial.name.startswith(f"{one.name}/")
             )
             lab.not_applicable[trial.name] = result.observed
-            result.was_run = False
+            result.amend(was_run=False)
         super()._ended(trial, result)
 
     def finish(self) -> int:

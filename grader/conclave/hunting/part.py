@@ -81,7 +81,7 @@ def play(trial: Trial) -> TestResult:
         else SEEDS,
         # An instructor's copy has the hidden nodes; full points need them.
         has_hidden=trial.samples or bool(nodes.having(True, True)))
-    result.expected = f"your hunts catch {ENOUGH} buggy nodes"
+    earned = 0
     try:
         given = ROOT / pack.FOLDER / f"{spec.name}.py"
         if trial.samples and \
@@ -90,12 +90,12 @@ def play(trial: Trial) -> TestResult:
         played.play()
         counted = count(played)
         mine = counted.convicted.intersection(played.pack.having(True))
-        result.earned = counted.points(spec.points)
-        result.observed = (f"your hunts catch {len(mine)} of the "
-                           f"{len(nodes.having(True))} public buggy nodes")
+        earned = counted.points(spec.points)
+        observed = (f"your hunts catch {len(mine)} of the "
+                    f"{len(nodes.having(True))} public buggy nodes")
         if played.has_hidden:
             more = len(counted.convicted) - len(mine)
-            result.observed += f" and {more} of the hidden ones"
+            observed += f" and {more} of the hidden ones"
         else:
             result.hint = ("For full points, your hunts must also catch some "
                            "of the hidden nodes, which run only in official "
@@ -103,9 +103,11 @@ def play(trial: Trial) -> TestResult:
                            f"{spec.name}")
         result.story = told.matrix(played) + told.remarks(played)
     except NoHunts as error:
-        result.observed = f"{spec.name}.py: {error}"
+        observed = f"{spec.name}.py: {error}"
     except FileNotFoundError:
-        result.observed = f"{spec.name}.py is missing"
-    result.status = PASSED if result.earned == spec.points else FAILED
+        observed = f"{spec.name}.py is missing"
+    result.amend(status=PASSED if earned == spec.points else FAILED,
+                 expected=f"your hunts catch {ENOUGH} buggy nodes",
+                 observed=observed, earned=earned)
     result.seconds = time.monotonic() - began
     return result

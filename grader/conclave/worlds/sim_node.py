@@ -171,7 +171,8 @@ class SimNode(Node):
         fatal = how.startswith(GAVE_UP)
         crashed = not fatal and bool(_CRASHES.search(sim_end.lines_of(how)[0]))
         hint = sim_end.hint_for(how) or None  # None: the test's own
-        observed = "is in an " * how.startswith("endless") + sim_end.in_words(how)
+        looped = how.startswith("endless")
+        observed = "is in an " * looped + sim_end.in_words(how)
         return Failure(
             "a node runs until the test stops it" if self.serves else
             "a node starts and serves requests",
@@ -179,4 +180,4 @@ class SimNode(Node):
                                   else at_its_start(observed)),
             rule=HOUSE_RULE if self.serves else START_RULE, hint=hint,
             status=CRASHED if crashed else FAILED, node=self.id,
-            at_start=not self.serves)
+            at_start=not self.serves, looped=looped)

@@ -30,9 +30,9 @@ Check: `grader/grade fake --only fake/A`. This task's test is `vote_count`.
 SOURCE = "static bool grant(int node)\n{\n}\n\nint count(void)\n{\n}\n"
 
 
-def result(name, status, observed="a wrong reply"):
+def result(name, status, observed="a wrong reply", waited=False):
     return TestResult(f"fake/{name}", "", "A", "peer", "own", 1, 1, "",
-                      status=status, observed=observed)
+                      status=status, observed=observed, waited=waited)
 
 
 class Tasks(unittest.TestCase):
@@ -68,7 +68,7 @@ class Tasks(unittest.TestCase):
 
     def test_only_an_unwritten_task_hides_the_failures_of_later_tasks(self):
         def explained(*later):
-            tests = [result("vote", "failed", "no progress"), *(
+            tests = [result("vote", "failed", "no progress", True), *(
                 result(f"other{n}", status) for n, status in enumerate(later))]
             lab = LabResult("fake", "", {}, [Run("own", tests)])
             with mock.patch.object(telling, "assignment",

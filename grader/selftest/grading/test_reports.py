@@ -124,7 +124,7 @@ class Scores(unittest.TestCase):
             Run("reference", [result("a", 2), result("b", 2)])])
         self.assertEqual((lab.counted.stack, lab.score), ("reference", 4))
         self.assertEqual(lab.as_json()["stacks"], {"own": 2, "reference": 4})
-        lab.runs[1].tests[0].status = "failed"
+        lab.runs[1].tests[0].amend(status="failed")
         self.assertEqual(lab.counted.stack, "own")
 
 

@@ -193,10 +193,17 @@ class Verdicts(Harness):
             ("failed", "two votes", "One vote (the book)", "Count."))
 
     def test_a_rule_of_the_lab_is_judged_whatever_the_test_says(self):
-        for result in self.run_all([has_four, has_four_and_fails]).values():
+        results = self.run_all([has_four, has_four_and_fails]).values()
+        held, failed = sorted(results, key=lambda one: one.name)
+        self.assertEqual((held.verdict.check, held.observed),
+                         (None, "there are 4"))
+        check = failed.as_json()["check"]
+        self.assertEqual((check["expected"], check["observed"]), ("yes", "no"))
+        self.assertRegex(failed.observed, "^there are 4.*yes.*no$")
+        for result in results:
             self.assertEqual(
-                (result.status, result.rule, result.expected, result.observed,
-                 result.hint),
+                (result.status, result.rule, result.expected,
+                 result.verdict.observed, result.hint),
                 ("failed",
                  "A cluster has three nodes at most (the book, page 9)",
                  "three nodes at most", "there are 4", "Count them."))

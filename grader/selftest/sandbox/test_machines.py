@@ -56,7 +56,7 @@ class Machines(standin.Folder):
         status, said = self.grade(
             "CC=env gcc", cwd=link, env=ODD, tmp="mode=1777,noexec")
         self.assertEqual(status, 0, said)
-        self.assertRegex(said, r"Total \(wall-clock time\) +2/2")
+        self.assertRegex(said, r"Total +2/2")
 
         with self.subTest("few processes"):
             status, said = self.grade("CC=env gcc", env=ODD, tasks=12)
