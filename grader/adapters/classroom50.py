@@ -29,7 +29,7 @@ def results(view: View) -> Dict[str, Any]:
     graded is a test that failed."""
     tests: List[Dict[str, Any]] = [{
         "test-name": f"{test['name']}: {test['title']}",
-        "passed": common.passed(test), "score": int(test["score"]),
+        "passed": common.is_good(test), "score": int(test["score"]),
         "max-score": max(common.max_score(test), int(test["score"]))}
         for test in common.tests_of(view)]
     if not tests:

@@ -10,7 +10,7 @@ from typing import Callable, Dict, Optional, Sequence
 
 from . import (autolab, classroom50, github, gradescope, markdown, prairielearn,
                tap, text)
-from .common import STAFF, Result, Shown, View, look
+from .common import STAFF, BadResult, Result, Shown, View, look
 
 FORMS: Dict[str, Callable[[View], str]] = {
     "autolab": autolab.render,
@@ -22,10 +22,6 @@ FORMS: Dict[str, Callable[[View], str]] = {
     "tap": tap.render,
     "text": text.render,
 }
-
-
-class BadResult(Exception):
-    """One sentence."""
 
 
 def load(path: pathlib.Path) -> Result:

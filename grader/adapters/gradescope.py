@@ -27,16 +27,13 @@ def results(view: View) -> Dict[str, Any]:
             "name": f"{test['name']}: {test['title']}",
             "number": str(number),
             "score": test["score"], "max_score": common.max_score(test),
-            "status": "passed" if common.passed(test) else "failed",
+            "status": "passed" if common.is_good(test) else "failed",
             "output": common.output(test),
             "output_format": "text",
             "visibility": view.shown.visibility if hidden else "visible",
             "extra_data": {"status": test["status"]}})
-    said = common.notes(view)
-    if view.result.get("trouble"):
-        said.insert(0, str(view.result["trouble"]))
     return {"score": common.total(view)[0],
             "execution_time": round(view.result["seconds"], 3),
-            "output": "\n\n".join(said), "output_format": "text",
+            "output": common.opening(view), "output_format": "text",
             "visibility": "visible", "stdout_visibility": "hidden",
             "extra_data": common.facts(view), "tests": tests}

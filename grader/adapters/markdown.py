@@ -5,6 +5,8 @@ from __future__ import annotations
 import html
 from typing import List
 
+from conclave.course import causes
+
 from . import common
 from .common import View
 
@@ -16,6 +18,11 @@ def render(view: View) -> str:
     lines = [f"## {points} of {most} points", ""]
     if view.result.get("trouble"):
         lines += [cell(str(view.result["trouble"])), ""]
+    lost = common.lost_points(view)
+    lines += [f"### {causes.heading(lost)}", ""] * bool(lost)
+    for cause in lost:
+        lines += [f"**{-cause.points:+g}: {cell(cause.title)}**",
+                  *_block("\n".join(common.cause_lines(cause))), ""]
     if view.result["labs"]:
         lines += ["| lab | points | tests passed |", "|---|---:|---:|"]
     for lab in view.result["labs"]:
@@ -28,11 +35,13 @@ def render(view: View) -> str:
         head, _, rest = sentence.partition("\n")
         lines += ["", cell(head)] + (_block(rest) if rest else [])
     for lab in view.result["labs"]:
-        failed = [test for test in lab["tests"] if not common.passed(test)]
-        if failed:
+        failed = [test for test in lab["tests"] if not common.is_good(test)]
+        kept = common.kept_line(lab)
+        if failed or kept:
             lines += ["", f"### {cell(lab['title'])}", ""]
         for test in failed:
             lines += _failure(test)
+        lines += ["", cell(kept)] * bool(kept)
     return "\n".join(lines) + "\n"
 
 

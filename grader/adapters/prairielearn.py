@@ -12,6 +12,7 @@ from . import common
 from .common import View
 
 MAX_BYTES = 900_000  # PrairieLearn takes a megabyte
+MAX_OPENING = 30_000  # characters above the tests
 _SHORT = 1000        # of a test's output, if all would be too long
 
 
@@ -37,10 +38,10 @@ def results(view: View,
         "gradable": True,
         "score": points / most_points if most_points else 0.0,
         "message": f"{points} of {most_points} points",
-        "output": said[:most],
+        "output": common.opening(view)[:MAX_OPENING],
         "tests": [{
             "name": test["name"], "description": test["title"],
             "points": test["score"], "max_points": common.max_score(test),
-            "message": "" if common.passed(test) else test["status"],
+            "message": "" if common.is_good(test) else test["status"],
             "output": common.output(test)[:most],
         } for test in tests]}

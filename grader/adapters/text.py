@@ -1,9 +1,11 @@
-"""Plain text, for whoever reads it: what there is to say of the whole, every test
-with its points and why those that failed did, and what the compiler said."""
+"""Plain text: the total, the points lost by cause, remarks, every test with its
+points and why it failed, and what the compiler said."""
 
 from __future__ import annotations
 
 from typing import List
+
+from conclave.course import causes
 
 from . import common
 from .common import View
@@ -15,26 +17,39 @@ def render(view: View) -> str:
 
 def lines(view: View) -> List[str]:
     """All of it."""
-    found: List[str] = []
-    if view.result.get("trouble"):
-        found += [str(view.result["trouble"]), ""]
     said = common.notes(view)
     short = [one for one in said if "\n" not in one]
-    found += short + [""] * bool(short)
+    total = causes.total(view.result, *common.total(view))
+    steps = view.result.get("adjustments", {}).get("steps", ())
+    found: List[str] = []
+    for paragraph in (
+            str(view.result.get("trouble") or ""),
+            f"Total: {total}" * bool(view.result["labs"]), common.by_cause(view),
+            "\n  ".join(["Adjustments by your instructor:", *steps]) * bool(steps),
+            "\n".join(short)):
+        found += [*paragraph.splitlines(), ""] * bool(paragraph)
     for lab in view.result["labs"]:
-        found.append(f"{lab['title']}: {points(lab)} of {most(lab)} points")
-        for test in lab["tests"]:
-            found.append(f"  {test['score']:>3}/{common.max_score(test):<3} "
-                         f"{test['name']}: {test['title']}")
-            found += [f"          {line}"
-                      for line in common.output(test).splitlines()]
-        found.append("")
+        found += [*_lab(lab, "adjustments" in view.result), ""]
     return found + [one for one in said if one not in short]
 
 
-def points(lab: common.Result) -> int:
-    return sum(int(test["score"]) for test in lab["tests"])
+def _lab(lab: common.Result, is_adjusted: bool) -> List[str]:
+    score = lab["score"] if is_adjusted else points(lab)
+    found = [f"{lab['title']}: {score:g} of {most(lab):g} points"]
+    for test in lab["tests"]:
+        if not causes.is_kept(test):
+            found.append(f"  {test['score']:>3g}/{common.max_score(test):<3g} "
+                         f"{test['name']}: {test['title']}"
+                         + " (overridden)" * bool(test.get("overridden")))
+            found += [f"          {line}"
+                      for line in common.output(test).splitlines()]
+    kept = common.kept_line(lab)
+    return found + [f"  {kept}"] * bool(kept)
 
 
-def most(lab: common.Result) -> int:
+def points(lab: common.Result) -> common.Points:
+    return sum(test["score"] for test in lab["tests"])
+
+
+def most(lab: common.Result) -> common.Points:
     return sum(common.max_score(test) for test in lab["tests"])

@@ -16,6 +16,8 @@ import math
 from dataclasses import dataclass, field
 from typing import Dict, List, Optional, Sequence, Tuple
 
+from conclave.course import causes
+
 from ..results.store import Graded
 
 _TAILS = 0.27           # of a class, at either end, as is usual
@@ -33,7 +35,7 @@ class Item:
     title: str
     max_score: float
     count: int                          # of students it has a verdict on
-    passed: int
+    passed: int                         # or kept its points
     difficulty: float
     discrimination: Optional[float]
     spread: Optional[float]
@@ -60,12 +62,12 @@ def items(graded: Sequence[Graded]) -> List[Item]:
                     test["name"], lab, test["title"], float(test["max_score"]),
                     0, 0, 0.0, None, None)
             item = found[test["name"]]
-            status = str(test["status"])
+            status = "kept" if causes.is_kept(test) else str(test["status"])
             item.statuses[status] = item.statuses.get(status, 0) + 1
             if status in ("grader_error", "not_run"):
                 continue
             item.count += 1
-            item.passed += status == "passed"
+            item.passed += status in ("passed", "kept")
             mine.setdefault(lab, {})[item.name] = float(test["score"])
         for lab, row in mine.items():
             rows.setdefault(lab, []).append(row)

@@ -1,6 +1,6 @@
 """The folder that a student may be sent: RESULTS/students/NAME/for-student/.
 
-    report.txt      every test with its points, and why those that failed did
+    report.txt      the total, the points lost by cause, and every test
     result.json     the same for programs
     pages/          the same as a page, with a timeline of each failed test
     grade.txt       the mark, once it is known (closing.py)
@@ -18,16 +18,30 @@ import pathlib
 import shlex
 import shutil
 import zipfile
-from typing import Dict, Optional
+from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from conclave.course.results import replace_file
-from conclave.reports import timeline
+from conclave.course.scoring import outcome_of
+from conclave.reports import index_page, timeline
 
 from adapters import shown, text
 from adapters.shown import View
 from . import lost, store
 
 REPORT, GRADE = "report.txt", "grade.txt"
+_SHOWN_GRADE = ".shown-grade"  # the Final that the files show, if any
+
+
+class Final(NamedTuple):
+    """A student's grade after the instructor's decisions."""
+
+    total: str                                # as grade.txt words it
+    score: float
+    max_score: float
+    late_penalty: float
+    steps: Sequence[str]                      # the decisions, in words
+    labs: Mapping[str, Tuple[float, float]]   # score and maximum, by name
+    tests: Mapping[str, Tuple[float, float]]  # may omit unchanged tests
 
 
 def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
@@ -39,16 +53,63 @@ def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
     there = str(result.get("submission", ""))
     result = at_home(result)
     view = shown.look(result)
-    told = view.result
+    shutil.rmtree(place / store.PAGES, ignore_errors=True)
+    if result["labs"] and (source / store.PAGES).is_dir():
+        (place / store.PAGES).mkdir()
+        _take_pages(source, place, view, result, there)
+    _write_summaries(folder, view, refused)
+    (folder / _SHOWN_GRADE).unlink(missing_ok=True)
+
+
+def show_final(one: store.Graded, final: Final) -> None:
+    """Makes all of a student's files show the same total as grade.txt."""
+    stamp = one.folder / _SHOWN_GRADE
+    is_adjusted = bool(final.steps) or \
+        (final.score, final.max_score) != (one.score, one.max_score)
+    wanted = json.dumps(final) * is_adjusted
+    if wanted == (stamp.read_text() if stamp.exists() else ""):
+        return
+    result = at_home(one.full())
+    view = shown.look(adjusted(result, final) if is_adjusted else result)
+    _write_summaries(one.folder, view, one.meta.get("refused", ""))
+    replace_file(stamp, wanted)
+
+
+def adjusted(result: shown.Result, final: Final) -> shown.Result:
+    """A result with the points that count in the end."""
+    def changed(test: shown.Test) -> shown.Test:
+        given = test["score"], test["max_score"]
+        score, most = final.tests.get(test["name"], given)
+        if (score, most) == given:
+            return test
+        # A test that is only worth more or less keeps its share of the points.
+        is_overridden = abs(score * given[1] - given[0] * most) > 1e-6
+        return {**test, "score": round(score, 2), "max_score": round(most, 2),
+                "overridden": is_overridden, "provisional": bool(
+                    test.get("provisional")
+                    or is_overridden and not outcome_of(test).counts)}
+
+    def changed_lab(lab: shown.Result) -> Dict[str, Any]:
+        score, most = final.labs[lab["name"]]
+        return {**lab, "score": score, "max_score": most,
+                "tests": list(map(changed, lab["tests"]))}
+
+    return {**result, "score": final.score, "max_score": final.max_score,
+            "labs": list(map(changed_lab, result["labs"])),
+            "adjustments": {"total": final.total,
+                            "late_penalty": final.late_penalty,
+                            "steps": list(final.steps)}}
+
+
+def _write_summaries(folder: pathlib.Path, view: View, refused: str) -> None:
+    """The files that state a total."""
+    place, told = folder / store.FOR_STUDENT, view.result
     replace_file(place / REPORT, text.render(view) if told["labs"] else
                  f"Nothing was graded{': ' * bool(refused)}{refused}.\n")
     replace_file(place / store.RESULT,
                  json.dumps(told, ensure_ascii=False) + "\n")
-    shutil.rmtree(place / store.PAGES, ignore_errors=True)
     (folder / store.TIMELINES).unlink(missing_ok=True)
-    if told["labs"] and (source / store.PAGES).is_dir():
-        (place / store.PAGES).mkdir()
-        _take_pages(source, place, view, result, there)
+    if (place / store.PAGES).is_dir():
         write_index(place / store.PAGES, told)
         timelines(folder)
 
@@ -97,7 +158,7 @@ def zip_member(name: str, mode: int = 0o644) -> zipfile.ZipInfo:
 def write_index(pages: pathlib.Path, result: shown.Result) -> None:
     """index.html of a folder of pages."""
     about = f"{result.get('submission')}, sandbox: {result.get('sandbox')}"
-    replace_file(pages / "index.html", timeline.index(
+    replace_file(pages / "index.html", index_page.index(
         result, about, {path.name for path in pages.glob("*.html")}))
 
 

@@ -240,7 +240,7 @@ class GitHub(unittest.TestCase):
                           found["max_score"]), (1, "error", 14))
         self.assertEqual(sum(test["score"] for test in found["tests"]), 5)
         self.assertEqual([test["status"] for test in found["tests"]],
-                         ["pass", "fail", "fail", "error", "error"])
+                         ["fail"] * 7 + ["error"] * 2 + ["pass"] * 5)
 
     def test_it_fits_into_an_environment_variable(self):
         long = [test_of(f"rpc/{number}", "failed", 0, 1, observed="x" * 9000)

@@ -208,8 +208,7 @@ class Rerun(unittest.TestCase):
             self.assertEqual(_scores(after), _scores(grade))
 
     def test_a_skipped_test_is_rerun_with_its_prerequisite(self):
-        skipped = [result(name, 2, "failed",
-                          observed="not run: it needs lab/a, which failed")
+        skipped = [result(name, 2, "failed", needs="lab/a")
                    for name in "bc"]
         grade = grade_of([result("a", 1, "failed"), *skipped,
                           result("d", 8, "failed")])

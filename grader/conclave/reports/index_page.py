@@ -1,0 +1,101 @@
+"""index.html of a grade: the points lost by cause, then each lab's tests, with
+links to their timelines."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from html import escape
+from typing import Any, Container, Mapping, Sequence
+
+from ..common.failure import PASSED
+from ..course import causes
+from ..course.results import OWN, UNCOUNTED, Grade, replace_file
+from .timeline import names_of
+
+Json = Mapping[str, Any]
+_PARTS = pathlib.Path(__file__).resolve().parent / "page"
+_COLUMNS = ("Status", "Points", "Test", "Mode", "Claim", "Seconds")
+
+
+def write_index(folder: pathlib.Path, grade: Grade) -> None:
+    about = (f"{grade.submission}, seed {grade.seed}, {grade.seconds:.1f} s, "
+             f"sandbox: {grade.sandbox}")
+    pages = {test.page for test in grade.all_tests()}
+    replace_file(folder / "index.html", index(grade.as_json(), about, pages))
+
+
+def index(grade: Json, about: str, pages: Container[str]) -> str:
+    """The page of a grade as JSON. A test is linked if it has one of `pages`."""
+    parts = {"STYLE": (_PARTS / "index.css").read_text(encoding="utf-8"),
+             "SCORE": escape(causes.total(grade, grade["score"], grade["max_score"])),
+             "ABOUT": escape(about),
+             "LABS": _causes(grade, pages) + _adjustments(grade)
+             + "".join(_lab(lab, pages) for lab in grade["labs"])}
+    return re.sub(r"@(STYLE|SCORE|ABOUT|LABS)@", lambda found: parts[found[1]],
+                  (_PARTS / "index.html").read_text(encoding="utf-8"))
+
+
+def _causes(grade: Json, pages: Container[str]) -> str:
+    found = causes.of(grade)
+    tests = {test["name"]: test for lab in grade["labs"] for test in lab["tests"]}
+    blocks = []
+    for cause in found:
+        lost = ", ".join(f"{_link(tests[name], pages)}&nbsp;({points:g})"
+                         for name, points in cause.tests)
+        rows = [*((label, escape(text)) for label, text in cause.details),
+                *[("tests", lost)] * bool(lost)]
+        blocks.append(
+            f'<div class="cause"><b class="{"failed" if cause.points > 0 else "passed"}">'
+            f"{-cause.points:+g}</b><h3>{escape(cause.title)}</h3><dl>"
+            + "".join(f"<dt>{label}<dd>{text}" for label, text in rows)
+            + "</dl></div>\n")
+    return (f"<section><h2>{causes.heading(found)}</h2>{''.join(blocks)}"
+            "</section>\n") * bool(found)
+
+
+def _adjustments(grade: Json) -> str:
+    steps = grade.get("adjustments", {}).get("steps", ())
+    items = "".join(f"<li>{escape(step)}" for step in steps)
+    return (f"<section><h2>Adjustments by your instructor</h2><ul>{items}</ul>"
+            "</section>\n") * bool(items)
+
+
+def _lab(lab: Json, pages: Container[str]) -> str:
+    others = lab.get("other_tests", ())
+    return (f"<section><h2>{escape(lab['title'])} <span>{lab['score']:g}/"
+            f"{lab['max_score']:g}</span></h2>{_table(lab['tests'], pages)}"
+            + ("<details><summary>The other run, which does not count</summary>"
+               f"{_table(others, pages)}</details>") * bool(others)
+            + "</section>\n")
+
+
+def _table(tests: Sequence[Json], pages: Container[str]) -> str:
+    rows = "".join(_row(test, pages) for test in tests
+                   if not causes.is_kept(test))
+    kept = list(filter(causes.is_kept, tests))
+    if kept:
+        points = f"{sum(test['score'] for test in kept):g}"
+        rows += (f'<tr><td><b class="other">kept</b><td>{points}/{points}'
+                 f'<td colspan="4" class="kept">{escape(causes.kept_sentence(kept))}: '
+                 f"{', '.join(_link(test, pages) for test in kept)}.\n")
+    head = "".join(f"<th>{column}" for column in _COLUMNS)
+    return f"<table><thead><tr>{head}</thead><tbody>{rows}</tbody></table>"
+
+
+def _link(test: Json, pages: Container[str]) -> str:
+    name = escape(test["name"]) + " (on the reference)" * (test["stack"] != OWN)
+    page = next((one for one in names_of(test) if one in pages), None)
+    return name if page is None else f'<a href="{escape(page)}">{name}</a>'
+
+
+def _row(test: Json, pages: Container[str]) -> str:
+    status = "overridden" if test.get("overridden") else test["status"]
+    kind = "passed" if status == PASSED else \
+        "other" if status in (*UNCOUNTED, "overridden") else "failed"
+    seen = f"<p>{escape(test['observed'])}</p>" \
+        if status != PASSED and test["observed"] else ""
+    return (f'<tr><td><b class="{kind}">{status.replace("_", " ")}</b>'
+            f"<td>{test['score']:g}/{test['max_score']:g}"
+            f"<td>{_link(test, pages)}<td>{test.get('world', '')}"
+            f"<td>{escape(test['title'])}{seen}<td>{test['seconds']:.1f}\n")
