@@ -135,6 +135,7 @@ enum machine_act {
     ACT_APPLY,    /* an entry takes effect */
     ACT_SNAPSHOT, /* a snapshot is taken */
     ACT_RESTORE,  /* a snapshot replaces the state */
+    ACT_PARTIAL,  /* the state that a failed restore has left is used */
 };
 
 struct act {

@@ -165,6 +165,12 @@ static const struct rule logs_rules[] = {
      "The states differ if applying an entry depends on the node, if a "
      "snapshot is not exactly the state after its last entry, or if a restore "
      "omits something or keeps old state."},
+    {"restore-failed",
+     "a node neither applies an entry nor takes a snapshot after a restore "
+     "has failed",
+     "handout/raft/machine.h, await_machine_restore",
+     "A restore that fails halfway has already destroyed the old state. Exit "
+     "with node_fatal; the next start reads the snapshot again."},
     {"durable",
      "a node syncs its term, vote and log entries before it sends a message "
      "that depends on them",

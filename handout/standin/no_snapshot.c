@@ -4,6 +4,9 @@
  * A node takes no snapshots, so its log stays whole. Tests with scripted peers
  * send COMPACT to see how the lab code handles a compacted log. A leader then
  * sends an InstallSnapshot without a state, which only a scripted peer accepts.
+ *
+ * A scripted leader may send a snapshot, so that replication_restored is called.
+ * The memory store keeps no snapshot, so the log must hold all of its entries.
  */
 #include "client.h"
 #include "co.h"
@@ -26,6 +29,55 @@ static void compact(struct client_request *request)
     resp_int(request->reply, (int64_t)store_base_index());
 }
 
+/* A machine_source that yields all its bytes at once. */
+static int await_state(void *arg, struct buf *out)
+{
+    struct bytes *state = arg;
+
+    put_bytes(out, *state);
+    state->len = 0;
+    return OK;
+}
+
+static bool can_install(const struct install_snapshot *args)
+{
+    return args->term == raft.current_term && args->offset == 0 && args->done &&
+           store_term_at(args->last_included_index) == args->last_included_term;
+}
+
+/* Serves InstallSnapshot. It refuses whatever it cannot install, and a leader may
+ * treat a refusal like a lost message. */
+static int await_install(void *arg, const struct rpc_request *request,
+                         struct buf *reply)
+{
+    struct install_snapshot args;
+
+    if (get_install_snapshot(request->body, &args) != OK)
+        return RPC_FAILED;
+    election_saw_term(args.term);
+    if (args.term == raft.current_term)
+        election_heard_leader(args.leader);
+    if (!can_install(&args) || await_store_sync() != OK || !can_install(&args))
+        return RPC_FAILED;
+
+    /* The entries are committed, so they stay in the log from here on. */
+    uint64_t index = args.last_included_index;
+    struct bytes state = args.data;
+    int outcome = await_machine_restore(
+        index, args.last_included_term,
+        &(struct machine_source){await_state, &state});
+
+    if (outcome == OK) {
+        replication_restored(index);
+        store_compact(index, args.last_included_term);
+    }
+    if (outcome != OK || args.term != raft.current_term)
+        return RPC_FAILED;
+    put_snapshot_reply(reply,
+                       &(struct snapshot_reply){args.term, args.data.len});
+    return OK;
+}
+
 int await_snapshot_open(void)
 {
     return OK;
@@ -34,6 +86,7 @@ int await_snapshot_open(void)
 void snapshot_start(void)
 {
     client_command("COMPACT", 1, 1, compact);
+    rpc_handle(METHOD_INSTALL_SNAPSHOT, await_install, NULL);
 }
 
 int await_snapshot_take(void)

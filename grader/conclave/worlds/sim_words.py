@@ -231,6 +231,11 @@ _TELLS = {
                            f"{int(rest[1]) / 1000:g} ms late",
     "disk": _disk,
     "clients": _clients,
+    "readers": lambda rest: f"the clients are replaced by {rest[0]} that only "
+                            f"read, each about every {rest[1]} ms",
+    "logs": lambda rest: f"the nodes' initial logs end at index {rest[0]} or "
+                         "earlier",
+    "terms": lambda rest: f"the terms in the initial logs are above {rest[0]}",
     "propose": _propose,
     "ask": lambda rest: f"{_node(rest[0])} receives the command "
                         f"{' '.join(rest[1:])}",

@@ -6,7 +6,6 @@
 #include "explore.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 
 #include "child.h"
@@ -70,20 +69,6 @@ static void run_range(struct totals *totals, uint64_t first, uint64_t count)
     }
 }
 
-/* What the nodes of a seed are configured with, as comments. */
-static void show_config(const struct plan *plan, uint64_t seed)
-{
-    struct trial trial = plan_trial(plan, seed, NULL);
-    char text[TRIAL_MAX_CONFIG];
-    char *at = text;
-    char *line;
-
-    trial_config(&trial, text);
-    while ((line = strsep(&at, "\n")) != NULL)
-        if (*line != '\0')
-            printf("# config %s\n", line);
-}
-
 static void show(const struct plan *plan)
 {
     for (uint64_t i = 0; i < plan->seeds; i++) {
@@ -95,7 +80,7 @@ static void show(const struct plan *plan)
         printf("# seed=%llu nodes=%d", (unsigned long long)seed, nodes);
         plan_print_authors(plan, seed, stdout);
         putchar('\n');
-        show_config(plan, seed);
+        plan_print_config(plan, seed, &schedule, stdout);
         schedule_print(&schedule, stdout);
         schedule_free(&schedule);
     }

@@ -4,14 +4,15 @@
  *
  *     sim explore NODE.so [key=value ...]
  *         plan=KIND     what is tried (election): trial.h, peers.h
- *         nodes=N       in a cluster, 2 to 16 (5); 0: by the seed, 2 to 5, or,
- *                       where there are clients, 3 or 5
+ *         nodes=N       in a cluster, up to 16 (5); 0: by the seed, up to 5.
+ *                       Only log, disk, store and register allow 1.
  *         seed=S        the first (1)
  *         seeds=K       how many (100)
  *         only=A,B      these seeds instead (crash points of the story of S)
  *         without=A,B   rules that these nodes have others for (rule.h)
  *         schedule=FILE the same schedule for all (else drawn, swarm.h)
  *         operated=1    with PreVote, leader handover and backups (operator.h)
+ *         edges=0       without the edge cases of kit 1.5 (edges.h)
  *         show=1        prints the schedules, runs nothing
  *         stop=1        stops at the first failure
  *         hashes=1      a line for every seed: PASS seed=8 hash=...
@@ -39,8 +40,8 @@
  *
  *     sim shrink NODE.so seed=S [nodes=N] [schedule=FILE]
  *
- * prints such a FAIL line, as a comment, and the shortest schedule found that
- * fails by the same rule: none of its actions can be left out.
+ * prints such a FAIL line and the configuration, as comments, and the shortest
+ * schedule found that fails by the same rule: none of its actions can be left out.
  *
  * The exit status is 0, 1 if a seed has failed (shrink: if it has not), 2 for a
  * word that makes no sense, 4 if the simulator itself went wrong.
@@ -65,6 +66,7 @@ struct plan {
     const char *file;        /* a schedule for all seeds, or NULL */
     const char *without;     /* rules of Raft that do not hold: a,b */
     bool is_operated;        /* see operator.h */
+    bool has_edges;          /* see edges.h */
     bool has_hashes;         /* a line for every seed */
     bool is_shown;           /* print schedules, run nothing */
     bool stops;              /* at the first failure */
@@ -93,6 +95,10 @@ void plan_try(const struct plan *plan, uint64_t seed,
 
 /* Prints whose the nodes are, if there are several authors: " authors=0,1,0". */
 void plan_print_authors(const struct plan *plan, uint64_t seed, FILE *out);
+
+/* Prints the nodes' configuration, as comments. */
+void plan_print_config(const struct plan *plan, uint64_t seed,
+                       const struct schedule *schedule, FILE *out);
 
 /* Prints a FAIL line. */
 void plan_print_failure(const struct plan *plan, uint64_t seed,

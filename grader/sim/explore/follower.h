@@ -16,6 +16,8 @@
  *
  * A request may end with budget=MS; otherwise its sender waits for the reply.
  *
+ * In lab 3, the kit receives the snapshots (handout/standin/no_snapshot.c).
+ *
  *     inspect      checks the node's log, and in lab 9 its voters
  *
  * With every reply, and from lab 4 on after every sync, the test checks what a power
@@ -49,8 +51,7 @@ bool request_parse(const char *line, struct request *request, struct log *log);
 void request_add(struct schedule *schedule, uint64_t at_us,
                  const struct request *request, const struct log *log);
 
-void follower_draw(struct schedule *schedule, enum trial_kind kind,
-                   uint64_t seed);
+void follower_draw(struct schedule *schedule, const struct trial *trial);
 
 /* What node 1 has been sent in one term. */
 struct term_record {

@@ -367,7 +367,7 @@ static void send_chunk(struct cluster *a, struct leadership *l)
 
         *r = (struct request){METHOD_SNAPSHOT, l->id, l->term,
                               .index = PICK(s, l->commit, any)};
-        r->count = PICK(s, 1, 1, 2, 3);
+        r->count = a->kind == TRIAL_FOLLOWER ? 1 : PICK(s, 1, 1, 2, 3);
     }
     do {
         send(a, *r, &l->log, 0.9);
@@ -396,33 +396,39 @@ static const struct {
 } actions[] = {
     {hold_election, {20, 20, 25}, false}, {send_entries, {90, 80, 70}, false},
     {replicate, {25, 25, 15}, false},     {propose, {10, 10, 3}, true},
-    {change_voters, {0, 0, 8}, false},    {send_chunk, {0, 25, 20}, true},
+    {change_voters, {0, 0, 8}, false},    {send_chunk, {25, 25, 20}, true},
     {deliver_again, {20, 20, 10}, true},  {take_snapshot, {15, 12, 25}, true},
     {inspect, {5, 5, 5}, false},          {inject_fault, {8, 10, 6}, true},
 };
 
 #define ACTION_COUNT (sizeof(actions) / sizeof(actions[0]))
 
-void follower_draw(struct schedule *schedule, enum trial_kind kind,
-                   uint64_t seed)
+void follower_draw(struct schedule *schedule, const struct trial *trial)
 {
+    enum trial_kind kind = trial->kind;
+    /* Since kit 1.5, every fourth conversation of lab 3 has snapshots. */
+    bool sends_snapshots = kind != TRIAL_FOLLOWER ||
+                           (trial->has_edges && trial->seed % 4 == 0);
     struct cluster *a = alloc_new(sizeof(*a));
     struct script *s = &a->script;
     uint32_t weights[ACTION_COUNT];
 
     a->kind = kind;
     s->schedule = schedule;
-    rng_init(&s->rng, seed, FOLLOWER_CHANCE, kind, 0);
+    rng_init(&s->rng, trial->seed, FOLLOWER_CHANCE, kind, 0);
     script_begin(s);
     a->divergence = PICK(s, 2, 6, 9) / 10.0;
     if (kind == TRIAL_FOLLOWER_MEMBERS)
         a->ask_rate = PICK(s, 2, 5, 9) / 10.0;
     if (kind == TRIAL_FOLLOWER_DISK && script_chance(s, 0.2))
         SCRIPT_ADD(s, "entries 700"); /* the log then needs several files */
-    for (size_t i = 0; i < ACTION_COUNT; i++)
+    for (size_t i = 0; i < ACTION_COUNT; i++) {
         weights[i] = actions[i].weights[kind - TRIAL_FOLLOWER] *
                      (actions[i].is_optional ? PICK(s, 0, 1, 1, 2)
                                              : PICK(s, 1, 1, 2));
+        if (actions[i].run == send_chunk && !sends_snapshots)
+            weights[i] = 0;
+    }
     for (int step = 0; step < STEPS; step++) {
         if (a->leader_count == 0) {
             hold_election(a, NULL);

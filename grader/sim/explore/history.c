@@ -20,6 +20,7 @@
 #define MAX_COMMAND     600        /* bytes, as the Redis protocol writes it */
 #define QUEUED          4          /* replies of MULTI before that of EXEC */
 #define LOOKS_BACK      0.3        /* a read asks for a second past */
+#define LAST_WRITES     6          /* whose keys a TALK_READER reads */
 #define STEPS_MAX       2000000 /* of judging: what takes more accuses nobody */
 #define STEPS_AN_UPCALL 50      /* take as long as one */
 
@@ -138,6 +139,19 @@ static void draw_key(struct history *history, struct said *said)
              'a' + (int)rng_below(&history->chance, KEYS));
 }
 
+/* Gives a read the key of one of the last writes, if there are any. */
+static void follow_write(struct history *history, struct said *said)
+{
+    uint32_t left = 1 + rng_below(&history->chance, LAST_WRITES);
+
+    for (const struct said *at = said; at > history->said && left > 0;) {
+        if (only_reads(--at))
+            continue;
+        memcpy(said->key, at->key, MAX_KEY);
+        left--;
+    }
+}
+
 static uint64_t invent(void *arg, int client, size_t len)
 {
     struct history *history = arg;
@@ -146,8 +160,11 @@ static uint64_t invent(void *arg, int client, size_t len)
     history->said = alloc_resize(history->said,
                                  (history->count + 1) * sizeof(*history->said));
     said = &history->said[history->count++];
-    *said = (struct said){.word = draw_word(history, client % 2 == 1)};
+    *said = (struct said){
+        .word = draw_word(history, client % 2 == 1 || client == TALK_READER)};
     draw_key(history, said);
+    if (client == TALK_READER)
+        follow_write(history, said);
     if (adds(said))
         snprintf(said->value, MAX_VALUE, "%u",
                  1 + rng_below(&history->chance, 9));

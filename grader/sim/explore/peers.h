@@ -31,8 +31,7 @@ struct run;
 struct conversation;
 
 /* Generates a seed's schedule. */
-void peers_draw(struct schedule *schedule, enum trial_kind kind, uint64_t seed,
-                int nodes);
+void peers_draw(struct schedule *schedule, const struct trial *trial);
 
 /*
  * For shrinking: a schedule like `from`, with smaller terms or shorter logs.

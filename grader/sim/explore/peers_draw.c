@@ -78,11 +78,10 @@ void script_fault(struct script *s)
         SCRIPT_ADD(s, "kill 1");
 }
 
-void peers_draw(struct schedule *schedule, enum trial_kind kind, uint64_t seed,
-                int nodes)
+void peers_draw(struct schedule *schedule, const struct trial *trial)
 {
-    if (trial_has_follower(kind))
-        follower_draw(schedule, kind, seed);
+    if (trial_has_follower(trial->kind))
+        follower_draw(schedule, trial);
     else
-        leader_draw(schedule, seed, nodes);
+        leader_draw(schedule, trial->seed, trial->nodes);
 }

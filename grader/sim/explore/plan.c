@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "edges.h"
 #include "explore.h"
 #include "operator.h"
 #include "peers.h"
@@ -29,26 +30,41 @@ int plan_nodes(const struct plan *plan, uint64_t seed)
     if (plan->kind == TRIAL_ELECTION)
         return MIN_NODES_DRAWN +
                (int)(seed % (MAX_NODES_DRAWN - MIN_NODES_DRAWN + 1));
+    /* A cluster of several authors needs at least two nodes. */
+    if (plan->has_edges && edges_allow_any_size(plan->kind) &&
+        edges_nodes(seed) > (plan->code->next != NULL))
+        return edges_nodes(seed);
     return seed % 2 == 0 ? 3 : 5; /* what can lose one goes on */
+}
+
+static void draw_swarm(struct schedule *schedule, const struct trial *trial)
+{
+    swarm_draw(schedule, trial->kind, trial->seed, trial->nodes);
+    if (trial->has_edges)
+        edges_draw(schedule, trial->kind, trial->seed, trial->nodes);
 }
 
 void plan_draw(const struct plan *plan, uint64_t seed,
                struct schedule *schedule)
 {
-    int nodes = plan_nodes(plan, seed);
+    struct trial trial = plan_trial(plan, seed, schedule);
+    int nodes = trial.nodes;
 
-    if (plan->file != NULL)
+    if (plan->file != NULL) {
         schedule_copy(schedule, &plan->fixed);
-    else if (trial_is_of_points(plan->kind))
+        return;
+    }
+    if (trial_is_of_points(plan->kind))
         crashes_draw(plan->crashes, seed, schedule);
     else if (trial_has_peers(plan->kind))
-        peers_draw(schedule, plan->kind, seed, nodes);
+        peers_draw(schedule, &trial);
     else if (plan->kind == TRIAL_FIGURE8 || plan->kind == TRIAL_FIGURE8_DISK)
         figure8_draw(schedule, plan->kind, seed, nodes);
     else
-        swarm_draw(schedule, plan->kind, seed, nodes);
-    if (plan->is_operated && plan->file == NULL)
+        draw_swarm(schedule, &trial);
+    if (plan->is_operated)
         operator_draw(schedule, plan->kind, seed, nodes);
+    trial_draw_start(&trial, schedule);
 }
 
 struct trial plan_trial(const struct plan *plan, uint64_t seed,
@@ -63,6 +79,7 @@ struct trial plan_trial(const struct plan *plan, uint64_t seed,
                           .fastest = SWARM_FASTEST,
                           .schedule = schedule,
                           .is_operated = plan->is_operated,
+                          .has_edges = plan->has_edges,
                           .without = plan->without};
 }
 
@@ -94,6 +111,20 @@ void plan_print_authors(const struct plan *plan, uint64_t seed, FILE *out)
     for (int id = 1; id <= trial.nodes; id++)
         fprintf(out, "%s%llu", id > 1 ? "," : "",
                 (unsigned long long)trial_author(&trial, id));
+}
+
+void plan_print_config(const struct plan *plan, uint64_t seed,
+                       const struct schedule *schedule, FILE *out)
+{
+    struct trial trial = plan_trial(plan, seed, schedule);
+    char text[TRIAL_MAX_CONFIG];
+    char *at = text;
+    char *line;
+
+    trial_config(&trial, text);
+    while ((line = strsep(&at, "\n")) != NULL)
+        if (*line != '\0')
+            fprintf(out, "# config %s\n", line);
 }
 
 void plan_print_failure(const struct plan *plan, uint64_t seed,
@@ -140,12 +171,14 @@ static bool read_word(struct plan *plan, const char *word)
         plan->seed = n;
     else if (strncmp(word, "seeds=", 6) == 0)
         plan->seeds = n;
-    else if (strncmp(word, "nodes=", 6) == 0 && n != 1 && n <= MAX_NODES)
+    else if (strncmp(word, "nodes=", 6) == 0 && n <= MAX_NODES)
         plan->nodes = (int)n;
     else if (strncmp(word, "hashes=", 7) == 0)
         plan->has_hashes = n != 0;
     else if (strncmp(word, "operated=", 9) == 0)
         plan->is_operated = n != 0;
+    else if (strncmp(word, "edges=", 6) == 0)
+        plan->has_edges = n != 0;
     else if (strncmp(word, "show=", 5) == 0)
         plan->is_shown = n != 0;
     else if (strncmp(word, "stop=", 5) == 0)
@@ -181,8 +214,12 @@ static bool read_file(struct plan *plan)
 bool plan_read(struct plan *plan, const struct code *code, int argc,
                char **argv)
 {
-    *plan = (struct plan){
-        .code = code, .seed = 1, .seeds = 100, .nodes = 5, .without = ""};
+    *plan = (struct plan){.code = code,
+                          .seed = 1,
+                          .seeds = 100,
+                          .nodes = 5,
+                          .has_edges = true,
+                          .without = ""};
     for (int i = 0; i < argc; i++) {
         if (read_word(plan, argv[i]))
             continue;
@@ -190,6 +227,10 @@ bool plan_read(struct plan *plan, const struct code *code, int argc,
             stderr,
             "sim: invalid argument '%s'; see grader/sim/explore/explore.h\n",
             argv[i]);
+        return false;
+    }
+    if (plan->nodes == 1 && !edges_allow_any_size(plan->kind)) {
+        fputs("sim: this plan needs at least two nodes\n", stderr);
         return false;
     }
     if (trial_is_of_points(plan->kind))

@@ -34,6 +34,39 @@ void schedule_add(struct schedule *schedule, uint64_t at_us, const char *format,
     va_end(args);
 }
 
+static bool has_verb(const struct action *action, const char *verb)
+{
+    size_t len = strcspn(action->order, " ");
+
+    return len == strlen(verb) && strncmp(action->order, verb, len) == 0;
+}
+
+const struct action *schedule_find(const struct schedule *schedule,
+                                   const char *verb)
+{
+    for (size_t i = 0; i < schedule->count; i++)
+        if (has_verb(&schedule->actions[i], verb))
+            return &schedule->actions[i];
+    return NULL;
+}
+
+void schedule_remove(struct schedule *schedule, const char *const verbs[],
+                     uint64_t from_us, uint64_t to_us)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < schedule->count; i++) {
+        struct action action = schedule->actions[i];
+        size_t v = 0;
+
+        while (verbs[v] != NULL && !has_verb(&action, verbs[v]))
+            v++;
+        if (verbs[v] == NULL || action.at_us < from_us || action.at_us >= to_us)
+            schedule->actions[kept++] = action;
+    }
+    schedule->count = kept;
+}
+
 void schedule_copy(struct schedule *to, const struct schedule *from)
 {
     schedule_free(to);

@@ -38,6 +38,15 @@ struct schedule {
 void schedule_add(struct schedule *schedule, uint64_t at_us, const char *format,
                   ...) __attribute__((format(printf, 3, 4)));
 
+/* The first action whose command starts with a verb, or NULL. */
+const struct action *schedule_find(const struct schedule *schedule,
+                                   const char *verb);
+
+/* Removes the actions from from_us until before to_us that start with one of
+ * the verbs. The list of verbs ends with NULL. */
+void schedule_remove(struct schedule *schedule, const char *const verbs[],
+                     uint64_t from_us, uint64_t to_us);
+
 /* Makes one a copy of another. */
 void schedule_copy(struct schedule *to, const struct schedule *from);
 

@@ -2,12 +2,14 @@
  * shrink.c - from a schedule that fails to a short one that fails by the same
  * rule. See explore.h.
  *
- * What came after the failure goes first; then ever smaller runs of actions are
+ * The initial terms and logs become small first, while that changes little else.
+ * What came after the failure goes next; then ever smaller runs of actions are
  * left out, as long as the rest still fails; then the times between actions are
  * halved. Every candidate is a trial in a child of its own.
  */
 #define _GNU_SOURCE
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "child.h"
@@ -16,6 +18,7 @@
 
 #define SHRINK_MAX_TRIALS 3000    /* candidates tried */
 #define SHRINK_MAX_EFFORT 2000000 /* of all: large clusters get fewer */
+#define SMALL_TERM        20
 
 /* A schedule while it is shrunk. */
 struct shrinking {
@@ -184,6 +187,31 @@ static bool simplify(struct shrinking *s)
     return is_simpler;
 }
 
+/* Lowers the number of the schedule's `terms` or `logs` command. */
+static bool try_setting(struct shrinking *s, const char *verb, uint64_t value)
+{
+    const struct action *action = schedule_find(&s->best, verb);
+    struct schedule candidate = {0};
+
+    if (action == NULL ||
+        strtoull(action->order + strlen(verb), NULL, 10) <= value)
+        return false;
+    schedule_copy(&candidate, &s->best);
+    snprintf(candidate.actions[action - s->best.actions].order,
+             ACTION_MAX_BYTES, "%s %llu", verb, (unsigned long long)value);
+    return try(s, &candidate);
+}
+
+/* A node without a log starts at term 0, and the failure may need it to be far
+ * behind the others. So a small gap is tried too. */
+static void shrink_start(struct shrinking *s)
+{
+    if (!try_setting(s, "terms", 0))
+        try_setting(s, "terms", SMALL_TERM);
+    for (uint64_t count = 0; count < TRIAL_MAX_ENTRIES; count++)
+        try_setting(s, "logs", count);
+}
+
 int shrink_main(const struct code *code, int argc, char **argv)
 {
     struct shrinking s = {0};
@@ -199,14 +227,17 @@ int shrink_main(const struct code *code, int argc, char **argv)
         schedule_free(&plan.fixed);
         return 1;
     }
+    shrink_start(&s);
     drop_the_rest(&s);
     while (drop_actions(&s))
         ;
     shorten_times(&s);
+    shrink_start(&s);
     while (drop_actions(&s) || simplify(&s))
         ;
     printf("# ");
     plan_print_failure(&plan, plan.seed, &s.failure, stdout);
+    plan_print_config(&plan, plan.seed, &s.best, stdout);
     schedule_print(&s.best, stdout);
     schedule_free(&s.best);
     schedule_free(&plan.fixed);

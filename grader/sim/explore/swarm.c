@@ -25,7 +25,7 @@ const char *strike_victim(const struct strike *s)
                                          "other:3"};
     uint32_t count = (uint32_t)(s->nodes - 1 < 4 ? s->nodes - 1 : 4);
 
-    if (rng_chance(s->chance, 0.5))
+    if (count == 0 || rng_chance(s->chance, 0.5))
         return "leader";
     return others[rng_below(s->chance, count)];
 }
@@ -121,7 +121,8 @@ static void cut_leader_and_one(const struct strike *s)
 
 static void cut_halves(const struct strike *s)
 {
-    uint32_t members = strike_draw(s, 1, (1u << s->nodes) - 2);
+    uint32_t members = s->nodes > 1 ? strike_draw(s, 1, (1u << s->nodes) - 2)
+                                    : 1;
     char set[ACTION_MAX_BYTES];
     size_t used = 0;
 
@@ -235,6 +236,10 @@ static const strike_fn sometimes[] = {
     reset,        kill_one,           kill_some,  crash_at_point,
     pause_one,    jump_wall};
 
+/* Commands that mean nothing to a cluster of one node. */
+static const char *const of_network[] = {"link", "partition", "bridge", "star",
+                                         "mend", "reset",     NULL};
+
 #define ALWAYS    (sizeof(always) / sizeof(always[0]))
 #define SOMETIMES (sizeof(sometimes) / sizeof(sometimes[0]))
 #define MOST      (SOMETIMES + STRIKES_MOST)
@@ -311,5 +316,7 @@ void swarm_draw(struct schedule *schedule, enum trial_kind kind, uint64_t seed,
             kinds[drawn](&s);
         s.at_us += strike_draw(&s, 10, (uint32_t)pace_ms) * MS;
     }
+    if (nodes == 1)
+        schedule_remove(schedule, of_network, 0, UINT64_MAX);
     swarm_heal(schedule, kind, nodes);
 }

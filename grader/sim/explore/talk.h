@@ -9,7 +9,8 @@
 
 #include "reply.h"
 
-#define TALK_MAX_TEXT 100 /* bytes of a command in words, with its NUL */
+#define TALK_MAX_TEXT 100  /* bytes of a command in words, with its NUL */
+#define TALK_READER   (-2) /* a client that reads what was written lately */
 
 struct talk {
     void *arg; /* given to all of these */

@@ -6,58 +6,10 @@
 #include "peers.h"
 #include "trial_run.h"
 
-#define GROUP_NODES       3              /* of each replica group */
-#define ROLE_MAX          24             /* bytes of a node's last words */
-#define TRIAL_MAX_ENTRIES 6              /* in a log that a node starts with */
-#define LOG_CHANCE        0x6c6f6773     /* the stream of draws for logs */
-#define NUMBER_CHANCE     0x6e756d73     /* the stream of draws for numbers */
-#define AGE_CHANCE        0x616765       /* the stream of draws for ages */
-#define AUTHOR_CHANCE     0x617574686f72 /* the stream of draws for authors */
-#define OLD_TERM          0xfffffffau    /* soon they have more than 32 bits */
-
-/* The term in which a cluster's logs begin, less one. That of some is so high that
- * whoever keeps terms in 32 bits soon takes a new one for an old one. */
-static uint64_t former_term(const struct trial *trial)
-{
-    struct rng chance;
-
-    rng_init(&chance, trial->seed, AGE_CHANCE, 0, 0);
-    return trial_has_elections(trial->kind) && !trial_has_peers(trial->kind) &&
-                   rng_chance(&chance, 0.1)
-               ? OLD_TERM
-               : 0;
-}
-
-void trial_logs(const struct trial *trial, struct start_log logs[MAX_NODES])
-{
-    struct rng chance;
-    uint64_t former = former_term(trial);
-    bool has_logs;
-
-    rng_init(&chance, trial->seed, LOG_CHANCE, 0, 0);
-    has_logs = rng_chance(&chance, 0.5) && trial->kind == TRIAL_ELECTION;
-    for (int n = 0; n < trial->nodes; n++) {
-        struct start_log *log = &logs[n];
-        size_t used = 0;
-
-        *log = (struct start_log){.text = ""};
-        if (has_logs)
-            log->count = rng_below(&chance, TRIAL_MAX_ENTRIES + 1);
-        else if (former > 0 && !trial_is_spare(trial, n + 1))
-            log->count = 1;
-        if (log->count > 0)
-            log->last_term = former;
-        for (uint32_t i = 0; i < log->count; i++) {
-            /* With PreVote, nodes exit on logs that no leaders could have written. */
-            uint32_t steps = trial->is_operated && !has_logs ? 1 : 2;
-
-            log->last_term += (i == 0 ? 1 : 0) + rng_below(&chance, steps);
-            used += (size_t)snprintf(log->text + used, TRIAL_MAX_LOG - used,
-                                     "%s%llu", i == 0 ? " log=" : ",",
-                                     (unsigned long long)log->last_term);
-        }
-    }
-}
+#define GROUP_NODES   3              /* of each replica group */
+#define ROLE_MAX      24             /* bytes of a node's last words */
+#define NUMBER_CHANCE 0x6e756d73     /* the stream of draws for numbers */
+#define AUTHOR_CHANCE 0x617574686f72 /* the stream of draws for authors */
 
 /* A number of the configuration, and what it may be. */
 struct choice {

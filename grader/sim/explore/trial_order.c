@@ -14,13 +14,16 @@ static bool order_clients(struct run *run, const char *line, char *error)
     unsigned count;
     unsigned pause_ms;
 
-    if (sscanf(line, "clients %u %u", &count, &pause_ms) != 2) {
+    if (sscanf(line, "%*s %u %u", &count, &pause_ms) != 2) {
         snprintf(error, ORDER_MAX_ERROR,
-                 "invalid command '%.60s'; expected 'clients N PAUSE_MS'",
+                 "invalid command '%.60s'; expected '%.7s N PAUSE_MS'", line,
                  line);
         return false;
     }
-    load_clients(run->load, (int)count, pause_ms);
+    if (strncmp(line, "readers ", 8) == 0)
+        load_readers(run->load, (int)count, pause_ms);
+    else
+        load_clients(run->load, (int)count, pause_ms);
     return true;
 }
 
@@ -130,6 +133,11 @@ bool trial_order(struct run *run, const char *line, char *error)
         run->trial->before(run->trial->arg, run->world, line);
     if (run->load != NULL && strncmp(line, "clients ", 8) == 0)
         return order_clients(run, line, error);
+    if (run->history != NULL && strncmp(line, "readers ", 8) == 0)
+        return order_clients(run, line, error);
+    if (run->peers == NULL &&
+        (strncmp(line, "logs ", 5) == 0 || strncmp(line, "terms ", 6) == 0))
+        return true; /* trial_logs has read them */
     if (run->load != NULL && strncmp(line, "propose ", 8) == 0)
         return order_propose(run, line, error);
     if (run->load != NULL && strncmp(line, "ask ", 4) == 0)

@@ -95,6 +95,8 @@ static void leave_one_dead(struct run *run)
     char error[ORDER_MAX_ERROR];
     char order[32];
 
+    if (run->trial->nodes < 3)
+        return; /* every node is needed for a majority */
     snprintf(
         order, sizeof(order), "kill %d",
         2 + (int)(run->trial->seed / 2 % (uint64_t)(run->trial->nodes - 1)));

@@ -137,6 +137,9 @@ static bool obey(struct host *host, const struct cell_call *call,
     case CALL_RESTORE:
         door->restore(host, call->a, call->b, rest.at, rest.len);
         return true;
+    case CALL_PARTIAL:
+        door->partial_state(host, call->a);
+        return true;
     case CALL_STOPPED:
         door->stopped(host);
         return true;

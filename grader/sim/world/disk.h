@@ -58,6 +58,7 @@ struct disk_faults {
     bool is_torn_at;     /* the next crash leaves all that was done, in its
                             order, up to the torn_at-th byte written */
     uint64_t torn_at;    /* bytes that are left, if is_torn_at */
+    uint32_t names;      /* which unsynced steps a crash keeps: see disk_set */
     bool is_through;     /* no fault: what is written is durable at once */
 };
 
@@ -109,6 +110,9 @@ struct disk_faults *disk_faults(struct disk *disk);
  *     op_us=N              what all but a sync take; 0: as at first
  *     torn_at=N            the next crash tears at the N-th byte; -1: it does
  *                          not, unless torn=P says so
+ *     names=MASK           a crash keeps the i-th unsynced change of a name if
+ *                          bit i % 8 is set, unless an earlier change of the same
+ *                          name is lost; 0: it keeps only the first few
  */
 bool disk_set(struct disk *disk, const char *word, char error[DISK_MAX_ERROR]);
 

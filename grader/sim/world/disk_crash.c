@@ -5,6 +5,8 @@
  * of it. Either chance decides (torn), or a test does (torn_at): then the disk
  * had done everything in order, names and cuts included, up to some byte.
  */
+#include <string.h>
+
 #include "disk_file.h"
 #include "disk_record.h"
 
@@ -29,12 +31,35 @@ static void crash_file(struct disk *disk, struct file *file)
     }
 }
 
+static bool has_name(const struct step *step, const char *name)
+{
+    return name[0] != '\0' &&
+           (strcmp(step->from, name) == 0 || strcmp(step->to, name) == 0);
+}
+
+/* Keeps the steps that faults.names selects. Changes of different names reach
+ * the disk in any order, but those of one name stay in order. */
+static void crash_names(struct disk *disk)
+{
+    for (unsigned i = 0; disk->steps != NULL; i++) {
+        struct step *step = disk->steps;
+
+        step->is_lost |= (disk->faults.names >> i % 8 & 1) == 0;
+        for (struct step *at = step->next; at != NULL; at = at->next)
+            at->is_lost |= step->is_lost &&
+                           (has_name(at, step->from) || has_name(at, step->to));
+        files_take_first(disk, !step->is_lost);
+    }
+}
+
 static void crash_by_chance(struct disk *disk)
 {
     bool is_torn = rng_chance(&disk->chance, disk->faults.torn);
 
     for (struct file *at = disk->files; at != NULL; at = at->next)
         crash_file(disk, at);
+    if (disk->faults.names != 0)
+        crash_names(disk);
     while (disk->steps != NULL) {
         /* A folder keeps the first few of its steps. */
         is_torn = is_torn && rng_chance(&disk->chance, 0.5);

@@ -56,6 +56,7 @@ struct step {
     struct file *file;              /* what gets or loses a name */
     char from[MAX_DISK_PATH_BYTES]; /* its name before; "": created */
     char to[MAX_DISK_PATH_BYTES];   /* its name after; "": removed */
+    bool is_lost;                   /* during a crash: it will not be kept */
 };
 
 struct disk {

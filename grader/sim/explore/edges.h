@@ -1,0 +1,27 @@
+/*
+ * edges.h - edge cases that a steady load on three or five nodes never reaches.
+ *
+ *     sizes     a quarter of the clusters have one, two or four nodes
+ *     idling    no client sends anything for a while, and the faults continue
+ *     restarts  nodes restart on slow disks, while the clients only read
+ *     names     a crash keeps any subset of the unsynced changes of file names
+ *
+ * Kit 1.5 added them. They have their own stream of random numbers, so with
+ * edges=0 (explore.h) a seed has the schedule that it had in earlier kits.
+ */
+#ifndef CONCLAVE_SIM_EDGES_H
+#define CONCLAVE_SIM_EDGES_H
+
+#include "trial.h"
+
+/* Whether a plan can run on any number of nodes, including one. */
+bool edges_allow_any_size(enum trial_kind kind);
+
+/* The size of a seed's cluster if that size is an edge case, or else 0. */
+int edges_nodes(uint64_t seed);
+
+/* Adds edge cases to a schedule that swarm_draw has generated. */
+void edges_draw(struct schedule *schedule, enum trial_kind kind, uint64_t seed,
+                int nodes);
+
+#endif
