@@ -70,6 +70,9 @@ void node_apply(uint64_t index, uint64_t term, struct bytes data);
 void node_snapshot(uint64_t index, uint64_t term, struct bytes summary);
 void node_restore(uint64_t index, uint64_t term, struct bytes summary);
 
+/* The state was about to be used, although a restore up to that entry failed. */
+void node_partial_state(uint64_t index);
+
 /*
  * Ends the node with one sentence: what is wrong, where, what to do. For
  * errors after which it cannot continue; bad bytes from outside are refused

@@ -9,6 +9,7 @@
  *     | u64     | u64      | length u32, bytes               |
  *     +---------+----------+---------------------------------+
  *
+ * A snapshot is split between commands into pieces of about MACHINE_PIECE_BYTES.
  * Kit 1.0 stored the same bytes without a piece's length in front.
  */
 #include "ledger.h"
@@ -61,33 +62,60 @@ static void await_apply(uint64_t index, struct bytes command,
     put_u32(&kept, (uint32_t)command.len);
     put_bytes(&kept, command);
     drop_oldest();
+    if (result) {
+        put_u64(result, index);
+        put_u64(result, digest);
+    }
 }
 
-/* The state is small: one piece holds it. */
+/* The length of the first commands that fit into a piece; at least one does. */
+static size_t fitting_bytes(struct bytes commands)
+{
+    struct wire_in in = wire_in(commands);
+    size_t len = 0;
+
+    while (in.left > 0) {
+        get_span(&in);
+        if (len > 0 && commands.len - in.left > MACHINE_PIECE_BYTES)
+            break;
+        len = commands.len - in.left;
+    }
+    return len;
+}
+
+/* The state is small enough to be copied when its snapshot begins. */
 static void snapshot(bool is_first, struct buf *piece)
 {
-    if (!is_first)
-        return;
-    put_u64(piece, count);
-    put_u64(piece, digest);
-    put_bytes(piece, buf_span(&kept));
+    static struct buf rest; /* the commands of the remaining pieces */
+
+    if (is_first) {
+        put_u64(piece, count);
+        put_u64(piece, digest);
+        buf_clear(&rest);
+        put_bytes(&rest, buf_span(&kept));
+    }
+    size_t len = fitting_bytes(buf_span(&rest));
+
+    put_bytes(piece, bytes_of(rest.data, len));
+    buf_drop(&rest, len);
 }
 
 static int restore(bool is_first, struct bytes piece)
 {
     struct wire_in in = wire_in(piece);
-    uint64_t new_count = get_u64(&in);
-    uint64_t new_digest = get_u64(&in);
+    uint64_t new_count = is_first ? get_u64(&in) : count;
+    uint64_t new_digest = is_first ? get_u64(&in) : digest;
     struct bytes commands = get_rest(&in);
     struct wire_in rest = wire_in(commands);
 
     while (rest.left > 0 && !rest.bad)
         get_bytes(&rest, get_u32(&rest));
-    if (!is_first || in.bad || rest.bad)
+    if (in.bad || rest.bad)
         return BAD_BYTES;
     count = new_count;
     digest = new_digest;
-    buf_clear(&kept);
+    if (is_first)
+        buf_clear(&kept);
     put_bytes(&kept, commands);
     return OK;
 }

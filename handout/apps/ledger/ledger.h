@@ -4,7 +4,8 @@
  * Every command is entered. The book knows how many there were and a digest of
  * all of them in their order, and keeps the latest LEDGER_KEPT_BYTES of them,
  * so that a snapshot has some size. Applying an entry takes apply_ms: what is
- * applied may have to wait, and your applier must live with that.
+ * applied may have to wait, and your applier must live with that. The answer to a
+ * command is its index and the new digest, each a u64.
  */
 #ifndef CONCLAVE_LEDGER_H
 #define CONCLAVE_LEDGER_H

@@ -3,6 +3,7 @@
  * them the ledger (ledger.h) with the commands that tests and people give.
  *
  *     PROPOSE bytes [ms]  -> [index, term] once the command has been applied here
+ *     ANSWER bytes [ms]   -> [index, term, what await_propose left in result]
  *     CONFIRM [ms]        -> OK once this node is known to lead
  *     LEDGER              -> [commands applied, their digest]
  *     SNAPSHOT            -> OK once a snapshot has been taken
@@ -42,28 +43,48 @@ static bool open_limit(struct client_request *request, int place,
     return true;
 }
 
-static void propose(struct client_request *request)
+/* Proposes a request's command. Returns whether that succeeded; the reply is then
+ * complete except for the result, if there is one. */
+static bool await_command(struct client_request *request, struct buf *result)
 {
     struct proposal proposal;
     struct cancel limit;
 
     if (request->argv[1].len == 0) {
         resp_error(request->reply, "ERR a command has at least one byte");
-        return;
+        return false;
     }
     if (!open_limit(request, 2, &limit))
-        return;
-    enum proposed proposed =
-        app_is_recovering() ? PROPOSED_NOT_LEADER
-                            : await_propose(request->argv[1], &proposal, NULL);
+        return false;
+    enum proposed proposed = app_is_recovering()
+                                 ? PROPOSED_NOT_LEADER
+                                 : await_propose(request->argv[1], &proposal,
+                                                 result);
     cancel_close(&limit);
     if (proposed != PROPOSED_OK) {
         boot_answer_refusal(request->reply, proposed);
-        return;
+        return false;
     }
-    resp_array(request->reply, 2);
+    resp_array(request->reply, result ? 3 : 2);
     resp_int(request->reply, (int64_t)proposal.index);
     resp_int(request->reply, (int64_t)proposal.term);
+    return true;
+}
+
+static void propose(struct client_request *request)
+{
+    await_command(request, NULL);
+}
+
+/* The result starts with some bytes, because await_propose has to append. */
+static void answer(struct client_request *request)
+{
+    struct buf result = {0};
+
+    put_bytes(&result, bytes_text("answer:"));
+    if (await_command(request, &result))
+        resp_bulk(request->reply, buf_span(&result));
+    buf_free(&result);
 }
 
 static void confirm(struct client_request *request)
@@ -91,6 +112,7 @@ static void ledger(struct client_request *request)
 void app_start(void)
 {
     client_command("PROPOSE", 2, 3, propose);
+    client_command("ANSWER", 2, 3, answer);
     client_command("CONFIRM", 1, 2, confirm);
     client_command("LEDGER", 1, 1, ledger);
     boot_start(&ledger_machine);
