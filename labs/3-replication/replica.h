@@ -24,8 +24,9 @@
 
 /*
  * Waits until everything in the store is durable, whatever becomes of the
- * request that asked for it. A store that cannot do it ends the node: memory
- * and disk differ from then on, and nobody knows by how much.
+ * request that asked for it. It never returns after a failed sync: it ends the
+ * node, or retries until a sync succeeds. A handler that replies with an error
+ * instead calls await_store_sync itself.
  */
 void await_durable(void);
 
