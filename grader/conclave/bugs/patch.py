@@ -84,7 +84,8 @@ class FileChange:
 
 @dataclass(frozen=True)
 class NewText:
-    """A file written anew, where a diff would tell the old one as well."""
+    """A file written anew, where a diff would tell the old one as well. An empty
+    text removes the file."""
 
     path: str  # as in a diff: "solution/2-election/election.c"
     text: str
