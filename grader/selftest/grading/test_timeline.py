@@ -20,7 +20,7 @@ from conclave.course.results import (Grade, LabResult, Run, TestResult)
 from conclave.engine import trial
 from conclave.engine.trial import Trial
 from conclave.observed.frames import Frame, Method, encode_reply, encode_request
-from conclave.reports import lanes, timeline
+from conclave.reports import index_page, lanes, timeline
 from scenes import NASTY, make_scene
 from paths import SUPPORT
 
@@ -243,10 +243,10 @@ class Index(unittest.TestCase):
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             timeline.write_page(folder, make_scene(50), bad)
-            timeline.write_index(folder, grade)
+            index_page.write_index(folder, grade)
             text = (folder / "index.html").read_text(encoding="utf-8")
             links = re.findall('href="([^"]*)"', text)
-            self.assertEqual(links, ["election-a.html"])
+            self.assertEqual(links, ["election-a.html"] * 2)  # its cause and its row
             self.assertTrue((folder / links[0]).exists())
         for words in ("election/b", "Lab &lt;2&gt;", html.escape(NASTY)):
             self.assertIn(words, text)
