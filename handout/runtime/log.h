@@ -22,8 +22,7 @@
 void log_line(const char *topic, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* The term that lines are marked with from now on; set by the election stage
- * through raft_set_term. */
+/* The term that lines are marked with from now on; lab 2 sets it. */
 void log_term(uint64_t term);
 
 #endif
