@@ -1,7 +1,8 @@
 /*
  * txn_words.c - a transaction in one word, and its steps by hand.
  *
- *     TXN TRANSFER amount key key             what both hold now
+ *     TXN TRANSFER amount key key [WITHIN ms] what both hold now; -LOST if the
+ *                                             time runs out first
  *     TXN PREPARE shard counter writer home [LANE lane] command [; command] ...
  *                                             the replies of the commands; or
  *                                             -REFUSED, and why; -LOCKED, by
@@ -19,6 +20,7 @@
 #include <stdlib.h>
 
 #include "app.h"
+#include "cancel.h"
 #include "client.h"
 #include "kv_ask.h"
 #include "sharding_app.h"
@@ -221,16 +223,20 @@ static void transfer(struct client_request *request)
     struct kv_ask ask = {.request = request};
     struct buf *out = request->reply;
     struct buf answers = {0};
+    struct cancel scope;
 
-    if (word_to_int(request->argv[2], &both[1].amount) != OK ||
+    if (open_within(request, 5, &scope) != 5 ||
+        word_to_int(request->argv[2], &both[1].amount) != OK ||
         both[1].amount < 0 || request->argv[3].len > KV_MAX_KEY_BYTES ||
         request->argv[4].len > KV_MAX_KEY_BYTES) {
-        resp_error(out, "ERR TXN TRANSFER amount from to");
+        resp_error(out, "ERR TXN TRANSFER amount from to [WITHIN ms]");
+        cancel_close(&scope);
         return;
     }
     both[0].amount = -both[1].amount;
     await_app_begun();
     enum transacted transacted = await_claimed_transaction(both, 2, &answers);
+    cancel_close(&scope);
     struct wire_in in = wire_in(buf_span(&answers));
     struct kv_answer first = get_kv_answer(&in);
     if (transacted == TRANSACTED_LOST) {
@@ -246,7 +252,7 @@ static void transfer(struct client_request *request)
 static const struct client_part parts[] = {
     {"end", 6, 6, end},           {"forget", 5, 5, forget},
     {"prepare", 7, 0, prepare},   {"recent", 2, 2, txn_status_put},
-    {"transfer", 5, 5, transfer}, {0}};
+    {"transfer", 5, 7, transfer}, {0}};
 
 void txn_words_start(void)
 {
