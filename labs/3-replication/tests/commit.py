@@ -316,7 +316,7 @@ async def confirmed_alone(c):
 
 
 @test("await_leadership does not join a round that was already sent",
-      part="B", points=2, peers=[2, 3], config=KEEN, needs="commits",
+      part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
       about="confirmed")
 async def later_asker_waits(c):

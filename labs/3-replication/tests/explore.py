@@ -13,7 +13,7 @@ from .words import COMPLETE, OLD_TERMS
              part="D", points=2, seeds=150, plan="log", needs="agreement",
              rule=COMPLETE)
 def swarm():
-    """Three or five nodes serve up to four clients. Clients switch between
+    """One to five nodes serve up to four clients. Clients may be idle, switch
     nodes, may stay with an isolated leader, and retry only commands that were
     certainly not accepted. Each seed chooses the faults: loss, delays of up to
     three election timeouts, reordering, full and partial partitions, flapping

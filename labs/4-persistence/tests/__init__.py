@@ -13,7 +13,7 @@ from conclave import Lab
 from . import (log, damage, power, crash,
                faults, install, send, snapshot,
                growth, lagging, steps, overlap,
-               explore)
+               files, states, explore)
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -24,4 +24,4 @@ LAB = Lab(
 # In the order of the parts.
 FILES = (log, damage, power, crash, install,
          send, lagging, snapshot, growth, faults,
-         steps, overlap, explore)
+         steps, overlap, files, states, explore)

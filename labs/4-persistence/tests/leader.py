@@ -28,13 +28,17 @@ def filled_state(count: int, size: int) -> bytes:
     return struct.pack("<I", len(piece)) + piece
 
 
-@functools.lru_cache(maxsize=4)
-def summary_of(state: bytes) -> bytes:
-    """What a host is told of a state of one piece: its length, and its
-    bytes_hash (handout/raft/machine.c, handout/runtime/wire.c)."""
-    piece = state[4:]
+def pieces_state(count: int) -> bytes:
+    """A ledger of so many commands, each of which fills a piece."""
+    command = struct.pack("<I", 60_000) + FILLER[:1] * 60_000
+    return filled_state(count, 60_000) + (count - 1) * (
+        struct.pack("<I", len(command)) + command)
+
+
+def _bytes_hash(seed: int, piece: bytes) -> int:
+    """As in handout/runtime/wire.c."""
     whole = len(piece) // 8
-    value = len(piece)
+    value = seed ^ len(piece)
     for word in struct.unpack_from(f"<{whole}Q", piece):
         value = (value ^ word) * 0x9e3779b97f4a7c15 & HELD
         value ^= value >> 32
@@ -42,7 +46,19 @@ def summary_of(state: bytes) -> bytes:
     for factor in 0x9e3779b97f4a7c15, 0xff51afd7ed558ccd, 0xc4ceb9fe1a85ec53:
         value = value * factor & HELD
         value ^= value >> 33
-    return struct.pack("<QQ", len(piece), value)
+    return value
+
+
+@functools.lru_cache(maxsize=4)
+def summary_of(state: bytes) -> bytes:
+    """What a host is told of a state: the length and the hash of its pieces
+    (handout/raft/machine.c)."""
+    length = value = 0
+    while state:
+        size, = struct.unpack_from("<I", state)
+        length, value = length + size, _bytes_hash(value, state[4:4 + size])
+        state = state[4 + size:]
+    return struct.pack("<QQ", length, value)
 
 
 class Transfer:
@@ -67,6 +83,7 @@ class Leader:
         self.term = ENTRY_TERM     # the latest in which node 1 was asked
         self.top = 0               # the last entry that it was sent in any way
         self.has_no_ops = False    # entries are empty: the state stays
+        self.same_state = b""      # if set, the state of every transfer
         self.sizes: Dict[int, int] = {}  # of large entries, by their index
         self.may_end = False       # its disk has had a fault in this life
         self.named = 0             # the highest term in its answers

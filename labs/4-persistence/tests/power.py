@@ -130,7 +130,7 @@ async def power_cuts(c):
 
 
 @test("Logs agree after Figure 8 with crashes and lossy links",
-      part="A", points=4, nodes=5,
+      part="A", points=3, nodes=5,
       config=BRISK, rule=KEPT, seeds=4, needs="serves")
 async def crashing_leaders(c):
     """Leaders accept a command and are killed before or after they replicate

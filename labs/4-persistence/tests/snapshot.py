@@ -41,7 +41,7 @@ def check_restored(c: Any, node: int) -> None:
 
 
 @test("A node restarts from its snapshot and the entries after it", part="B",
-      points=2, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
+      points=1, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
       about="durable")
 async def restart_from_snapshot(c):
     """The node commits twenty commands, takes a snapshot, commits five more,
@@ -126,7 +126,7 @@ async def die_twice(c):
 
 
 # In the simulated world only: it counts writes and syncs.
-@test("A crash at any point of a snapshot loses nothing", part="B", points=2,
+@test("A crash at any point of a snapshot loses nothing", part="B", points=1,
       nodes=1, config=ALONE, worlds=("sim",), rule=KEPT,
       needs="serves")
 async def crash_in_snapshot(c):
@@ -166,7 +166,7 @@ async def crash_in_snapshot(c):
     return f"{died} crash points"
 
 
-@test("A damaged snapshot is detected", part="B", points=2,
+@test("A damaged snapshot is detected", part="B", points=1,
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
       about="snapshot-equal")
 async def damaged_snapshot(c):
@@ -297,7 +297,7 @@ async def caught_up(c: Any, node: int, name: str) -> None:
 
 
 @test("A follower that needs compacted entries receives a snapshot", part="B",
-      points=2, nodes=3, config=SMALL, rule=COMPACT,
+      points=1, nodes=3, config=SMALL, rule=COMPACT,
       needs="serves")
 async def lagging_follower(c):
     """A follower misses commands that the other nodes then compact. The

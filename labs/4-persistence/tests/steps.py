@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Awaitable, Dict, Optional
+from typing import Any, Awaitable, Dict
 
 from conclave import test
 
@@ -28,18 +28,20 @@ EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a "
 Fault = Dict[str, Any]
 
 
-async def begin(c: Any, state: Optional[bytes] = None) -> Leader:
+async def begin(c: Any, same_state: bytes = b"") -> Leader:
     """Node 1 has a snapshot, and no log before it."""
     lead = Leader(c)
+    lead.same_state = same_state
     await lead.sit()
-    await lead.finish(lead.transfer(5, state or next_state(lead), 5))
+    await lead.finish(lead.transfer(5, next_state(lead), 5))
     return lead
 
 
 def next_state(lead: Leader) -> bytes:
     """Most are shorter than the one before: what is left of that would show.
     """
-    return filled_state(lead.top + 1, 2000 - 30 * (lead.top % 60))
+    return lead.same_state or filled_state(lead.top + 1,
+                                           2000 - 30 * (lead.top % 60))
 
 
 async def with_fault(lead: Leader, fault: Fault, work: Awaitable[Any]) -> Any:

@@ -118,5 +118,7 @@ def swarm():
     """Clients read, write, append, increment and delete under all of lab 4's
     faults: crashes, pauses, partitions, one-way link failures, unreliable
     links, slow disks, torn writes, and clocks that jump and drift. Log files
-    are small and snapshots are frequent. After faults stop, clients must get
+    are small and snapshots are frequent. The cluster has one to five nodes.
+    At times the clients are idle, or only read while nodes restart.
+    After faults stop, clients must get
     replies, and the whole history must be linearizable."""
