@@ -4,8 +4,9 @@ An entry is one file in the build directory:
 
     SHA-256 of the key and the rest | JSON | newline | sim_script, compressed
 
-The key covers everything that a run depends on. An entry with another key, a
-damaged or half-written entry and a missing one all look alike, and the test
+The key covers the built programs, the options and the kit. The JSON also lists
+the other files that the tests used (course/inputs.py). An entry with another key,
+a damaged or half-written entry and a missing one all look alike, and the test
 runs again. Grades that run at the same time therefore need no lock.
 """
 
@@ -15,13 +16,12 @@ import contextlib
 import dataclasses
 import hashlib
 import json
-import os
 import pathlib
-import sys
-import time
 import zlib
-from typing import Any, Dict, Iterator, Optional, Sequence, Tuple
+from typing import Any, Dict, Optional, Sequence, Tuple
 
+from ..common import contents
+from ..course import inputs
 from ..course.results import TestResult
 from ..course.spec import HUNTING, SIM
 from ..submissions.build import CHECKER
@@ -29,8 +29,6 @@ from ..worlds import sim_script
 from .trial import Trial
 
 SWITCH = "CONCLAVE_REUSE"  # 0 in the environment acts like --no-reuse
-_STARTED_NS = time.time_ns()  # before any test file is read
-_ENVIRONMENT = "NODE_WRAPPER", "LD_LIBRARY_PATH"  # that nodes run with
 # The fields of a Trial that cannot change a passing result. Any other field,
 # including one that is added later, is part of the key.
 _IGNORED = "twin", "html", "skips"
@@ -40,21 +38,18 @@ class Reuse:
     """The entries of one submission."""
 
     def __init__(self, directory: pathlib.Path, root: pathlib.Path,
-                 inputs: Sequence[pathlib.Path], reads: bool = True):
-        """`inputs` are the course file and the directories of added tests.
+                 named: Sequence[pathlib.Path], reads: bool = True):
+        """`named` are the course file and the directories of added tests.
         If `reads` is false, entries are only removed, after a failure."""
         self._directory = directory
         self._reads = reads
         self._programs: Dict[pathlib.Path, str] = {}
-        tops = [root / "grader" / "conclave", *inputs]
-        for lab in (path.parent for path in root.glob("labs/*/lab.mk")):
-            tops += [lab / "tests", *lab.glob("*.py")]
-        files = sorted(one for top in tops for one in _files(str(top)))
-        # This grade may have read the old text of a file that just changed.
-        self._writes = reads and all(one[-1] < _STARTED_NS for one in files)
-        environment = [os.environ.get(name) for name in _ENVIRONMENT]
-        self._kit = hashlib.sha256(
-            ascii((files, sys.version, environment)).encode())
+        self._checked: Dict[str, bool] = {}  # by the text of a list of inputs
+        kit = inputs.of_kit(root, directory.parent / "kit.json", with_sources=False)
+        self._writes = reads and kit.is_stable
+        self._kit = hashlib.sha256(ascii((kit.digest, sorted(inputs.used().items()), [
+            inputs.digest(inputs.name_of(one) if one.is_dir() else str(one))
+            for one in named])).encode())
 
     def find(self, trial: Trial) -> Optional[TestResult]:
         """The result, if the trial has passed before and nothing changed."""
@@ -74,7 +69,7 @@ class Reuse:
         of a node that does not behave the same twice may have been luck."""
         with contextlib.suppress(OSError):  # A full disk only costs time.
             if not result.passed or trial.spec.kind == HUNTING or \
-                    any("differ" in text for text in result.advice):
+                    result.verdict.nondeterministic:
                 (self._directory / _name(trial)).unlink()
             elif self._writes:
                 has_script = trial.scripts is not None and \
@@ -93,8 +88,11 @@ class Reuse:
         size = self._kit.digest_size
         if entry[:size] != self._seal(key, entry[size:]):
             return None
-        value, _, data = entry[size:].partition(b"\n")
-        return json.loads(value), zlib.decompress(data)
+        text, _, data = entry[size:].partition(b"\n")
+        value, used = json.loads(text)
+        if repr(used) not in self._checked:
+            self._checked[repr(used)] = inputs.is_current(used)
+        return (value, zlib.decompress(data)) if self._checked[repr(used)] else None
 
     def write(self,
               name: str,
@@ -102,7 +100,8 @@ class Reuse:
               value: Any,
               data: bytes = b"") -> None:
         if self._writes:
-            rest = json.dumps(value).encode() + b"\n" + zlib.compress(data, 1)
+            rest = json.dumps([value, inputs.used()]).encode() + b"\n" + \
+                zlib.compress(data, 1)
             with contextlib.suppress(OSError):
                 self._directory.mkdir(parents=True, exist_ok=True)
                 (self._directory /
@@ -112,8 +111,7 @@ class Reuse:
         """The digests of the nodes and tools that a trial runs."""
         paths = *trial.codes, trial.proxy, trial.proxy.with_name(CHECKER)
         for path in set(paths) - set(self._programs):
-            self._programs[path] = hashlib.sha256(
-                path.read_bytes()).hexdigest() if path.is_file() else ""
+            self._programs[path] = contents.digest(str(path))
         return [self._programs[path] for path in paths]
 
     def _key(self, trial: Trial) -> Any:
@@ -150,18 +148,3 @@ def _described(value: Any) -> Any:
     if isinstance(value, pathlib.Path):
         return "a path"
     return getattr(value, "__qualname__", value)
-
-
-def _files(top: str) -> Iterator[Tuple[str, int, int, int]]:
-    """Each file's path, size, and times of modification and change."""
-    try:
-        if os.path.isdir(top):
-            for name in os.listdir(top):
-                if name != "__pycache__" and not name.startswith("."):
-                    yield from _files(f"{top}/{name}")
-        else:
-            found = os.stat(top)
-            yield (os.path.abspath(top), found.st_size, found.st_mtime_ns,
-                   found.st_ctime_ns)
-    except OSError:
-        pass  # A file that appears later changes the key.
