@@ -1,0 +1,38 @@
+"""Tests of a change that a lab asks for in the earlier labs.
+
+Such a test must pass with the student's own earlier labs (scoring.py). If that
+run does not exist, the test fails, so that leaving a lab out never earns points.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Iterable, List, Sequence
+
+from ..common.failure import FAILED
+from .results import TestResult
+from .spec import Lab
+from .verdicts import Evidence, Verdict
+
+
+def without_own_run(result: TestResult, reason: str) -> TestResult:
+    """What a result on the reference solution counts as, if the student's own
+    earlier labs cannot be run."""
+    if not (result.own and (result.passed or result.held)):
+        return result
+    verdict = Verdict(
+        FAILED, rule="this test checks a change to your own earlier labs",
+        expected="your submission contains all earlier labs, and they build",
+        observed=f"not run with your own earlier labs: {reason}",
+        was_run=False, own=True)
+    return replace(result, verdict=verdict, worlds={}, evidence=Evidence(hint=(
+        "Put every earlier lab into your submission. If you were given the source of "
+        "the reference solution, you may copy its C files into labs/.")))
+
+
+def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]) -> List[str]:
+    """Warns an instructor whose students have no source of the labs `lacking`."""
+    below = [name for name in lab.stages[:-1] if name in lacking]
+    return [f"warning: {lab.name}/{test} needs each student's own earlier labs. "
+            f"Students who have only objects of {', '.join(below)} cannot pass it: hand "
+            "out the source, or drop the test" for test in tests if below]
