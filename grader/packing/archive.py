@@ -59,7 +59,11 @@ def tar_bytes(files: Files, top: str = "") -> bytes:
 
 def tar_gz_bytes(files: Files, top: str = "") -> bytes:
     """The same, compressed: without a name and a time in it."""
-    return gzip.compress(tar_bytes(files, top), 9, mtime=0)
+    data = io.BytesIO()
+    # gzip.compress writes a byte for the system that depends on Python's version.
+    with gzip.GzipFile("", "wb", 9, data, mtime=0) as file:
+        file.write(tar_bytes(files, top))
+    return data.getvalue()
 
 
 def zip_bytes(files: Files) -> bytes:

@@ -7,6 +7,7 @@ students have that lab's tests, they need not write any.
 from __future__ import annotations
 
 import pathlib
+import re
 from dataclasses import replace
 from typing import Dict, Optional
 
@@ -17,6 +18,10 @@ from conclave.hunting.part import Part, only_parts
 
 from .archive import Entry
 from .tracked import tracked
+
+# A page marks such a passage. The list of targets is generated, and cannot.
+_OPTIONAL = re.compile(r"<!-- lab 12 -->(?s:.*?)<!-- /lab 12 -->|^  hunt  .*\n",
+                       re.MULTILINE)
 
 
 def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
@@ -44,9 +49,7 @@ def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
 
 
 def forget(files: Dict[str, Entry]) -> None:
-    """Takes the lines about it out of the pages of a package without it."""
+    """Removes the passages about lab 12 from the pages of a package without it."""
     for name in files:
         if name.startswith("docs/") and name.endswith(".md"):
-            lines = files[name].content.decode().splitlines(True)
-            files[name] = Entry("".join(
-                line for line in lines if "lab 12" not in line).encode())
+            files[name] = Entry(_OPTIONAL.sub("", files[name].content.decode()).encode())

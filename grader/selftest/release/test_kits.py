@@ -67,9 +67,17 @@ class Begun(unittest.TestCase):
         self.assertFalse(kits.retry(OTHER_TYPE, [lab]))
         self.assertEqual(kits.of(lab), kit.number(ROOT))
 
+    def test_nothing_in_a_submission_chooses_its_tests(self):
+        for course in COURSES.values():
+            for told in "1.0", "1.3", f"{course.lab.folder} 1.1":
+                kits = self.kits(told)
+                kits.retry(OTHER_TYPE, [course.lab])
+                self.assertEqual(kits.asked(course.lab, course.tests),
+                                 list(course.tests))
+
     def test_every_assignment_has_all_its_points(self):
         for number, labs, points in (("1.0", 6, 550), ("1.1", 11, 800)):
-            kits = self.kits(number)
+            kits = self.kits("", number)
             asked = {name: kits.asked(one.lab, one.tests)
                      for name, one in COURSES.items()
                      if kits.of(one.lab) == number}
@@ -84,7 +92,7 @@ class Begun(unittest.TestCase):
         secret = dataclasses.replace(new, name="secret", hidden=True)
         tests = [*course.tests, new, secret]
         names = {one.name for one in
-                 self.kits("1.0").asked(course.lab, tests)}
+                 self.kits("", "1.0").asked(course.lab, tests)}
         self.assertIn("secret", names)
         self.assertNotIn("of_today", names)
 
@@ -92,7 +100,7 @@ class Begun(unittest.TestCase):
         course = COURSES["kv"]
         first = course.tests[0]
         secret = dataclasses.replace(first, name="secret", hidden=True)
-        for one in self.kits("1.1").asked(course.lab, [first, secret]):
+        for one in self.kits("", "1.1").asked(course.lab, [first, secret]):
             self.assertEqual([one.kit_at_least(number) for number in
                               ("1.0", "1.1", "1.3", "1.10")],
                              [True, True, False, False])
@@ -101,14 +109,14 @@ class Begun(unittest.TestCase):
 
     def test_a_merged_test_is_no_prerequisite_for_an_older_kit(self):
         course = COURSES["transactions"]
-        for kits, wanted in (self.kits(), True), (self.kits("1.1"), False):
+        for kits, wanted in (self.kits(), True), (self.kits("", "1.1"), False):
             self.assertEqual(any("any_order" in one.needs for one in
                                  kits.asked(course.lab, course.tests)), wanted)
 
     def test_a_rule_is_checked_from_the_kit_that_states_it(self):
         course = COURSES["lease"]
         for number, rules in ("1.1", ("released",)), ("1.2", ()):
-            test = self.kits(number).asked(course.lab, course.tests)[0]
+            test = self.kits("", number).asked(course.lab, course.tests)[0]
             self.assertEqual(test.later_rules, rules)
 
     def test_a_header_that_came_later_is_a_name_like_any_other(self):
