@@ -1,0 +1,23 @@
+"""Measures how much a reader must follow to understand a failed run."""
+
+from __future__ import annotations
+
+from ..course.verdicts import Evidence
+from ..observed.disk_events import DiskHistory, Error, Sync
+from ..observed.record import Moment, Record
+
+_FAULTS = {"partition": "network", "link": "network", "bridge": "network",
+           "star": "network", "reset": "network", "kill": "crash",
+           "pause": "pause"}  # by the first word of a command or a note
+
+
+def measure(evidence: Evidence, record: Record, until: Moment) -> None:
+    """Notes the number of frames and the kinds of fault before a failure."""
+    events = [text for time_us, text in record.orders if time_us <= until.time_us]
+    events += [text for _, _, text in record.notes[:until.notes]]
+    faults = {_FAULTS.get(text.partition(" ")[0], "") for text in events}
+    if any(isinstance(one, Error) or isinstance(one, Sync) and one.has_failed
+           for one in DiskHistory(record.disk_lines[:until.disk_lines]).events):
+        faults.add("disk")
+    evidence.faults = sorted(faults - {""})
+    evidence.frame_count = until.frames

@@ -1,0 +1,179 @@
+"""Every lost point has exactly one stated cause, in every form of a grade, and
+every platform displays the grade's score."""
+
+import base64
+import html
+import json
+import random
+import re
+import unittest
+
+from adapters import (autolab, classroom50, common, github, gradescope, markdown,
+                      prairielearn, shown, text)
+from classroom.results import for_student
+from conclave.course import causes, results, scoring
+from conclave.course.verdicts import Check
+from conclave.reports import index_page
+
+CASES = 80
+STACKS = scoring.OWN, scoring.ON_REFERENCE
+
+
+def random_result(rng, lab, number, points, stack, is_hidden):
+    """Its `expected` starts with what truly costs its points."""
+    earlier = f"{lab}/t{rng.randrange(number + 1)}"
+    rule = rng.choice(("vote-once", "durable"))
+    violation = {"status": "failed", "broken": rule, "expected": f"rule {rule}"}
+    own = f"check {number % 4}"
+    verdict = rng.choice([
+        {"status": "passed"}, {"status": "passed"}, violation,
+        {**violation, "held": True}, {**violation, "held": True},
+        {**violation, "check": Check("failed", "", own, "seen")},
+        {"status": "failed", "expected": own, "own": rng.random() < 0.3},
+        {"status": "failed", "expected": own, "symptom_of": earlier},
+        {"status": "failed", "expected": own, "needs": earlier, "was_run": False},
+        {"status": "failed", "expected": own, "earned": points - 1},
+        {"status": rng.choice(("crashed", "not_built", "not_run", "grader_error")),
+         "expected": "it runs"}])
+    return results.TestResult(f"{lab}/t{number}", "A claim", "A", "peer", stack,
+                              points, 1, "", hidden=is_hidden, observed="seen",
+                              **verdict)
+
+
+def random_grades():
+    for seed in range(CASES):
+        rng, labs = random.Random(seed), []
+        for lab in ("rpc", "kv")[:rng.randint(1, 2)]:
+            unit = rng.choice((1, 1, 2))
+            tests = [(number, unit * rng.randint(1, 5), rng.random() < 0.15)
+                     for number in range(rng.randint(1, 9))]
+            labs.append(results.LabResult(lab, lab, {}, [
+                results.Run(stack, [
+                    random_result(rng, lab, number, points, stack, is_hidden)
+                    for number, points, is_hidden in tests])
+                for stack in STACKS[:rng.randint(1, 2)]]))
+        yield rng, json.loads(json.dumps(results.Grade(labs, 1, "").as_json()))
+
+
+def stated(report):
+    """The points of each cause in a text."""
+    return [-float(one) for one in re.findall(r"(?m)^ *([-+][\d.]+)  \S", report)]
+
+
+class Causes(unittest.TestCase):
+    def test_every_lost_point_belongs_to_exactly_one_cause(self):
+        for _, grade in random_grades():
+            for view in shown.look(grade), shown.look(grade, shown.STAFF):
+                found = common.lost_points(view)
+                lost = [(test["name"], common.max_score(test) - test["score"])
+                        for test in common.tests_of(view)]
+                self.assertCountEqual(
+                    [one for cause in found for one in cause.tests],
+                    [(name, points) for name, points in lost if points])
+                points = [cause.points for cause in found]
+                self.assertEqual(points, sorted(points, reverse=True))
+                score, most = common.total(view)
+                self.assertEqual(sum(points), most - score)
+                for report in (text.render(view), gradescope.results(view)["output"]):
+                    self.assertEqual(stated(report), points)
+
+    def test_the_stated_cause_is_the_failure_that_cost_the_points(self):
+        for _, grade in random_grades():
+            view = shown.look(grade, shown.STAFF)
+            tests = {test["name"]: test for test in common.tests_of(view)}
+            for cause in common.lost_points(view):
+                for test in (tests[name] for name, _ in cause.tests):
+                    if test["status"] == "failed" and \
+                            not (test["needs"] or test["symptom_of"]):
+                        self.assertEqual(dict(cause.details)["expected"],
+                                         (test["check"] or test)["expected"])
+
+    def test_a_skipped_test_shares_the_cause_of_its_prerequisite(self):
+        failed = {"name": "a/b", "title": "B", "status": "failed", "score": 0,
+                  "max_score": 2, "expected": "yes", "observed": "no"}
+        for skipped in ({"needs": "a/b"},  # Kit 1.4 wrote only the sentence.
+                        {"observed": "not run: it needs a/b, which failed"}):
+            (cause,) = causes.of({"labs": [{"title": "A", "tests": [
+                {**failed, "name": "a/c", "expected": "", **skipped}, failed]}]})
+            self.assertEqual((cause.points, dict(cause.details)["actual"]), (4, "no"))
+
+    def test_tests_that_kept_their_points_are_one_line(self):
+        count = 0
+        for _, grade in random_grades():
+            view = shown.look(grade, shown.STAFF)
+            page = html.unescape(index_page.index(
+                {**grade, "labs": [{**lab, "other_tests": []} for lab in grade["labs"]]},
+                "", ()))
+            for test in common.tests_of(view):
+                if test["held"] and test["score"]:
+                    count += 1
+                    for report in text.render(view), markdown.render(view), page:
+                        (line,) = [one for one in report.splitlines()
+                                   if test["name"] in one]
+                        self.assertIn(causes.KEPT_BECAUSE, line)
+        self.assertGreater(count, CASES // 3)
+
+    def test_the_causes_add_up_after_the_instructors_decisions(self):
+        for rng, grade in random_grades():
+            tests = {test["name"]: (rng.uniform(0, 1) * most, most)
+                     for lab in grade["labs"] for test in lab["tests"]
+                     for most in [rng.choice((test["max_score"], 2.5))]
+                     if rng.random() < 0.3}
+            score, most = round(rng.uniform(0, 90), 2), 90
+            total = f"{score:g} of {most} points"
+            view = shown.look(for_student.adjusted(grade, for_student.Final(
+                total, score, most, rng.choice((0, 3.5)), ["a reason"],
+                {lab["name"]: (1, 2) for lab in grade["labs"]}, tests)))
+            report = text.render(view)
+            self.assertEqual(report.splitlines()[0], f"Total: {total}")
+            self.assertAlmostEqual(sum(stated(report)), most - score)
+            self.assertIn(f"<h1>Conclave: {total}<", index_page.index(view.result, "", ()))
+            self.assertEqual(view.result["score"], score)
+
+
+class Platforms(unittest.TestCase):
+    """Each function computes what a platform displays, as its source does."""
+
+    def github(self, view):
+        """autograding-grading-reporter: getTestScore, and NotifyClassroom."""
+        found = json.loads(base64.b64decode(github.render(view).partition("=")[2]))
+        passed = [test["status"] == "pass" for test in found["tests"]]
+        return [sum(passed) / max(len(passed), 1) * found["max_score"],
+                sum(test["score"] for test in found["tests"])]
+
+    def gradescope(self, view):
+        """docs/specs.md: the top-level score overrides the tests' sum."""
+        found = json.loads(gradescope.render(view))
+        return [found["score"], sum(test["score"] for test in found["tests"])]
+
+    def prairielearn(self, view):
+        """pl-external-grader-results.py: a percentage, and the tests' sum."""
+        found = json.loads(prairielearn.render(view))
+        tests = found.get("tests", ())
+        return [found.get("score", 0) * sum(test["max_points"] for test in tests),
+                sum(test["points"] for test in tests)]
+
+    def autolab(self, view):
+        """parseAutoresult: the last line, after bare keys are quoted."""
+        line = autolab.render(view).splitlines()[-1]
+        found = json.loads(re.sub(r"([a-zA-Z0-9]+):", r'"\1":', line))
+        return [sum(found["scores"].values()), found["scoreboard"][-1]]
+
+    def classroom50(self, view):
+        found = json.loads(classroom50.render(view))
+        return [found["score"], sum(test["score"] for test in found["tests"])]
+
+    def test_every_platform_displays_the_score(self):
+        for _, grade in random_grades():
+            view = shown.look(grade)
+            for platform in (self.github, self.gradescope, self.prairielearn,
+                             self.autolab, self.classroom50):
+                for number in platform(view):
+                    self.assertAlmostEqual(number, grade["score"], msg=platform.__name__)
+
+    def test_github_refuses_more_points_than_it_can_show(self):
+        test = {"name": "a/b", "title": "B", "status": "passed", "seconds": 0}
+        view = shown.look({"labs": [{"name": "a", "tests": [
+            {**test, "score": points, "max_score": points} for points in (1, 5000)]}]})
+        with self.assertRaisesRegex(common.BadResult, "5001 points are too many"):
+            github.render(view)
