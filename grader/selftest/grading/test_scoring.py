@@ -101,11 +101,12 @@ class Rule(unittest.TestCase):
                 return result("a", 1)
 
         for is_new in True, False:
-            trial = mock.Mock(**{"spec.kit_at_least.return_value": is_new})
+            trial = mock.Mock(**{"spec.kit_at_least.return_value": is_new,
+                                 "spec.own_labs": False, "spec.lacks_own_run": ""})
             with mock.patch.object(workers, "_run", run):
                 self.assertEqual(workers.run(trial).own, is_new)
         with mock.patch.object(workers, "_run", lambda _: result("a", 1)):
-            self.assertFalse(workers.run(mock.Mock()).own)
+            self.assertFalse(workers.run(trial).own)
 
 
 class Properties(unittest.TestCase):

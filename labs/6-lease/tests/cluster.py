@@ -22,7 +22,7 @@ from .words import (LEASE, NO_ROUND, PROGRESS, PROMISE, appends,
 
 
 @test("A hundred reads cause no messages", part="C", points=2, nodes=3,
-      config=BRISK, worlds=("sim",), rule=NO_ROUND)
+      config=BRISK, worlds=("sim",), own_labs=True, rule=NO_ROUND)
 async def no_messages(c):
     """There are no faults, and only heartbeats may be sent. This test runs
     only in the simulator, where heartbeats are punctual."""
