@@ -15,6 +15,7 @@ from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
 from ..common.trouble import Trouble
 from ..marks.marks import Mark
+from ..marks.overrides import EXCUSED
 from ..reports.standing import Class
 from ..results import store
 from ..results.store import Graded
@@ -126,6 +127,12 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             waiting.append(label(one))
         elif mark.is_missing:
             absent.append(person)
+        elif mark.excused and roster.kind == CANVAS:
+            cells.set(person, EXCUSED)
+        elif mark.excused:  # Moodle's worksheet cannot say so
+            (filled.warnings if person.row.value(column) else filled.notes
+             ).append(f"{label(one)} is excused; exclude the grade in "
+                      "Moodle's gradebook")
         else:
             factor = most / mark.max_score \
                 if request.scale and most and mark.max_score else 1.0
@@ -214,7 +221,7 @@ def _number(text: str) -> Union[float, str]:
     try:
         return float(text.replace(",", "."))
     except ValueError:
-        return text
+        return text.upper()
 
 
 def _fill_absent(cells: _Cells, absent: Sequence[Person],

@@ -1,23 +1,21 @@
 """Points that people graded, such as those for the written questions.
 
 Each column of points adds to the grade, and its maximum adds to the maximum.
-The files are kept as RESULTS/manual.json. An empty cell is not a zero: the
-student stays pending until it is filled.
+An empty cell is not a zero: the student stays pending until it is filled.
 """
 
 from __future__ import annotations
 
-import dataclasses
 import pathlib
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Sequence, Tuple
 
 from ..common import sheet
-from ..common.trouble import Trouble
+from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
 from ..roster.identity import Directory, Unknown, label, real_name
-from .points_table import Column, is_total, read
+from .points_table import ONLY_TOTAL, Column, is_total, read
 
 TEMPLATE = "points.csv"  # in RESULTS/answers/, for the instructor to fill in
 INTERVIEW_TEMPLATE = "interview-points.csv"  # in RESULTS/interviews/
@@ -29,12 +27,14 @@ class Manual:
 
     most: float
     points: Dict[str, Tuple[float, str]] = field(default_factory=dict)
+    is_individual: bool = False  # partners do not share these points
 
 
 def load(results: pathlib.Path) -> List[Column]:
-    """Without the totals that kit 1.3 kept next to their columns."""
+    """The columns that an older kit stored in manual.json, without the totals
+    that kit 1.3 kept next to their columns."""
     try:
-        kept = [Column(**one)
+        kept = [Column(**one, is_old=True)
                 for one in store.read_json(results / store.MANUAL) or ()]
     except TypeError:
         raise Trouble(f"{results / store.MANUAL} is damaged; delete it and "
@@ -44,14 +44,15 @@ def load(results: pathlib.Path) -> List[Column]:
             if not is_total(one.name) or one.source not in detailed]
 
 
-def added(kept: Sequence[Column], new: Sequence[Column]) -> List[Column]:
-    """A file replaces the earlier file of the same name."""
-    return [*(one for one in kept if one.source != new[0].source), *new]
-
-
-def save(results: pathlib.Path, kept: Sequence[Column]) -> None:
-    store.write_json(results / store.MANUAL,
-                     [dataclasses.asdict(one) for one in kept])
+def save(results: pathlib.Path, columns: Sequence[Column]) -> None:
+    """Writes back what is left of an older kit's columns."""
+    old = [{key: getattr(one, key) for key in ("name", "most", "source",
+                                               "rows")}
+           for one in columns if one.is_old]
+    if old:
+        store.write_json(results / store.MANUAL, old)
+    else:
+        (results / store.MANUAL).unlink(missing_ok=True)
 
 
 def write_template(path: pathlib.Path, heading: str, rows: Sequence[Graded],
@@ -76,7 +77,8 @@ def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
     warnings = []
     for path in (results / store.ANSWERS / TEMPLATE,
                  results / store.INTERVIEWS / INTERVIEW_TEMPLATE):
-        imported = [one for one in kept if one.source == path.name]
+        imported = [one for one in kept if one.source in (
+            path.name, str(path.resolve()))]
         is_replaced = not imported and any(
             _is_interview(one) == (path.name == INTERVIEW_TEMPLATE)
             for one in kept)
@@ -94,60 +96,86 @@ def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
 
 
 def _is_interview(column: Column) -> bool:
-    return "interview" in f"{column.name} {column.source}".lower()
+    return "interview" in \
+        f"{column.name} {pathlib.Path(column.source).name}".lower()
 
 
-def resolved(kept: Sequence[Column], directory: Directory
+def resolved(columns: Sequence[Column], directory: Directory
              ) -> Tuple[Dict[str, Manual], List[str]]:
     """The points by name and student, and warnings. Columns of one name from
     several files combine, as when graders split a class. Trouble."""
+    entered = [(one, _by_student(one, directory)) for one in columns]
     found: Dict[str, Manual] = {}
-    names: Dict[str, str] = {}
-    warnings = []
+    first: Dict[str, Column] = {}
+    origins: Dict[Tuple[str, str], Column] = {}
     missing: Dict[str, str] = {}
-    for column in kept:
-        name = names.setdefault(column.name.lower(), column.name)
+    warnings = _separate_totals(entered)
+    for column, rows in entered:
+        other = first.setdefault(column.name.lower(), column)
+        name = other.name
         manual = found.setdefault(name, Manual(column.most))
-        if manual.most != column.most:
+        manual.is_individual |= _is_interview(column)
+        if other.most != column.most:
             raise Trouble(
-                f"{column.source}: '{name}' is out of {column.most:g} here, "
-                f"but out of {manual.most:g} in an earlier file; correct the "
-                f"maximum, or delete {store.MANUAL} in the results to start "
-                "again")
-        lines: Dict[str, int] = {}
-        for row in (one for one in column.rows if one["points"] is not None):
-            where = f"{column.source}, line {row['line']}"
-            try:
-                student = directory.find_row(row["name"], row["ids"], where)
-            except Unknown:
-                if row.get("missing"):
-                    continue
-                raise
-            if row.get("missing"):
-                whose = directory.row(student)
-                if whose.meta.get("absent") or whose.meta.get("with") or \
-                        student in manual.points:
-                    continue
-                missing[student] = label(whose)
-            if lines.setdefault(student, row["line"]) != row["line"]:
-                raise Trouble(f"{where}: {row['name']} already has points in "
-                              f"line {lines[student]}")
-            before, _ = manual.points.get(student, (row["points"], ""))
+                f"'{name}' is out of {other.most:g} in {other.source} but out "
+                f"of {column.most:g} in {column.source}; {CONFLICT}")
+        for student, row in rows.items():
+            before, comment = manual.points.get(student, (row["points"], ""))
+            other = origins.setdefault((name, student), column)
             if before != row["points"]:
-                warnings.append(
-                    f"{where}: {row['name']} gets {row['points']:g} for "
-                    f"'{name}' instead of {before:g} from an earlier file")
-            manual.points[student] = (row["points"], row["comment"])
+                text = (f"{row['name']} has {before:g} for '{name}' in "
+                        f"{other.source} but {row['points']:g} in "
+                        f"{column.source}, line {row['line']}")
+                if not (other.is_old and column.is_old):
+                    raise Trouble(f"{text}; {CONFLICT}")
+                warnings.append(f"{text}; the second was used")
+            manual.points[student] = (row["points"], row["comment"] or comment)
+    for column, _ in entered:  # Gradescope's rows without a submission
+        points = found[first[column.name.lower()].name].points
+        for student in _by_student(column, directory, True):
+            whose = directory.row(student)
+            if not (whose.meta.get("absent") or whose.meta.get("with")
+                    or student in points):
+                missing[student], points[student] = label(whose), (0.0, "")
     if missing:
         warnings.append(f"Gradescope has no submission from "
                         f"{'; '.join(missing.values())}, who got 0 manual "
                         "points")
-    kept = [one for one in kept if not _is_interview(one)]
-    if len({frozenset(one.name.lower() for one in kept if one.source == source)
-            for source in {one.source for one in kept}}) > 1:
-        warnings.append(
-            "manual points from several files are added up: " + ", ".join(
-                f"'{one.name}' from {one.source}" for one in kept)
-            + f". If one file replaces another, delete {store.MANUAL} in the "
-            "results and give --manual again")
     return found, warnings
+
+
+def _by_student(column: Column, directory: Directory, missing: bool = False
+                ) -> Dict[str, Dict[str, Any]]:
+    """The rows with points, or those without a submission. Trouble."""
+    found: Dict[str, Dict[str, Any]] = {}
+    for row in column.rows:
+        if row["points"] is None or row.get("missing", False) != missing:
+            continue
+        where = f"{column.source}, line {row['line']}"
+        try:
+            student = directory.find_row(row["name"], row["ids"], where)
+        except Unknown:
+            if missing:
+                continue
+            raise
+        if found.setdefault(student, row) is not row and not missing:
+            raise Trouble(f"{where}: {row['name']} already has points in "
+                          f"line {found[student]['line']}")
+    return found
+
+
+def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Any]]]
+                     ) -> List[str]:
+    """Files with only a total are parts of one table if their students differ.
+    Otherwise each gets its own name, so that they add up. Returns warnings."""
+    totals = [(one, rows) for one, rows in entered
+              if one.name == ONLY_TOTAL and not one.is_old]
+    students = [student for _, rows in totals for student in rows]
+    if len(set(students)) == len(students) and len(
+            {(one.most, _is_interview(one)) for one, _ in totals}) < 2:
+        return []
+    for one, _ in totals:
+        one.name = f"{ONLY_TOTAL} ({pathlib.Path(one.source).name})"
+    return [f"the totals in {' and '.join(one.source for one, _ in totals)} "
+            "were added up. If that is right, give each column its own name, "
+            "such as 'Style (10)'; if not, remove a file with --withdraw"]

@@ -5,6 +5,7 @@
     {"student": "*", "test": "rpc/A", "worth": 0, "reason": "We skip part A"}
     {"student": "bob", "lab": "rpc", "score": "-10 %", "reason": "Style"}
     {"student": "bob", "total": 120, "reason": "Illness"}
+    {"student": "dee", "total": "excused", "reason": "Joined late"}
     {"student": "carla", "with": "bob", "reason": "Partners"}
 
 read_overrides() checks the form. resolved() then checks every name against the
@@ -25,12 +26,12 @@ from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
 from conclave.course import scoring
 from conclave.course.course_file import suggest
 
-from ..common.trouble import Trouble
+from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
 from ..roster.identity import Directory
 
-EVERYBODY, FULL = "*", "full"
+EVERYBODY, FULL, EXCUSED = "*", "full", "EX"
 TEST, PART, LAB, TOTAL, WITH = _WHAT = ("test", "part", "lab", "total", "with")
 _KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
          "by", "date")
@@ -46,6 +47,7 @@ class Score:
     is_full: bool = False
     is_relative: bool = False
     is_share: bool = False  # of what there is, in per cent
+    is_excused: bool = False
 
     def of(self, before: float, most: float) -> float:
         """The points then; never less than nothing."""
@@ -72,6 +74,7 @@ class Override:
     total_stays: bool = False
     where: str = ""               # the file and the entry, for messages
     tests: Tuple[str, ...] = ()   # that name selects; set by resolved()
+    file: str = ""
 
     @property
     def because(self) -> str:
@@ -95,14 +98,14 @@ def check_keys(data: Mapping[str, Any], known: Sequence[str], where: str
                           f"{suggest(key, known)}")
 
 
-def read_overrides(path: pathlib.Path) -> List[Override]:
-    """[] if there is no such file. Trouble."""
+def read_overrides(path: pathlib.Path, name: str = "") -> List[Override]:
+    """name is what messages call the file. Trouble."""
+    name = name or path.name
     data = store.read_json(path, strict=True)
-    if data is None:
-        return []
     if not isinstance(data, list):
-        raise Trouble(f"{path.name} must be a list of overrides: [{{...}}]")
-    return [_override(one, f"{path.name}: entry {count}")
+        raise Trouble(f"{name} must be a list of overrides: [{{...}}]")
+    return [dataclasses.replace(_override(one, f"{name}: entry {count}"),
+                                file=name)
             for count, one in enumerate(data, 1)]
 
 
@@ -145,6 +148,10 @@ def _points(data: Mapping[str, Any], what: str, where: str
         if data["student"] == EVERYBODY:
             raise Trouble(f'{where}: "with" requires one student, not "*"')
         return Score(), None
+    if str(data.get(TOTAL)).lower() in ("excused", EXCUSED.lower()):
+        if data["student"] == EVERYBODY:
+            raise Trouble(f'{where}: "excused" requires one student, not "*"')
+        return Score(is_excused=True), None
     key = TOTAL if what == TOTAL else "score"
     return _score(data.get(key), f'{where}: "{key}"'), None
 
@@ -192,6 +199,49 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
                               f"again, after {priced[test].where}")
         found.append(over)
     return found
+
+
+def combined(overrides: Sequence[Override]
+             ) -> Tuple[List[Override], List[str]]:
+    """The resolved entries of all files in the order in which they apply, and
+    warnings. A file's change of a score applies after another file has set
+    that score, and two files must not set it differently. Trouble."""
+    first: Dict[Override, Override] = {}
+    unique, warnings = [], []
+    for over in overrides:
+        same = first.setdefault(
+            dataclasses.replace(over, where="", by="", file=""), over)
+        if same is not over:
+            warnings.append(f"{over.where} repeats {same.where}, and " + (
+                "both were applied" if same.file == over.file else
+                "was applied once; remove one of them"))
+        if same.file == over.file:
+            unique.append(over)
+    setters: Dict[Tuple[str, str], List[Override]] = {}  # by what they set
+    changes: List[Override] = []
+    for over in reversed([one for one in unique if one.worth is None]):
+        targets = [(over.what, name) for name in over.tests or (over.name,)]
+        later = [other for target in targets
+                 for other in setters.get(target, ())
+                 if over.student == other.student
+                 or EVERYBODY in (over.student, other.student)]
+        if over.score.is_relative:
+            if all(other.file != over.file for other in later):
+                changes.append(over)
+            continue
+        for other in later:
+            if other.file != over.file and (over.score, over.tests) != (
+                    other.score, other.tests) and not (
+                    EVERYBODY in (over.student, other.student)
+                    and (over.score.is_excused or other.score.is_excused)):
+                raise Trouble(f"{over.where} and {other.where} set "
+                              f"{over.name or 'the total'} differently for "
+                              f"one student; {CONFLICT}")
+        for target in targets:
+            setters.setdefault(target, []).append(over)
+    if len({one.file for one in unique}) > 1:
+        unique.sort(key=set(changes).__contains__)
+    return unique, warnings
 
 
 def _lab(over: Override, labs: Sequence[str]) -> str:

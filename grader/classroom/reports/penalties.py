@@ -1,35 +1,62 @@
-"""Late policies across the labs of a term. Slip days are the only thing that
-one lab's grades take from another lab."""
+"""Computes the grades of a term's labs from their raw results, the course file
+and the input files. It reads nothing that a report has derived, and writes
+nothing. Slip days are the only thing that one lab takes from another."""
 
 from __future__ import annotations
 
 import pathlib
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from conclave.course.course_file import CourseFile
 
 from ..common.trouble import Trouble
-from ..marks import doubts, lateness
-from ..results import pending, store
+from ..marks import doubts, lateness, manual, marks, overrides
+from ..results import pending, store, summary
 from ..results.store import Graded
+from ..roster import identity
 from .inputs import Inputs, everyone
 
 
+class Grades(NamedTuple):
+    """The grades of one results directory."""
+
+    own: List[Graded]   # the submissions
+    rows: List[Graded]  # the students
+    policy: marks.Policy
+    marks: List[marks.Mark]
+    warnings: List[str]
+
+
 class Term:
-    """Derives the late penalties in other results from their current rosters
-    and policies, never from what a report has recorded."""
+    """Remembers each lab's penalties, which later labs ask for."""
 
     def __init__(self, plan: CourseFile, table_format: Tuple[str, str]):
         self._plan, self._format = plan, table_format
         self._known: Dict[pathlib.Path, Optional[List[lateness.Spent]]] = {}
 
     def inputs(self, results: pathlib.Path) -> Inputs:
-        inputs = Inputs.kept(results, self._plan)
-        inputs.read_rosters((), *self._format, {})
-        return inputs
+        return Inputs(results, self._plan, self._format).read()
+
+    def grades(self, results: pathlib.Path, inputs: Inputs) -> Grades:
+        """Trouble."""
+        own = pending.with_pending(results, summary.read_all(results))
+        labs = list(marks.full_marks(own))
+        rows, warnings = everyone(results, own, inputs, labs)
+        directory = identity.Directory(rows)
+        late = self.policy(results, inputs, rows, labs, warnings)
+        points, more = manual.resolved(inputs.columns, directory)
+        # Until a result exists, test names cannot be checked.
+        waits = not labs and any(one.meta.get("pending") for one in rows)
+        decisions, repeated = overrides.combined(overrides.resolved(
+            [over for over in inputs.overrides
+             if over.what == overrides.TOTAL or not waits],
+            rows, directory, list(points)))
+        policy = marks.Policy(late, decisions, points, inputs.excuses_missing)
+        return Grades(own, rows, policy, marks.mark_all(rows, policy),
+                      warnings + more + repeated)
 
     def penalties(self, results: pathlib.Path) -> List[lateness.Spent]:
-        """Of everyone who submitted. It reads only one result. Trouble."""
+        """Of everyone who submitted. Trouble."""
         results = results.resolve()
         if results not in self._known:
             self._known[results] = None
@@ -59,10 +86,17 @@ class Term:
         inputs = self.inputs(results)
         rows, _ = everyone(results, own, inputs, labs)
         late = self.policy(results, inputs, rows, labs, [])
-        return [(one, lateness.penalty_of(one, late)
-                 if late and not one.meta.get("absent")
-                 else lateness.Penalty())
-                for one in rows]
+        spent = [(one, lateness.penalty_of(one, late)
+                  if late and not one.meta.get("absent")
+                  else lateness.Penalty()) for one in rows]
+        # Reading every result is slow, and needed only if work may not count.
+        excuses = any(over.score.is_excused for over in inputs.overrides)
+        if any(excuses or one.meta.get("excused") or not one.meta.get("score")
+               for one, penalty in spent if penalty.free_days):
+            found = self.grades(results, inputs)
+            return [(one, mark.penalty)
+                    for one, mark in zip(found.rows, found.marks)]
+        return spent
 
     def policy(self, results: pathlib.Path, inputs: Inputs,
                rows: Sequence[Graded], labs: Sequence[str], warnings: List[str]
@@ -87,7 +121,8 @@ class Term:
 
 def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
           warnings: List[str]) -> Optional[lateness.Late]:
-    """late.json if there is one, or else the course file's policy."""
+    """The course file's policy with what the late files add. A late file with
+    a deadline replaces the course file's policy, as any option does."""
     plan = inputs.plan
     course = store.read_json(results / store.COURSE_LATE)
     where = store.COURSE_LATE
@@ -99,17 +134,16 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
         course = inputs.course_late = policies[0] \
             if policies and len(labs) == 1 else {}
         where = f"{plan.path.name}: [lab {labs[0]}]"
-        if policies and not course and not inputs.late.exists():
+        if policies and not course and not inputs.late:
             warnings.append(
                 "no late penalty was applied, because these results have "
                 f"several labs and {plan.path.name} has a deadline per lab; "
                 "grade one --lab at a time")
-    data = inputs.late_data(results)
-    if data is None:
-        return lateness.parse_late(course, where) if course else None
-    if course and plan.path is not None:
-        warnings.append(f"the deadline and extensions in {plan.path.name} "
-                        f"were ignored, because {inputs.late} takes "
-                        "precedence; to use them, delete the second file "
-                        "from the results")
-    return lateness.parse_late(data, inputs.late.name, plan.zone)
+    whole = [name for name, data in inputs.late if "due" in data]
+    if whole and course and plan.path is not None:
+        warnings.append(f"the late policy and extensions in {plan.path.name} "
+                        f"were ignored, because {whole[0]} has its own "
+                        'deadline; to use both files, remove its "due"')
+    files = [*[(where, course)] * bool(course and not whole), *inputs.late]
+    return lateness.combined(files, plan.zone) \
+        if whole or course or files and labs else None

@@ -4,8 +4,9 @@
         --out term.csv
 
 Each lab counts as a percentage of its points, times its weight. A student who
-submitted nothing has 0 there. A student who is not graded yet, or who cannot
-be told from a namesake, is an error: the table has no provisional rows.
+submitted nothing has 0 there, and the total of an excused student leaves the
+lab out. A student who is not graded yet, or who cannot be told from a
+namesake, is an error: the table has no provisional rows.
 """
 
 from __future__ import annotations
@@ -13,17 +14,19 @@ from __future__ import annotations
 import itertools
 import pathlib
 from dataclasses import dataclass, field
-from typing import Dict, List, Sequence, Tuple
+from typing import Dict, List, Optional, Sequence, Tuple
 
 from conclave.course.course_file import CourseFile
 
 from ..common import sheet
 from ..common.calendars import plain
 from ..common.trouble import Trouble
+from ..marks.overrides import EXCUSED
 from ..results import store
 from ..results.store import Graded
 from ..roster import across_labs, identity
 from . import standing
+from .inputs import Inputs
 from .standing import Class
 
 Lab = Tuple[pathlib.Path, float]  # a results directory and its weight
@@ -34,7 +37,8 @@ class _Row:
     """One student's term."""
 
     who: Graded  # with the names and ids from all labs so far
-    shares: Dict[int, float] = field(default_factory=dict)  # lab -> per cent
+    # Percent by lab; None if the student is excused.
+    shares: Dict[int, Optional[float]] = field(default_factory=dict)
 
 
 def write(words: Sequence[str], drop: int, out: pathlib.Path,
@@ -76,9 +80,8 @@ def labs_of(words: Sequence[str], plan: CourseFile
 def _read(results: pathlib.Path, plan: CourseFile, encoding: str, order: str
           ) -> Class:
     try:
-        inputs = standing.Inputs.kept(results, plan)
-        inputs.read_rosters((), encoding, order, {})
-        told = standing.read(results, inputs)
+        told = standing.read(
+            results, Inputs(results, plan, (encoding, order)).read())
     except Trouble as error:
         raise Trouble(f"{results.name}: {error}") from None
     if told.pending:
@@ -93,47 +96,23 @@ def _read(results: pathlib.Path, plan: CourseFile, encoding: str, order: str
 def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
            ) -> List[List[object]]:
     weights = [weight for _, weight in labs]
-    first, *others = _id_columns([row.who for row in rows])
+    first, *others = across_labs.id_columns([row.who for row in rows])
     table: List[List[object]] = [
         ["name", "id", *(results.name for results, _ in labs), "dropped",
          "total, %", *(heading for heading, _ in others)],
         ["weight", "", *weights, "", "", *[""] * len(others)]]
     for line, row in enumerate(rows):
         shares = [row.shares.get(at, 0.0) for at in range(len(labs))]
-        dropped = _dropped(shares, weights, drop)
+        counted = {at: share for at, share in enumerate(shares)
+                   if share is not None}
+        dropped = _dropped(counted, weights, drop) if counted else []
         table.append([
-            identity.real_name(row.who), first[1].get(line), *shares,
+            identity.real_name(row.who), first[1].get(line),
+            *(counted.get(at, EXCUSED) for at in range(len(labs))),
             ", ".join(labs[at][0].name for at in dropped),
-            _total(shares, weights, dropped),
+            _total(counted, weights, dropped) if counted else EXCUSED,
             *(cells.get(line) for _, cells in others)])
     return table
-
-
-def _id_columns(students: Sequence[Graded]
-                ) -> List[Tuple[str, Dict[int, str]]]:
-    """A heading and its cells for each kind of id. The rosters' columns come
-    first; any other id is sorted by its form."""
-    columns: Dict[str, Dict[int, str]] = {}
-    for line, one in enumerate(students):
-        for heading, text in one.meta.get("id_columns", {}).items():
-            columns.setdefault(heading, {})[line] = text
-    for line, one in enumerate(students):
-        for text in across_labs.lasting_ids(one):
-            key = identity.id_key(text)
-            if all(identity.id_key(cells.get(line, "")) != key
-                   for cells in columns.values()):
-                kind = "Canvas id" if text in one.meta["numbers"] else \
-                    "email" if "@" in key else "number" if key.isdigit() \
-                    else "login"
-                while line in columns.setdefault(kind, {}):
-                    kind = f"other {kind}"
-                columns[kind][line] = text
-    found: List[Tuple[str, Dict[int, str]]] = []
-    for heading, cells in columns.items():  # two rosters may name one id
-        if not any(cells.items() <= other.items() for _, other in found):
-            found.append((f"{heading} 2" if heading == "id" else heading,
-                          cells))
-    return found or [("id", {})]
 
 
 def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
@@ -190,20 +169,21 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
             ids=[*identity.ids_of(row.who), *across_labs.lasting_ids(one)],
             names=[*identity.names_of(row.who), *identity.names_of(one)])
         mark = told.mark_of(one.student)
-        row.shares[at] = round(100 * mark.final / mark.max_score, 2) \
-            if mark.max_score else 0.0
+        row.shares[at] = None if mark.excused else \
+            round(100 * mark.final / mark.max_score, 2) if mark.max_score else 0.0
 
 
-def _dropped(shares: Sequence[float], weights: Sequence[float], drop: int
+def _dropped(shares: Dict[int, float], weights: Sequence[float], drop: int
              ) -> List[int]:
-    """The labs without which the total is highest."""
-    _, dropped = max((_total(shares, weights, some), some) for some
-                     in itertools.combinations(range(len(shares)), drop))
+    """The labs without which the total is highest. One lab always stays."""
+    _, dropped = max((_total(shares, weights, some), some) for some in
+                     itertools.combinations(shares,
+                                            min(drop, len(shares) - 1)))
     return list(dropped)
 
 
-def _total(shares: Sequence[float], weights: Sequence[float],
+def _total(shares: Dict[int, float], weights: Sequence[float],
            dropped: Sequence[int]) -> float:
-    counted = [at for at in range(len(shares)) if at not in dropped]
+    counted = [at for at in shares if at not in dropped]
     return round(sum(shares[at] * weights[at] for at in counted)
                  / sum(weights[at] for at in counted), 2)

@@ -9,7 +9,8 @@ from __future__ import annotations
 from typing import Dict, List, Sequence, Set, Tuple
 
 from ..results.store import Graded
-from .identity import Index, ids_of, label, names_of, number_of, platform_of
+from .identity import (Index, id_key, ids_of, label, names_of, number_of,
+                       platform_of)
 from .matching import id_shapes
 from .people import CANVAS, MOODLE
 
@@ -23,6 +24,45 @@ def canvas_ids(one: Graded) -> List[str]:
     ids = [*one.meta.get("numbers", ()),
            number_of(one) * (platform_of(one) == CANVAS)]
     return [key for key in ids if key]
+
+
+def id_columns(students: Sequence[Graded]) -> List[Tuple[str, Dict[int, str]]]:
+    """A heading and its cells for each kind of id. The rosters' columns come
+    first; any other id is sorted by its form."""
+    columns: Dict[str, Dict[int, str]] = {}
+    for line, one in enumerate(students):
+        for heading, text in one.meta.get("id_columns", {}).items():
+            columns.setdefault(heading, {})[line] = text
+    for line, one in enumerate(students):
+        for text in lasting_ids(one):
+            key = id_key(text)
+            if all(id_key(cells.get(line, "")) != key
+                   for cells in columns.values()):
+                kind = "Canvas id" if text in canvas_ids(one) else \
+                    "email" if "@" in key else "number" if key.isdigit() \
+                    else "login"
+                while line in columns.setdefault(kind, {}):
+                    kind = f"other {kind}"
+                columns[kind][line] = text
+    found: List[Tuple[str, Dict[int, str]]] = []
+    for heading, cells in columns.items():  # two rosters may name one id
+        if not any(cells.items() <= other.items() for _, other in found):
+            found.append((f"{heading} 2" if heading == "id" else heading,
+                          cells))
+    return found or [("id", {})]
+
+
+def lab_id_columns(students: Sequence[Graded]
+                   ) -> List[Tuple[str, Dict[int, str]]]:
+    """The same for one lab. The column "id" comes first. It has the roster's
+    ids, or without a roster the platform's numbers."""
+    columns = id_columns(students)
+    numbers = {line: number_of(one) for line, one in enumerate(students)
+               if platform_of(one) and number_of(one)}
+    if numbers and not any(one.meta.get("has_roster_id") for one in students):
+        return [("id", numbers), *(one for one in columns
+                                   if one[1] not in ({}, numbers))]
+    return [("id", columns[0][1]), *columns[1:]]
 
 
 def pair(these: Sequence[Graded], those: Sequence[Graded], where: str

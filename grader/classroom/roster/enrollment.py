@@ -1,6 +1,5 @@
-"""The lists of students that are kept with the results: RESULTS/people.json.
+"""Combines the lists of students with the submissions.
 
-    rosters = added(load(results), roster)
     graded, warnings = with_people(results, graded, rosters)
 
 Lists add to each other. Each contributes names, ids and times, so a gradebook
@@ -10,18 +9,19 @@ row, with or without a submission.
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import pathlib
 from typing import Any, Dict, List, Sequence, Set, Tuple
 
-from ..common.trouble import Trouble
+from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries
 from ..results import store
 from ..results.store import Graded
 from .identity import (Index, bare_name, label, name_keys, names_of, number_of,
                        platform_of, words_of)
 from .matching import match
-from .people import CANVAS, PLAIN, Person, Roster
+from .people import CANVAS, MOODLE, PLAIN, Person, Roster
 
 ABSENT = "nothing was submitted"
 _KEPT = ("name", "line", "number", "ids", "when", "until", "group", "label",
@@ -32,7 +32,7 @@ _EARLIER = " (earlier version)"
 
 @dataclasses.dataclass
 class Kept:
-    """A list as people.json has it."""
+    """A list without Canvas's test student."""
 
     roster: Roster
     comma: str = ","
@@ -44,12 +44,12 @@ def is_student(person: Person) -> bool:
 
 
 def load(results: pathlib.Path) -> List[Kept]:
-    """The oldest list first. Kits 1.1 and 1.2 kept only one."""
+    """The lists that an older kit stored in people.json, the oldest first."""
     data: Any = store.read_json(results / store.PEOPLE)
     try:
         return [Kept(Roster(str(one["from"]), str(one["kind"]),
                             [Person(**person) for person in one["people"]],
-                            chosen=one.get("chosen", {})),
+                            chosen=one.get("chosen", {}), is_old=True),
                      one.get("comma", ","), one.get("time_headings", ()))
                 for one in ([*data.get("earlier", ()), data] if data else ())]
     except (KeyError, TypeError, ValueError, AttributeError):
@@ -57,32 +57,44 @@ def load(results: pathlib.Path) -> List[Kept]:
                       "give --roster again") from None
 
 
-def added(kept: Sequence[Kept], roster: Roster) -> List[Kept]:
-    """With one more list. It replaces an older file of the same name, unless
-    that has times in a column which the new one lacks."""
+def roles(old: Sequence[Kept], name: str) -> Dict[str, str]:
+    """The columns that were chosen for an older kit's list."""
+    return {heading: role for one in old if one.roster.name == name
+            for heading, role in one.roster.chosen.items()}
+
+
+def without(old: Sequence[Kept], roster: Roster) -> List[Kept]:
+    """An older kit's lists without the one that has this file's name, unless
+    that has times in a column which the file lacks."""
     headings = roster.headings()
     lists = []
-    for one in kept:
+    for one in old:
         if one.roster.name not in (roster.name, roster.name + _EARLIER):
             lists.append(one)
         elif not set(one.time_headings) <= set(headings):
             lists.append(dataclasses.replace(one, roster=dataclasses.replace(
                 one.roster, name=roster.name + _EARLIER)))
-    return [*lists, Kept(
-        dataclasses.replace(roster,
-                            people=list(filter(is_student, roster.people))),
-        roster.sheet.comma if roster.sheet else ",",
-        [headings[at] for at, use in roster.uses.items()
-         if use in ("submission time", "extension")])]
+    return lists
 
 
-def save(results: pathlib.Path, kept: Sequence[Kept]) -> None:
+def kept(roster: Roster) -> Kept:
+    return Kept(dataclasses.replace(roster, people=list(filter(
+        is_student, roster.people))),
+        roster.sheet.comma if roster.sheet else ",")
+
+
+def save(results: pathlib.Path, lists: Sequence[Kept]) -> None:
+    """Writes back what is left of an older kit's lists."""
+    old = [one for one in lists if one.roster.is_old]
+    if not old:
+        (results / store.PEOPLE).unlink(missing_ok=True)
+        return
     *earlier, last = [{
         "from": one.roster.name, "kind": one.roster.kind, "comma": one.comma,
         "time_headings": list(one.time_headings), "chosen": one.roster.chosen,
         "people": [{name: getattr(person, name) for name in _KEPT
                     if getattr(person, name)} for person in one.roster.people]
-    } for one in kept]
+    } for one in old]
     store.write_json(results / store.PEOPLE, {**last, "earlier": earlier})
 
 
@@ -116,13 +128,19 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     for roster in rosters:
         found = match(roster, rows)
         warnings += found.doubts
+        (usual, count), = collections.Counter(
+            [one.until for one in roster.people] or [""]).most_common(1)
+        # Moodle may list the assignment's own deadline for most students.
+        usual *= roster.kind == MOODLE and not roster.is_old and \
+            count > max(1, len(roster.people) / 2)
         strangers = {one.student for one in found.strangers}
         for one in rows:
             if one.student not in strangers:
                 listed.add(one.student)
             if one.student in found.people:
                 _identify(one, found.people[one.student], roster)
-                warnings += _take_times(one, found.people[one.student], roster)
+                warnings += _take_times(one, found.people[one.student], roster,
+                                        usual)
                 matched.append((one, found.people[one.student], roster))
     warnings += _mixed_up(rows, matched)
     unlisted = [label(one) for one in rows if one.student not in listed]
@@ -187,21 +205,33 @@ def _identify(one: Graded, person: Person, roster: Roster) -> None:
     known = meta.get("id_columns", {})  # the instructor's own columns go first
     meta["id_columns"] = {**person.id_columns, **known} \
         if roster.kind == PLAIN else {**known, **person.id_columns}
+    if roster.kind == PLAIN and person.id_columns:
+        meta["has_roster_id"] = True
+    if person.is_excused:
+        meta["excused"] = roster.name
     if roster.kind == CANVAS and person.number != number_of(one):
         meta["numbers"] = [person.number]
 
 
-def _take_times(one: Graded, person: Person, roster: Roster) -> List[str]:
-    """The later list wins, with a warning if two lists disagree."""
+def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
+                ) -> List[str]:
+    """Lists that disagree are an error. If an older kit stored one of them,
+    the later list wins, as it did then. Trouble."""
     warnings = []
+    meta = one.meta
     for name, what in (("when", "submission time"), ("until", "extension")):
-        time, source = getattr(person, name), one.meta.get(f"{name}_from")
-        if time and source and time != one.meta[name]:
-            warnings.append(
-                f"{label(one)}: the {what} is {one.meta[name]} in {source} "
-                f"but {time} in {roster.name}; the second was used")
-        if time:
-            one.meta.update({name: time, f"{name}_from": roster.name})
+        time, source = getattr(person, name), meta.get(f"{name}_from")
+        if name == "until" and time and time == deadline:
+            meta.setdefault(name, time)
+        elif time:
+            meta["has_old_times"] = meta.get("has_old_times") or roster.is_old
+            if source and time[:16] != meta[name][:16]:  # to the minute
+                text = (f"{label(one)}: the {what} is {meta[name]} in "
+                        f"{source} but {time} in {roster.name}")
+                if not meta["has_old_times"]:
+                    raise Trouble(f"{text}; {CONFLICT}")
+                warnings.append(f"{text}; the second was used")
+            meta.update({name: time, f"{name}_from": roster.name})
     return warnings
 
 

@@ -9,6 +9,7 @@ from class_results import Results, one_lab, one_test
 from classroom.common import sheet
 from classroom.common.trouble import Trouble
 from classroom.marks import lateness, overrides
+from classroom.results import store
 
 
 class Marks(Results):
@@ -108,9 +109,11 @@ class Marks(Results):
 class Rules(Results):
     def refused(self, name, value):
         path = self.write(name, value)
-        reader = lateness.read_late if "late" in name else overrides.read_overrides
         with self.assertRaises(Trouble) as caught:
-            reader(path)
+            if "late" in name:
+                lateness.parse_late(store.read_json(path, strict=True), name)
+            else:
+                overrides.read_overrides(path)
         self.assertNotIn("\n", str(caught.exception))
         return str(caught.exception)
 
@@ -146,11 +149,11 @@ class Rules(Results):
         self.usual()
         path = self.write("mine.json", {"due": "2026-10-01T10:00:00Z"})
         self.report("--late", path)
-        self.assertEqual((self.folder / "late.json").read_text(),
-                         path.read_text())
+        copy, = self.folder.glob("inputs/*/mine.json")
+        self.assertEqual(copy.read_text(), path.read_text())
         for text in ("[1]", '[{"student": "bib", "total": 3, "reason": "x"}]'):
             self.report("--overrides", self.write("bad.json", text), status=2)
-            self.assertFalse((self.folder / "overrides.json").exists())
+            self.assertNotIn("bad.json", self.command("--inputs", self.folder))
 
 
 EXPORT = ('\ufeffStudent,ID,SIS User ID,SIS Login ID,Section,"Lab 1, RPC (71)"'

@@ -174,26 +174,25 @@ class Manual(Class):
                 ("id,Q (20)\n1,1\nAda Alder,2\n", "already has points"),
                 ("name,id,Q (20)\nAda Alder,2,1\n", "mixes up")):
             self.assertIn(cause, self.manual(text, status=2))
-            self.assertFalse((self.folder / "manual.json").exists())
+            self.assertNotIn("q.csv", self.command("--inputs", self.folder))
 
     def test_points_that_were_not_imported_are_a_warning(self) -> None:
         (self.folder / "answers").mkdir()
         name, text = "answers/points.csv", "id,Q (20)\n1,{0}\n2,{0}\n"
         self.write(name, text.format(""))
         self.report(status=0)
-        for points in (12, 13):
-            self.write(name, text.format(points))
-            self.assertIn("were not imported", self.report(status=1))
-            self.manual(text.format(points), name=name, status=0)
-            self.report(status=0)
+        self.write(name, text.format(12))
+        self.assertIn("were not imported", self.report(status=1))
+        self.manual(text.format(12), name=name, status=0)
+        self.write(name, text.format(13))
+        self.report(status=0)
+        self.assertEqual(self.points(), [(21, 30), (17, 30)])
 
-    def test_two_files_of_one_name_are_a_warning(self) -> None:
+    def test_two_files_of_one_name_both_count(self) -> None:
         (self.folder / "b").mkdir()
-        paths = [self.write(name, "id,Q (20)\n1,5\n2,5\n")
-                 for name in ("q.csv", "b/q.csv")]
-        for option in ("--manual", "--roster"):
-            self.assertIn("has the same name", self.report(
-                option, paths[0], option, paths[1], status=1))
+        self.manual("id,Q (20)\n1,5\n", status=1)
+        self.manual("id,Q (20)\n2,6\n", name="b/q.csv", status=0)
+        self.assertEqual(self.points(), [(13, 30), (10, 30)])
 
     def test_answers_are_found_wherever_the_lab_is(self):
         kit, top = self.folder / "kit", self.folder / "handed"
@@ -325,14 +324,14 @@ class CourseFile(Class):
                     status=0)
         self.assertEqual(self.finals(), ["8", "4"])
 
-    def test_two_different_extensions_are_a_warning(self) -> None:
+    def test_two_different_extensions_are_an_error(self) -> None:
         self.course("extensions = Bob Birch: 2026-10-02")
         text = "id,extension\n2,{}\n"
         self.report("--roster", self.write(
             "more.csv", text.format("2026-10-02 23:59")), status=0)
         self.assertIn("but 2026-10-09 23:59 in more.csv", self.report(
             "--roster", self.write("more.csv", text.format("2026-10-09")),
-            status=1))
+            status=2))
 
     def test_a_row_that_mixes_up_two_students_is_a_warning(self) -> None:
         self.course()
@@ -374,7 +373,7 @@ class CourseFile(Class):
         first, self.folder = self.folder, self.folder / "election-results"
         self.put("Bob_Birch-77", lab(10, "election"), id="77",
                  submission="Bob Birch_77_assignsubmission_file")
-        self.command("--term", "--out", self.folder / "term.csv", status=0)
+        self.command("--term", "--out", self.folder / "term.csv", status=1)
         self.assertEqual(
             {name: (row[first.name], row["total, %"])
              for name, row in self.table("term.csv", "name").items()},
