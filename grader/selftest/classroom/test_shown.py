@@ -182,7 +182,7 @@ class Folders(Results):
         told = json.loads((place / "result.json").read_text())
         self.assertEqual([test["title"] for test in told["labs"][0]["tests"]],
                          ["Claim of rpc/echo", CLAIM, "Good"])
-        self.assertEqual(told["score"], 2)
+        self.assertEqual(told["score"], 3)
         self.assertIn("Wrong", (place / "report.txt").read_text())
         index = (place / "pages" / "index.html").read_text()
         self.assertIn('href="rpc-echo-sim.html"', index)
