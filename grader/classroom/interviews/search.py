@@ -1,8 +1,9 @@
 """Finds the questions for one submission by grading changes to its code.
 
-A change makes a question if the code still builds, never crashes, and fails
-only a few tests. The search ends after a fixed number of changes, so that its
-result does not depend on the machine. It is saved after each change.
+A change makes a question if the code still builds, works without faults, and
+fails a test that is about the changed line (keys.txt). The search ends after a
+fixed number of changes, so that its result does not depend on the machine. It
+is saved after each change.
 """
 
 from __future__ import annotations
@@ -19,7 +20,6 @@ import tarfile
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Sequence
 
-from conclave.common.failure import FAILED
 from conclave.course import kit
 from conclave.course.discover import Course
 from conclave.course.results import TestResult
@@ -37,16 +37,14 @@ from ..common.trouble import Trouble
 from ..grading.grading import ROOT
 from ..results import store
 from . import mutants
-from .questions import Author, Question
+from .questions import Author, Question, explains, read_keys
 
 MAX_QUESTIONS = 5        # per lab
 MAX_CHANGES = 32         # per submission
 CHANGE_LIMIT_S = 8.0     # of CPU time; a change that takes longer is discarded
-# Long tests are slow, and hard to discuss. A test is used if its trace has at
-# most this many lines, or is among this share of the lab's shortest.
-SHORT_TRACE_LINES, SHORT_SHARE = 250, 0.6
-MAX_LOST = 0.35          # of their points; more makes a dull question
-MAX_PASSES = 20          # of the most relevant tests; then a change is dropped
+# A change that fails one of these breaks everything: a dull question.
+BASIC_TESTS = ("election/first_leader", "replication/agreement",
+               "persistence/serves", "kv/sets_and_gets")
 FORK = multiprocessing.get_context("fork")
 
 
@@ -54,7 +52,7 @@ FORK = multiprocessing.get_context("fork")
 class Found:
     """The state of the search in one lab."""
 
-    tests: Optional[List[str]] = None  # short ones that the student passes
+    tests: Optional[List[str]] = None  # that the student's code passes
     questions: List[Question] = field(default_factory=list)
     position: int = 0  # in the list of candidates
     tried: int = 0
@@ -111,10 +109,11 @@ def search(orders: Sequence[Order], seed: str, path: pathlib.Path,
 
 def usable(course: Course, failed: Sequence[str]) -> Course:
     """The lab with the tests that can give an answer."""
+    known = set(BASIC_TESTS).union(*(key.tests for key in read_keys()))
     return Course(course.lab, tuple(
         test for test in course.tests if SIM in test.worlds
         and test.kind != EXPLORATION and not test.hidden
-        and f"{course.lab.name}/{test.name}" not in failed))
+        and f"{course.lab.name}/{test.name}" in known - set(failed)))
 
 
 def starter_code(folder: str) -> str:
@@ -153,15 +152,17 @@ class _Lab:
                    for name, source in sources.items()}
         self.files = {name: mutants.without_comments(text)
                       for name, text in written.items() if name.endswith(".c")}
-        self.author = Author(written, {one.name: one.spec
-                                       for one in self.grading.trials})
+        self.author = Author(written)
+        self.trials = {one.name: one for one in self.grading.trials}
         self.candidates = mutants.candidates(
             self.files, starter_code(self.lab.folder), random.Random(seed))
 
     def advance(self, found: Found) -> None:
         """Grades the unchanged code, or the next change."""
         if found.tests is None:
-            found.tests = _in_child(self._short_tests, float("inf"))
+            found.tests = _in_child(
+                lambda: [name for name, trial in self.trials.items()
+                         if _run(trial).passed], float("inf"))
             if not found.tests:
                 found.problem = "the code passes no test"
             return
@@ -170,32 +171,31 @@ class _Lab:
             return
         mutant = self.candidates[found.position]
         found.position += 1
-        if self.author.repeats(mutant, found.questions):
+        keys = [(key, test) for key, test in self.author.keys_for(mutant)
+                if test in found.tests]
+        asked = {one.rule for one in found.questions}
+        if self.author.repeats(mutant, found.questions) or \
+                all(key.rule in asked for key, _ in keys):
             return
         path = self.folder / mutant.file
-        tests = sorted(set(found.tests) & set(self.author.specs), key=lambda
-                       name: (-self.author.relevance(mutant, name), name))
+        tests = [name for name in BASIC_TESTS if name in found.tests] + \
+            list(dict.fromkeys(test for _, test in keys))
         original = path.read_bytes()
         path.write_bytes(mutant.apply(self.files[mutant.file]).encode())
         failures = _in_child(lambda: self._failures(tests), CHANGE_LIMIT_S)
         path.write_bytes(original)
         found.tried += 1
-        question = self.author.question(mutant, failures, found.questions)
-        found.questions += [question] if question else []
-
-    def _short_tests(self) -> List[str]:
-        results = (_run(trial, trace=True) for trial in self.grading.trials)
-        lengths = {one.name: len(one.trace) for one in results if one.passed}
-        shortest = sorted(lengths, key=lengths.__getitem__)
-        return [name for at, name in enumerate(shortest)
-                if lengths[name] <= SHORT_TRACE_LINES
-                or at < SHORT_SHARE * len(shortest)]
+        for failure in filter(explains, failures):
+            key = next((key for key, test in keys if test == failure.name),
+                       None)
+            if key is not None and key.rule not in asked:
+                found.questions.append(
+                    self.author.question(mutant, key, failure))
 
     def _failures(self, tests: Sequence[str]) -> List[TestResult]:
-        """The tests that the changed code fails; none if it is of no use."""
+        """The first of these tests that the changed code fails, if any."""
         grading, salvage = self.grading, self.grading.builder.salvage
-        by_name = {one.name: one for one in grading.trials}
-        trials = [by_name[name] for name in tests]
+        trials = [self.trials[name] for name in tests]
         trials[0].binary.unlink(missing_ok=True)
         notes = list(salvage.notes)
         try:
@@ -205,23 +205,12 @@ class _Lab:
             return []
         if salvage.notes != notes:  # the changed file does not compile
             return []
-        spare = max(MAX_LOST * sum(one.spec.points for one in trials),
-                    max(one.spec.points for one in trials))
-        failures: List[TestResult] = []
-        for at, trial in enumerate(trials):
-            if at == MAX_PASSES and not failures:
-                break
-            result = _run(trial)
-            if not result.passed:
-                failures.append(result)
-                spare -= 0 if result.held else trial.spec.points
-                if spare < 0 or result.status != FAILED:
-                    return []
-        return failures
+        return next(([result] for result in map(_run, trials)
+                     if not result.passed), [])
 
 
-def _run(trial: Trial, trace: bool = False) -> TestResult:
-    result = workers.run(dataclasses.replace(trial, trace=trace))
+def _run(trial: Trial) -> TestResult:
+    result = workers.run(trial)
     if result.lacked:  # the machine's fault, so the next run tries again
         raise Trouble(f"{result.name} was {result.observed}")
     return result

@@ -27,16 +27,18 @@ from .search import Saved
 _STYLE = pathlib.Path(__file__).with_name("sheets.css")
 _MADE = ".made.json"  # student -> the digest of the submission on the sheet
 _MAX_CHARACTERS = 600  # of one line
+POINTS = 1 + 3 * (1 + 2)  # as the key's rubric gives them
 _KINDS = {
     "questions": ("Interview", "Each question shows your own code, without "
                   "its comments, and changes one line from "
                   "<del>&minus;</del> to <ins>+</ins>. What can go wrong "
                   "now? Describe a sequence of events in which the changed "
                   "code misbehaves."),
-    "keys": ("Interview key (staff only)", "Each answer is one test that the "
-             "student's code passes and the changed code fails. Another "
-             "scenario can also be right. A full answer says what the line is "
-             "for, and gives events that lead to a wrong result.")}
+    "keys": ("Interview key (staff only)", "Give 1 point for explaining a "
+             "function of the student's choice. Then ask three questions, and "
+             "give each 1 point for what the line is for and 2 for events "
+             f"that go wrong without it: {POINTS} points in all. Accept any "
+             "correct scenario.")}
 
 
 def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
@@ -56,7 +58,7 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
     store.write_json(folder / _MADE,
                      {one.student: one.meta["sha256"] for one in rows})
     manual.write_template(folder / manual.INTERVIEW_TEMPLATE,
-                          "Interview (10)", told.rows, told.comma)
+                          f"Interview ({POINTS})", told.rows, told.comma)
     return len(rows)
 
 
@@ -101,10 +103,13 @@ def _index(rows: Sequence[Graded], saved: Mapping[str, Saved],
 
 def _sheet(row: Graded, saved: Saved, kind: str) -> str:
     title, about = _KINDS[kind]
-    parts = [f"<article><h1>{title}: {_e(label(row))}</h1><p>{about}</p>"]
+    head = f'<article class="{kind}"><h1>{title}: {_e(label(row))}</h1>'
+    parts = [f"{head}<p>{about}</p>"]
     questions = [(lab, one) for lab, found in saved.labs.items()
                  for one in found.questions]
     for number, (lab, one) in enumerate(questions, 1):
+        if kind == "keys" and number > 1 and lab != questions[number - 2][0]:
+            parts.append(f"</article>{head}")  # a page per lab
         parts.append(
             f"<section><h2>{number}. {_e(one.function)} <small>{lab}, "
             f"{_e(one.file)}:{one.line}</small></h2>"
@@ -114,17 +119,17 @@ def _sheet(row: Graded, saved: Saved, kind: str) -> str:
     return "\n".join(parts) + "</article>\n"
 
 
-def _code(question: Question, with_comments: bool) -> str:
+def _code(question: Question, only_change: bool) -> str:
     lines = []
-    for number, code, written in question.code:
-        text = (written if with_comments else code).rstrip().expandtabs(4)
+    for number, code, _ in question.code:
+        text = code.rstrip().expandtabs(4)
         if number == question.line:
             new = _e(question.new.expandtabs(4))
             if not question.new.strip("; \t"):
                 new = text[:-len(text.lstrip())] + "<i>(removed)</i>"
             lines += [f"<del>{number:>5} &minus; {_e(text)}</del>",
                       f"<ins>{number:>5} + {new}</ins>"]
-        elif text:
+        elif text and not only_change:
             lines.append(f"<span>{number or '':>5}   {_e(text)}</span>")
     return f"<pre>{''.join(lines)}</pre>"
 

@@ -4,8 +4,9 @@ import random
 import unittest
 
 from class_results import Results, one_lab, one_test
-from classroom.interviews import mutants, search, sheets
+from classroom.interviews import mutants, questions, search, sheets
 from classroom.reports import standing
+from conclave.course import discover
 from paths import ROOT
 
 CODE = """#define A(x) if (x) { \\
@@ -70,6 +71,24 @@ class Changes(unittest.TestCase):
                 self.assertEqual(one.apply(text).count("\n"), text.count("\n"))
 
 
+class Keys(unittest.TestCase):
+    def test_each_key_has_two_sentences_and_names_existing_tests(self):
+        tests = {f"{course.lab.name}/{test.name}"
+                 for course in discover.load_all(ROOT / "labs")
+                 for test in course.tests}
+        self.assertLessEqual(set(search.BASIC_TESTS), tests)
+        for key in questions.read_keys():
+            self.assertLessEqual(set(key.tests), tests)
+            self.assertEqual(f"{key.text} ".count(". "), 2, key.text)
+
+    def test_the_key_of_a_missing_sync_has_a_crash(self):
+        sync, = (one for one in changes(CODE) if one.line == 12)
+        keys = questions.Author({"a.c": CODE}).keys_for(sync)
+        self.assertTrue(keys)
+        for key, _ in keys:
+            self.assertIn("crash", key.text)
+
+
 class Sheets(Results):
     def setUp(self):
         super().setUp()
@@ -90,8 +109,8 @@ class Sheets(Results):
         for name, text in pages.items():
             self.assertNotIn("<script", text)
             self.assertIn("&lt;script", text)
-            for secret in ("the answer", "// why"):
-                self.assertEqual(secret in text, name.startswith("keys"), name)
+            self.assertEqual("the answer" in text, name.startswith("keys"))
+            self.assertNotIn("// why", text)
 
     def test_a_sheet_of_an_earlier_submission_is_named(self):
         self.report(status=0)
