@@ -36,6 +36,8 @@
  *   - a command is refused: VOTE_REFUSED, and the shard is as it was before;
  *   - else VOTE_YES. Its commands are executed, and all its keys are locked,
  *     those that it only reads, too.
+ * Instead of VOTE_OLD, a shard may vote VOTE_LOCKED if that applies too, and a
+ * home shard that remembers the commit may repeat its VOTE_YES and answers.
  */
 void txn_prepare(const struct txn_entry *entry, struct buf *answer);
 
@@ -94,7 +96,9 @@ bool txn_is_first_prepare(const struct txn_entry *entry);
 /*
  * Has a shard take a step, whichever group serves it by now, and appends what
  * it answers. The step is sent until there is an answer: so it may be taken
- * several times, and late. OK or CANCELLED.
+ * several times, and late. OK or CANCELLED. The answer to a Prepare is a vote,
+ * to an End one u8 (1 if the transaction has committed, else 0), and to a Forget
+ * nothing.
  *
  * Send Prepares from the coroutine that called await_transaction. The kit then
  * claims the transaction, and queues the Prepare behind older ones.
