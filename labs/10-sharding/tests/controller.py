@@ -82,7 +82,7 @@ async def one_controller(c):
 
 
 @test("Another controller finishes a move after a crash at any step",
-      part="C", points=3, groups=FIVE, config=ALONE, worlds=("sim",),
+      part="C", points=2, groups=FIVE, config=ALONE, worlds=("sim",),
       needs="one_controller", rule=MOVES)
 async def dies_anywhere(c):
     """A controller is killed at its first message, then at its second, and so
@@ -122,7 +122,7 @@ async def dies_anywhere(c):
       rule=MOVES, about="one_plan")
 async def two_plans(c):
     """Five controllers on two nodes each move shard 9 and one other shard,
-    three times in a row. Meanwhile, links reorder messages. Then one
+    three times in a row. Links reorder messages, and disks are slow. Then one
     controller writes its map and gets the reply late. By that time, another
     controller has finished the move and moved the shard back."""
     async def wants(own: int) -> int:
@@ -138,6 +138,8 @@ async def two_plans(c):
         await says(c, 1, b"OK", "SET", key, key)
     await c.link("*", "*", delay_ms=c.rng.randint(0, 5),
                  jitter_ms=c.rng.randint(0, 10), reorder="0.3,100")
+    for node in (1, 2, 3) if c.kit_at_least("1.5") else ():
+        await c.disk.set(node, sync_us=c.rng.choice((0, 0, 5_000, 20_000)))
     found = await asyncio.gather(*map(wants, (3, 4, 5, 6, 7)))
     await says(c, 1, b"OK", "SHARD", "FINISH", rule=MOVES)
     await all_is_done(c)
@@ -147,6 +149,8 @@ async def two_plans(c):
             await (says(c, node, key.encode(), "GET", key, rule=MOVES)
                    if node == group else refuses(c, node, "GET", key, rule=MOVES))
     await c.link("*", "*", delay_ms=0, jitter_ms=0, reorder="0,0")
+    for node in (1, 2, 3) if c.kit_at_least("1.5") else ():
+        await c.disk.set(node, sync_us=0)
     await c.link(1, 4, delay_ms=100)
     asked = await leads_nowhere(c, 4, 2, 10)
     await is_on_its_way(c, 10)

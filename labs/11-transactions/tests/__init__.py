@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (rules, at_once, cluster, coordinator,
+from . import (rules, at_once, cancelled, cluster, coordinator,
                deaths, orders, progress, shard)
 from .messages import MESSAGES
 
@@ -25,5 +25,5 @@ LAB = Lab(
     rules=(rules.one_stamp, rules.one_by_one))
 
 # In the order of the parts.
-FILES = (shard, orders, coordinator, deaths, at_once, progress,
+FILES = (shard, orders, coordinator, deaths, cancelled, at_once, progress,
          cluster)

@@ -67,7 +67,7 @@ async def _gives(c: Any, kv: Any, node: int, wanted: bytes, *words: str
 
 
 @test("Without a majority, requests fail and no data is lost", part="C",
-      points=3, nodes=5, worlds=("sim",), rule=MAJORITY)
+      points=2, nodes=5, worlds=("sim",), rule=MAJORITY)
 async def no_majority(c):
     """Three of five nodes are killed, so the other two must return errors. After
     the three restart, all values must still be there. The test runs only in the

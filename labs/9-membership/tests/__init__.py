@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (log, leader, below, drawn, cluster,
-               storm)
+from . import (log, leader, below, drawn, cluster, newcomers,
+               storm, restores)
 
 LAB = Lab(
     title="Elective: Membership", hours="9-13",
@@ -21,5 +21,5 @@ LAB = Lab(
     elective=True, replaces=("confirmed",))  # as in lab 6, whose leases its nodes have
 
 # In the order of the parts.
-FILES = (log, leader, below, drawn, cluster,
-         storm)
+FILES = (log, leader, below, drawn, cluster, newcomers,
+         storm, restores)

@@ -37,7 +37,7 @@ async def grows(c):
 
 
 @test("A new node gets a vote only after it catches up",
-      part="C", points=2, ids=[1, 2, 3, 4],
+      part="C", points=1, ids=[1, 2, 3, 4],
       spares=[4], config=BRISK, rule=ROUNDS)
 async def keeps_up_first(c):
     """Node 3 is dead, and a client asks to add node 4, which is not running.
