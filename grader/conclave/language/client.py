@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections import deque
 from typing import TYPE_CHECKING, Any, Awaitable, Deque, Dict, List, \
     Optional, Type, TypeVar
 
 from ..common.failure import CRASHED, Failure
 from ..common.patience import COMMAND_LIMIT_S, POLL_S, Patience, within
-from ..common.resp import BadReply, Connection, Word, encode_command
+from ..common.resp import (BadReply, Connection, RespError, Word,
+                           encode_command)
 from .node import GAVE_UP
 
 if TYPE_CHECKING:
@@ -23,6 +25,7 @@ _WATCHDOG_CPU_S = 8.0      # it does so after 5 s of CPU time, and a little
 _IDLE_CPU_S = 0.05         # what a node may use that waits to be asked
 _BUSY_SHARE = 0.25         # CPU time per second of a node that may be looping
 _Self = TypeVar("_Self", bound="Client")
+_numbers = itertools.count(1)  # of connections
 _RULE = "a node replies to its clients (handout/clients/client.h)"
 
 
@@ -38,6 +41,7 @@ class Client:
         self._connection = connection
         self._last = "the bytes sent"  # for the report
         self._asked: Deque["Asked"] = deque()  # not answered yet
+        self._number = next(_numbers)
         self._cpu_s = 0.0              # of the node, when it was asked last
 
     @classmethod
@@ -72,7 +76,7 @@ class Client:
         await self._send(f"({len(data)} bytes)", data)
 
     async def _send(self, text: str, data: bytes) -> None:
-        self._asked.append(self._node.is_asked(text))
+        self._asked.append(self._node.is_asked(text, data, self._number))
         self._cpu_s = self._process.cpu_s()
         await self._guard(self._connection.send(data), COMMAND_LIMIT_S)
 
@@ -81,7 +85,9 @@ class Client:
         reply = await self._guard(self._connection.reply(),
                                   timeout_s or COMMAND_LIMIT_S)
         if self._asked:
-            self._asked.popleft().is_answered(describe_reply(reply))
+            self._asked.popleft().is_answered(
+                describe_reply(reply),
+                reply.split(" ")[0] if isinstance(reply, RespError) else "")
         return reply
 
     async def closed(self, timeout_s: Optional[float] = None) -> None:

@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from typing import Any, Iterable, List, Sequence, Set, Tuple
 
-from .frames import OUTCOMES, Frame, in_words, method_name
+from .frames import OUTCOMES, Frame, field_texts, method_name
 
 SHOWN_LAST = 12       # kinds of frames in a report: those seen last
 _COMPARED = 5000      # the last frames: alike ones are counted among them
@@ -86,9 +86,11 @@ def exchange(request: Frame, frames: Sequence[Frame]) -> str:
 def _fields(frame: Frame) -> str:
     if frame.msg is None:
         return f"{frame.size} bytes" if frame.size else ""
-    return ", ".join(in_words(frame.method, name, value) or _field(name, value)
-                     for name, value in frame.msg.items()
-                     if name not in ("client", "sequence") or value)
+    texts = field_texts(frame)
+    return ", ".join(filter(None, (
+        texts[name] if name in texts else _field(name, value)
+        for name, value in frame.msg.items()
+        if name not in ("client", "sequence") or value)))
 
 
 def _field(name: str, value: Any) -> str:

@@ -1,0 +1,19 @@
+"""A small table of text, for reports, the demo's terminal and its page."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import List, Sequence
+
+
+@dataclass(frozen=True)
+class Table:
+    header: Sequence[str]
+    rows: Sequence[Sequence[str]]
+
+    def lines(self) -> List[str]:
+        """The table as text, with aligned columns."""
+        table = [self.header, *self.rows]
+        widths = [max(map(len, column)) for column in zip(*table)]
+        return ["  ".join(map(str.ljust, row, widths)).rstrip()
+                for row in table]

@@ -1,0 +1,88 @@
+"""The commands of clients, and the keys that they name."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import groupby
+from typing import List, Optional, Sequence, Tuple
+
+Words = Tuple[bytes, ...]
+
+_READS = set(b"GET GETM MGET EXISTS TTL PTTL STRLEN WATCH".split())
+_ALL_KEYS = set(b"MGET EXISTS DEL UNLINK WATCH RENAME RENAMENX".split())
+_PAIRS = {b"MSET", b"MSETNX"}
+_FIRST_KEY = _READS | set(b"SET SETNX SETEX GETSET GETDEL APPEND CAS INCR "
+                          b"INCRBY DECR DECRBY EXPIRE PEXPIRE PERSIST".split())
+# Errors that say that the node did not execute the command.
+_REFUSALS = ("MOVED", "CLUSTERDOWN", "TRYAGAIN", "BUSY")
+_ARRAY = re.compile(rb"\*(\d{1,9})\r\n")
+_BULK = re.compile(rb"\$(\d{1,9})\r\n")
+
+
+@dataclass(frozen=True)
+class Command:
+    """A transaction is one command: MULTI, then its commands with `;`
+    between them."""
+
+    node: int
+    words: Words  # empty if the bytes were not one RESP command
+    text: str
+    began_us: int
+    ended_us: Optional[int] = None  # None: there was no reply
+    reply: str = ""
+    error: str = ""                 # the first word of an error reply
+
+    @cached_property
+    def keys(self) -> Words:
+        return tuple(dict.fromkeys(keys_of(self.words)))
+
+    @property
+    def is_read(self) -> bool:
+        return bool(self.words) and self.words[0].upper() in _READS
+
+    @property
+    def is_refused(self) -> bool:
+        return self.error in _REFUSALS
+
+    @property
+    def time_us(self) -> int:
+        return self.began_us if self.ended_us is None else self.ended_us
+
+
+def keys_of(words: Sequence[bytes]) -> List[bytes]:
+    name = words[0].upper() if words else b""
+    if name == b"REQ":
+        return keys_of(words[3:])
+    if name == b"MULTI":
+        return [key for is_separator, part in groupby(words[1:], b";".__eq__)
+                if not is_separator for key in keys_of(list(part))]
+    if name in _ALL_KEYS:
+        return list(words[1:])
+    if name in _PAIRS:
+        return list(words[1::2])
+    return list(words[1:2]) if name in _FIRST_KEY else []
+
+
+def words_of(data: bytes) -> Words:
+    """The arguments of one RESP command, whose end may have been cut off."""
+    array = _ARRAY.match(data)
+    if array is None:
+        return ()
+    words: List[bytes] = []
+    at = array.end()
+    while len(words) < int(array[1]):
+        bulk = _BULK.match(data, at)
+        if bulk is None:
+            break
+        at = bulk.end() + int(bulk[1]) + 2
+        words.append(data[bulk.end():at - 2])
+    is_pipeline = len(words) == int(array[1]) and at < len(data)
+    return () if is_pipeline else tuple(words)
+
+
+def short(data: bytes, most: int = 24) -> str:
+    """The beginning of a key or a value, with escapes for odd bytes."""
+    return ascii(data[:most].decode("latin-1"))[1:-1] + \
+        "..." * (len(data) > most)

@@ -1,0 +1,167 @@
+"""A run up to its failure, as input to histories and state tables.
+
+Everything here is data from the record. A history never reads the failure's
+message, so rewording a check cannot change which subject is shown.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import (Callable, Collection, Dict, Iterator, List, Mapping,
+                    Optional, Sequence, Tuple)
+
+from ..common.layout import Member
+from ..common.table import Table
+from .commands import Command
+from .disk_events import DiskHistory
+from .frames import EntryText, Frame, Method
+from .history import Event, History
+from .raft_state import RaftState
+from .record import APPLY, Act
+
+START, END, PAUSE, RESUME = "start", "end", "pause", "resume"
+
+
+@dataclass(frozen=True)
+class Lifecycle:
+    """A node starts, ends, pauses or resumes."""
+
+    time_us: int
+    node: int
+    kind: str
+    text: str  # follows "node 1 "
+
+
+@dataclass(frozen=True)
+class Call:
+    """A request that decodes, and its first reply."""
+
+    request: Frame
+    reply: Optional[Frame]
+
+    @property
+    def args(self) -> Mapping:
+        return self.request.msg or {}
+
+    @property
+    def result(self) -> Mapping:
+        """The fields of a successful reply; empty if there is none."""
+        msg = self.reply and self.reply.msg
+        return msg if msg and not msg["outcome"] else {}
+
+    @property
+    def frames(self) -> Tuple[int, ...]:
+        return tuple(one.n for one in (self.request, self.reply) if one)
+
+    def fate(self) -> str:
+        """What the network did to the call, if it did not complete."""
+        if not self.request.delivered_us:
+            return "request lost" if self.request.lost else "not delivered yet"
+        if self.reply is None:
+            return "no reply"
+        if not self.reply.delivered_us:
+            return "reply lost" if self.reply.lost else "reply in flight"
+        return ""
+
+
+@dataclass
+class FailedRun:
+    end_us: int
+    members: Mapping[int, Member]
+    frames: Sequence[Frame] = ()
+    # By node; empty with real processes, whose acts have no time.
+    acts: Mapping[int, Sequence[Act]] = field(default_factory=dict)
+    commands: Sequence[Command] = ()      # in the order of their start
+    lifecycle: Sequence[Lifecycle] = ()   # in order of time
+    disks: DiskHistory = field(default_factory=lambda: DiskHistory(()))
+    reports: Mapping[int, RaftState] = field(default_factory=dict)
+    scripted: Collection[int] = ()        # the nodes that the test plays
+    # What the failure says about itself:
+    culprit: Optional[int] = None
+    rule: str = ""                        # the id of the violated rule
+    proof: Collection[int] = ()           # frame numbers
+    is_about_reply: bool = False          # the wrong reply came at end_us
+
+    @cached_property
+    def calls(self) -> List[Call]:
+        replies: Dict[Tuple[int, int], Frame] = {}
+        for frame in self.frames:
+            if frame.type == "REPLY":
+                replies.setdefault((frame.stream, frame.call_id), frame)
+        return [Call(frame, replies.get((frame.stream, frame.call_id)))
+                for frame in self.frames
+                if frame.type == "REQUEST" and frame.msg]
+
+    def calls_of(self, *methods: int) -> List[Call]:
+        return [call for call in self.calls if call.request.method in methods]
+
+    def cited(self, calls: Sequence[Call]) -> Optional[Call]:
+        """The last of these calls that the failure cites as proof."""
+        return next((call for call in reversed(calls)
+                     if any(n in self.proof for n in call.frames)), None)
+
+    def group_of(self, node: int) -> int:
+        return self.members.get(node, Member()).group
+
+    def nodes_of(self, group: int) -> List[int]:
+        return [node for node in self.members if self.group_of(node) == group]
+
+    def status(self, node: int) -> str:
+        """"up", "down", "paused", or "test" for a scripted peer."""
+        if node in self.scripted:
+            return "test"
+        last = next((one.kind for one in reversed(self.lifecycle)
+                     if one.node == node), END)
+        return {END: "down", PAUSE: "paused"}.get(last, "up")
+
+    def applied(self) -> Iterator[Tuple[int, Act]]:
+        """(node, act) for the first time that each group applied an index."""
+        seen = set()
+        for node, act in sorted(
+                ((node, act) for node, acts in self.acts.items()
+                 for act in acts if act.kind == APPLY),
+                key=lambda one: one[1].time_us):
+            if (self.group_of(node), act.index) not in seen:
+                seen.add((self.group_of(node), act.index))
+                yield node, act
+
+    def faults(self, nodes: Collection[Optional[int]]) -> List[Event]:
+        """The crashes, restarts and pauses of some nodes. A restart that
+        follows its crash at once shares the crash's line."""
+        events: List[Event] = []
+        last: Dict[int, Tuple[Lifecycle, int]] = {}
+        for one in self.lifecycle:
+            before, at = last.get(one.node, (None, 0))
+            if one.node in nodes and before and before.kind == END \
+                    and one.time_us - before.time_us < 1000:
+                events[at] = Event(before.time_us, one.node,
+                                   f"{events[at].text} and {one.text}")
+            elif one.node in nodes and before:
+                events.append(Event(one.time_us, one.node,
+                                    f"node {one.node} {one.text}"))
+            last[one.node] = one, len(events) - 1
+        return events
+
+    def elections(self) -> List[Event]:
+        """The first AppendEntries of each leader and term."""
+        first: Dict[Tuple[int, int], Frame] = {}
+        for call in self.calls_of(Method.APPEND_ENTRIES):
+            first.setdefault((call.request.frm, call.args["term"]),
+                             call.request)
+        return [Event(frame.time_us, node, f"node {node} leads term {term}",
+                      (frame.n,)) for (node, term), frame in first.items()]
+
+
+@dataclass(frozen=True)
+class LabReport:
+    """What a lab adds to its failure reports. It is REPORT in the lab's
+    tests/report.py; a lab without that file gets the history of a key."""
+
+    history: Callable[[FailedRun], Optional[History]] = lambda run: None
+    # Replaces the table of Raft's state.
+    state: Callable[[FailedRun], Optional[Table]] = lambda run: None
+    # Adds columns to that table: heading -> node -> cell.
+    columns: Callable[[FailedRun], Mapping[str, Mapping[int, str]]] = \
+        lambda run: {}
+    entry: Optional[EntryText] = None  # describes a log entry

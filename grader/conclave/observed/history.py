@@ -1,0 +1,82 @@
+"""What happened to the subject of a failure, such as one entry or one shard.
+
+    history of shard 8 (frame numbers in brackets)
+    0.112 s  node 4 -> group 1: Freeze shard 8 for map 2 -> done [7, 8]
+    0.114 s  node 4 -> group 1: Delete shard 8 for map 2 -> done [9, 10]
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Iterable, List, Optional, Tuple
+
+MAX_EVENTS = 24  # of a history: the last ones
+_MAX_FRAMES = 3  # that one line cites
+
+
+@dataclass(frozen=True)
+class Subject:
+    kind: str  # "entry", "key", "shard", "transaction", ...
+    name: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}".rstrip()
+
+
+@dataclass(frozen=True)
+class Event:
+    time_us: int
+    node: Optional[int]           # the node that acted, if it is known
+    text: str
+    frames: Tuple[int, ...] = ()  # numbers of the frames that show it
+    count: int = 1                # how often it happened; this is the last
+    is_command: bool = False      # a client's, which is also a test's step
+
+    def __str__(self) -> str:
+        frames = ", ".join(map(str, self.frames[:_MAX_FRAMES]))
+        return (f"{self.time_us / 1e6:.3f} s  {self.text}"
+                + f" (last of {self.count})" * (self.count > 1)
+                + f" [{frames}]" * bool(frames))
+
+
+@dataclass(frozen=True)
+class History:
+    subject: Subject
+    events: Tuple[Event, ...]  # in order of time
+    focus: Event               # the last one that is about the subject
+    omitted: int = 0           # earlier events
+
+    def lines(self) -> List[str]:
+        """A heading, and a line for each event."""
+        remarks = [f"after {self.omitted} earlier events"] * bool(self.omitted)
+        if any(event.frames for event in self.events):
+            remarks.append("frame numbers in brackets")
+        return [f"of {self.subject}"
+                + f" ({'; '.join(remarks)})" * bool(remarks) + ":",
+                *map(str, self.events)]
+
+
+def history_of(subject: Subject, events: Iterable[Event],
+               context: Iterable[Event] = ()) -> Optional[History]:
+    """Orders the events and merges repeats. `context`, such as crashes, is
+    kept from the subject's first event on. None if nothing happened."""
+    own = sorted(events, key=lambda event: event.time_us)
+    if not own:
+        return None
+    merged: List[Event] = []
+    focus = own[-1]
+    later = [event for event in context if event.time_us >= own[0].time_us]
+    for event in sorted([*later, *own], key=lambda event: event.time_us):
+        is_focus = event is own[-1]
+        if merged and merged[-1].text == event.text:
+            event = replace(event, count=event.count + merged.pop().count)
+        merged.append(event)
+        focus = event if is_focus else focus
+    return History(subject, tuple(merged[-MAX_EVENTS:]), focus,
+                   max(0, len(merged) - MAX_EVENTS))
+
+
+def listed(noun: str, names: Iterable[object]) -> str:
+    """"node 1", or "nodes 1, 2"."""
+    texts = list(map(str, names))
+    return f"{noun}{'s' * (len(texts) > 1)} {', '.join(texts)}"

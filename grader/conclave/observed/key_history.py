@@ -1,0 +1,96 @@
+"""The history of a key: the commands that clients sent for it."""
+
+from __future__ import annotations
+
+from typing import Callable, Collection, Iterable, List, Optional, Tuple
+
+from .commands import Command, Words, short
+from .failed_run import END, FailedRun
+from .history import Event, History, Subject, history_of
+
+_JUST_NOW_US = 2000  # a check follows the reply that it is about this soon
+_MAX_KEYS = 3        # of a subject
+_MAX_TEXT = 60       # characters of a command; half as many of its reply
+
+
+def failed_command(run: FailedRun) -> Optional[Command]:
+    """The command that the failure is about, if the record leaves no doubt.
+
+    That is the command whose reply has just come, or else the oldest one that
+    a running node has not answered. If several clients were active, the test
+    may have checked any of their replies.
+    """
+    answered = [one for one in run.commands if one.ended_us is not None]
+    if run.is_about_reply:
+        return min((one for one in answered if one.keys and not one.error),
+                   key=lambda one: abs(one.time_us - run.end_us), default=None)
+    last = max(reversed(answered), key=lambda one: one.time_us, default=None)
+    if last and run.culprit in (None, last.node) and \
+            run.end_us - last.time_us <= _JUST_NOW_US:
+        is_alone = all(one.time_us <= last.began_us or one.keys == last.keys
+                       or not one.keys for one in answered)
+        return last if is_alone else None
+    ends = {one.node: one.time_us for one in run.lifecycle if one.kind == END}
+    return next((one for one in run.commands if one.ended_us is None
+                 and run.culprit in (None, one.node)
+                 and one.began_us >= ends.get(one.node, 0)), None)
+
+
+def failed_keys(run: FailedRun) -> Words:
+    command = failed_command(run)
+    return command.keys if command and len(command.keys) <= _MAX_KEYS else ()
+
+
+def key_subject(keys: Collection[bytes]) -> Subject:
+    return Subject("key" + "s" * (len(keys) > 1),
+                   ", ".join(f'"{short(key)}"' for key in keys))
+
+
+def command_events(run: FailedRun, is_wanted: Callable[[Command], bool]
+                   ) -> List[Event]:
+    """Commands at the time of their replies. Refusals, unanswered reads and
+    reads that repeat the previous one are left out, unless they failed."""
+    failed = failed_command(run)
+    events: List[Event] = []
+    last_read: Tuple[object, ...] = ()
+    for one in sorted(filter(is_wanted, run.commands),
+                      key=lambda one: one.time_us):
+        read = (one.words, one.reply) if one.is_read else ()
+        is_noise = one.is_refused or one.is_read and (
+            read == last_read or one.ended_us is None)
+        if one is failed or not is_noise:
+            last_read = read
+            events.append(Event(one.time_us, one.node, _text(one),
+                                is_command=True))
+    return events
+
+
+def key_events(run: FailedRun, keys: Collection[bytes]) -> List[Event]:
+    return command_events(run, lambda one: not set(keys).isdisjoint(one.keys))
+
+
+def key_history(run: FailedRun, context: Iterable[Event] = ()
+                ) -> Optional[History]:
+    """With the elections, and the faults of the nodes that answered."""
+    keys = failed_keys(run)
+    events = key_events(run, keys)
+    return history_of(key_subject(keys), events, [
+        *run.faults({event.node for event in events}), *run.elections(),
+        *context])
+
+
+def _text(command: Command) -> str:
+    text = f"node {command.node}: {_cut(command.text, _MAX_TEXT)} -> "
+    if command.ended_us is None:
+        return text + "no reply"
+    text += f"error {command.error}" if command.error \
+        else _cut(command.reply, _MAX_TEXT // 2)
+    took_us = command.ended_us - command.began_us
+    return text + f" (sent at {command.began_us / 1e6:.3f} s)" * (
+        took_us >= 20_000)
+
+
+def _cut(text: str, most: int) -> str:
+    """Keeps both ends, because APPEND changes the end of a value."""
+    return text if len(text) <= most else \
+        f"{text[:most * 2 // 3 - 3]}...{text[-(most // 3):]}"
