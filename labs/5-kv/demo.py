@@ -3,72 +3,30 @@
 from __future__ import annotations
 
 import math
-import struct
 from typing import List, Tuple
 
 from conclave.demo.conditions import (
     State, among, committed, later_term, logs_match, nobody_serves, parted,
     printed, role, same_term, serves, uncommitted, write_latency)
 from conclave.demo.lab import Column, LabDemo, Step, Story
+from conclave_lab_5_kv.messages import entry_commands
 
-_FORMAT = 2                      # of an entry: docs/protocol.md, Lab 5
-_HEAD = struct.Struct("<BQI")    # format, stamp, how many commands
-_SET = 16
-_NAMES = {17: "del", 18: "incrby", 19: "append", 20: "cas", 32: "session",
-          33: "time"}
-_NUMBERS = ((1, 16), (2, 8), (4, 8), (8, 8))  # bits of fields, their bytes
-_AMOUNT, _VALUE = 8, 16
 _MOST_SHOWN = 16                 # commands of an entry
+_NAMES = {"a new session": "session", "a timestamp": "time"}
 
 
 def entry(data: bytes) -> List[Tuple[str, str]]:
     """An entry's commands, and the key that each one writes. Data that is cut
     off gives those that are whole."""
     found: List[Tuple[str, str]] = []
-    try:
-        form, _, count = _HEAD.unpack_from(data)
-        at = _HEAD.size
-        while form == _FORMAT and len(found) < min(count, _MOST_SHOWN):
-            words, keys, at = _command(data, at)
-            found.append((words, keys[0] if keys else ""))
-    except (struct.error, IndexError):
-        pass
+    for name, names, fields in entry_commands(data)[:_MOST_SHOWN]:
+        keys = [key.decode(errors="replace") for key in names]
+        rest = fields["value"].decode(errors="replace") if "value" in fields \
+            else str(fields.get("amount", ""))
+        words = f"{keys[0]} = {rest}" if name == "SET" and keys else " ".join(
+            filter(None, (_NAMES.get(name, name.lower()), *keys[:4], rest)))
+        found.append((words, keys[0] if keys else ""))
     return found
-
-
-def _command(data: bytes, at: int) -> Tuple[str, List[str], int]:
-    """(in words, its keys, where the next one begins)"""
-    op, fields = data[at], data[at + 1]
-    at += 2
-    rest = ""
-    for bit, size in _NUMBERS:
-        if fields & bit:
-            if bit == _AMOUNT:
-                rest = str(int.from_bytes(data[at:at + size], "little",
-                                          signed=True))
-            at += size
-    if fields & _VALUE:
-        value, at = _bytes(data, at, "<I")
-        rest = value
-    (count,) = struct.unpack_from("<H", data, at)
-    at += 2
-    keys = []
-    for _ in range(count):
-        key, at = _bytes(data, at, "<H")
-        keys.append(key)
-    name = _NAMES.get(op, f"op {op}")
-    words = f"{keys[0]} = {rest}" if op == _SET and keys else \
-        " ".join(filter(None, (name, *keys[:4], rest)))
-    return words, keys, at
-
-
-def _bytes(data: bytes, at: int, length: str) -> Tuple[str, int]:
-    """What has its length before it, as text, and where it ends."""
-    (size,) = struct.unpack_from(length, data, at)
-    at += struct.calcsize(length)
-    if at + size > len(data):
-        raise IndexError
-    return data[at:at + size].decode(errors="replace"), at + size
 
 
 def _rival_conflicts(state: State) -> bool:

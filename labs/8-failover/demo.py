@@ -58,5 +58,6 @@ DEMO = LabDemo(
     columns=[Column("view", field="term", width=5),
              Column("update", field="applied", width=7),
              Column("held", field="commit", needs=44)],
-    leader="primary", probe=["GET", "who leads?"], stories=[_EMPTY, _WRONG],
+    leader="primary", term="view", probe=["GET", "who leads?"],
+    stories=[_EMPTY, _WRONG],
     config={"detect_ms": 1000})   # a busy machine makes nobody look dead

@@ -10,10 +10,11 @@ from typing import List, Sequence
 class Table:
     header: Sequence[str]
     rows: Sequence[Sequence[str]]
+    note: str = ""  # a line below it
 
     def lines(self) -> List[str]:
         """The table as text, with aligned columns."""
         table = [self.header, *self.rows]
         widths = [max(map(len, column)) for column in zip(*table)]
         return ["  ".join(map(str.ljust, row, widths)).rstrip()
-                for row in table]
+                for row in table] + [self.note] * bool(self.note)

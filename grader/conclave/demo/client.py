@@ -70,13 +70,14 @@ class Whom:
 
     A silent node is not asked again because another one names it: a follower
     that was cut off along with its leader names that leader for ever. It is
-    asked again when its turn comes.
+    asked again when its turn comes. Redirects do not change whose turn it is,
+    or they could keep the client among the nodes of other groups.
     """
 
     def __init__(self, nodes: Sequence[int], first: int):
         self._nodes = list(nodes)
         self._silent: Set[int] = set()
-        self.node = first
+        self.node = self._turn = first
 
     def silent(self) -> None:
         """The node gave no answer."""
@@ -92,8 +93,12 @@ class Whom:
 
     def next(self) -> None:
         """The node knows of no leader."""
-        place = self._nodes.index(self.node) + 1
-        self.node = self._nodes[place % len(self._nodes)]
+        for _ in range(2):            # not the node that was just asked
+            place = self._nodes.index(self._turn) + 1
+            self._turn = self._nodes[place % len(self._nodes)]
+            if self._turn != self.node:
+                break
+        self.node = self._turn
         self._silent.discard(self.node)
 
 
@@ -264,7 +269,9 @@ class Watch:
         """What leader() says, in words."""
         if not self.lab.leader:
             return f"node {node} is serving"
-        return f"node {node} leads in term {self.health[node].term}"
+        verb = "leads" if self.lab.leader == "leader" \
+            else f"is the {self.lab.leader}"
+        return f"node {node} {verb} in {self.lab.term} {self.health[node].term}"
 
     def close(self) -> None:
         for line in self._lines.values():

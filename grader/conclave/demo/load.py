@@ -35,7 +35,8 @@ _READ_BACK_TRIES = 3      # of 10 s each
 
 
 class _Wire(asyncio.Protocol):
-    """A connection on which one command at a time is answered by one line."""
+    """A connection on which one command at a time is answered by one line, or
+    by an array of numbers."""
 
     def __init__(self) -> None:
         self._got = b""
@@ -48,7 +49,9 @@ class _Wire(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._got += data
-        if self._got.endswith(b"\r\n") and self._waiting is not None:
+        head, *rest = self._got.split(b"\r\n")
+        items = int(head[1:]) if head[:1] == b"*" and head[1:].isdigit() else 0
+        if len(rest) > items and not rest[-1] and self._waiting is not None:
             line, self._got = self._got, b""
             if not self._waiting.done():
                 self._waiting.set_result(line)
@@ -113,6 +116,10 @@ class Writer:
             if reply.startswith(b"+OK"):
                 self.acknowledged = number
                 return
+            value = reply.rpartition(b":")[2].strip()
+            if reply.startswith(b"*") and value.isdigit():
+                self.acknowledged = int(value)
+                return
             if reply.startswith(b"-NOSESSION"):
                 self._session = 0
                 return
@@ -129,7 +136,7 @@ class Writer:
             reply = await wire.ask(data)
         finally:
             self._load.asking.discard(wire)
-        if reply.startswith((b"+", b":")):
+        if reply.startswith((b"+", b":", b"*")):
             self._load.answered(self._load.now_s() - began_s)
             return reply
         self._load.refused += 1

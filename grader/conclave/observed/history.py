@@ -1,6 +1,6 @@
 """What happened to the subject of a failure, such as one entry or one shard.
 
-    history of shard 8 (frame numbers in brackets)
+    of shard 8 [frames]:
     0.112 s  node 4 -> group 1: Freeze shard 8 for map 2 -> done [7, 8]
     0.114 s  node 4 -> group 1: Delete shard 8 for map 2 -> done [9, 10]
 """
@@ -48,11 +48,9 @@ class History:
 
     def lines(self) -> List[str]:
         """A heading, and a line for each event."""
-        remarks = [f"after {self.omitted} earlier events"] * bool(self.omitted)
-        if any(event.frames for event in self.events):
-            remarks.append("frame numbers in brackets")
-        return [f"of {self.subject}"
-                + f" ({'; '.join(remarks)})" * bool(remarks) + ":",
+        has_frames = any(event.frames for event in self.events)
+        return [f"of {self.subject}" + " [frames]" * has_frames + ":",
+                *[f"... {self.omitted} earlier events"] * bool(self.omitted),
                 *map(str, self.events)]
 
 

@@ -44,6 +44,7 @@ class RaftState:
     base: int = 0  # the last index of the snapshot; only self-reported
     log: List[Run] = field(default_factory=list)  # its end; only self-reported
     last_frame: Optional[Frame] = None  # the latest one that shows its log
+    acknowledged: int = 0  # the highest match_index in last_frame's term
     # Index -> term of the entries that it has shown as leader of this term.
     sent: Dict[int, int] = field(default_factory=dict)
 
@@ -99,6 +100,11 @@ def _learn_volatile(state: RaftState, frame: Frame) -> None:
     elif msg.get("success") or state.role is None:
         state.role = "follower"
     if frame.type == "REQUEST" or frame.method == Method.APPEND_ENTRIES:
+        last = state.last_frame and state.last_frame.msg
+        if not last or last["term"] != msg["term"]:
+            state.acknowledged = 0
+        if msg.get("success"):
+            state.acknowledged = max(state.acknowledged, msg["match_index"])
         state.last_frame = frame
 
 

@@ -32,21 +32,27 @@ Row = Dict[str, str]
 
 
 def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
-          expected: str = "") -> List[str]:
+          _: str = "", extra: Optional[Mapping[str, Mapping[int, str]]] = None
+          ) -> List[str]:
     """The lines of the table; `given` has the terms of the initial logs.
 
-    Commit and applied indexes that are all 0 are shown only if the text of
-    what was `expected` mentions them.
+    `extra` has a lab's own columns. Commit and applied indexes that are all 0
+    are shown only if a leader has sent entries.
     """
-    rows = [row for node in scene.ids for row in [_row(scene, moment, node)]
-            if row]
+    extra = extra or {}
+    rows = [{**row, **{name: extra[name].get(node, "") for name in extra}}
+            for node in scene.ids for row in [_row(scene, moment, node)] if row]
     if not any(row.get("term") for row in rows):
         return []
     used = {name for row in rows for name in row if row[name] not in _EMPTY}
     used.add("term")
-    if "commit" in used or re.search(r"commit|appl[iy]", expected):
+    if "commit" in used or any(
+            frame.method == Method.APPEND_ENTRIES and frame.msg
+            and frame.msg.get("entries")
+            for frame in scene.record.frames[:moment.frames]):
         used |= {"commit", "applied"}
-    columns = [name for name in _COLUMNS if name in used]
+    columns = [name for name in (*_COLUMNS[:-1], *extra, _COLUMNS[-1])
+               if name in used]
     cells = [columns, *([_short(row.get(name, "")) for name in columns]
                         for row in rows)]
     widths = [max(map(len, column)) for column in zip(*cells)]
@@ -151,8 +157,10 @@ def _shown_log(seen: RaftState) -> str:
         return ""
     msg = frame.msg
     if frame.type == "REPLY":
-        text = f"acknowledged up to {msg['match_index']}" if msg["success"] \
+        text = f"acknowledged up to {seen.acknowledged}" if msg["success"] \
             else "rejected the last AppendEntries"
+        if msg["success"] and msg["match_index"] < seen.acknowledged:
+            text += f" (its last reply: {msg['match_index']})"
         return text + f" in term {msg['term']}" * (msg["term"] != seen.term)
     if frame.method == Method.REQUEST_VOTE:
         return f"ends with {msg['last_log_index']}:t{msg['last_log_term']}" \

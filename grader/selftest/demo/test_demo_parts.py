@@ -100,7 +100,17 @@ class Finding(unittest.TestCase):
         whom.named(3)
         self.assertEqual(whom.node, 3)
         whom.next()
-        self.assertEqual(whom.node, 1)
+        self.assertEqual(whom.node, 2)
+
+    def test_redirects_do_not_keep_a_client_from_a_group_that_was_silent(self):
+        # 7 to 9 have the key. Group 2 sends clients to 1, and group 1 to 7.
+        whom = Whom(range(1, 10), 7)
+        for _ in range(3):
+            whom.silent()
+        for _ in range(30):
+            if whom.node < 7:
+                whom.named(7 if whom.node < 4 else 1)
+        self.assertGreaterEqual(whom.node, 7)
 
     def test_nodes_cut_off_together_do_not_hold_a_client(self):
         # 1 leads and is silent, 2 and 4 hear nobody else; 5 leads now.

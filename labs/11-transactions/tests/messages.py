@@ -5,13 +5,14 @@ from __future__ import annotations
 from typing import NamedTuple, Optional, Tuple
 
 from conclave import Message, Reader
-from conclave_lab_5_kv.entry_words import commands_in_words
+from conclave_lab_5_kv.messages import answers_text, commands_text
 from conclave_lab_10_sharding import messages
 
 PREPARE, END, FORGET = 1, 2, 3
 NAMES = {PREPARE: "Prepare", END: "End", FORGET: "Forget"}
 _FORMAT = 4
 _PREPARE_IN_LANE = 4    # an act
+_YES, _REFUSED, _LOCKED, _OLD, _QUEUED = range(5)
 
 
 class Step(NamedTuple):
@@ -37,23 +38,49 @@ def step_of(entry: bytes) -> Optional[Step]:
     return Step(act, shard, stamp, rest)
 
 
-def _entry_in_words(entry: bytes) -> str:
-    """"Prepare 7.2 in shard 3, home 1: SET x"; or what others propose."""
-    step = step_of(entry)
-    if step is None:
-        return messages.step_in_words(entry)
-    act, shard, (counter, writer), rest = step
-    text = f"{NAMES.get(act, f'step {act}')} {counter}.{writer} in shard {shard}"
-    if act == PREPARE:
-        text += f", home {rest[0]}: {commands_in_words(rest[1:])}"
-    if act == END:
+def step_text(step: Step, name: str) -> str:
+    """"Prepare 7.2 in shard 3, home 1: SET x", if its name is "7.2"."""
+    act, shard, _, rest = step
+    text = f"{NAMES.get(act, f'step {act}')} {name} in shard {shard}"
+    if act == PREPARE and rest:
+        text += f", home {rest[0]}: {commands_text(rest[1:])}"
+    if act == END and rest:
         text += ": commit" if rest[0] else ": abort"
     return text
 
 
+def entry_text(entry: bytes) -> str:
+    """A step of a transaction, or what others propose."""
+    step = step_of(entry)
+    if step is None:
+        return messages.step_in_words(entry)
+    return step_text(step, f"{step.stamp[0]}.{step.stamp[1]}")
+
+
+def _answer_text(entry: bytes, answer: bytes) -> str:
+    step, reader = step_of(entry), Reader(answer)
+    if step is None:
+        return messages.answer_text(entry, answer)
+    if not reader.number("u8"):
+        return "the shard is not served here"
+    if step.act != PREPARE:
+        return "forgotten" if step.act == FORGET else \
+            "committed" if reader.number("u8") else "aborted"
+    vote = reader.number("u8")
+    if vote in (_YES, _REFUSED):
+        return (f"votes {'yes' if vote == _YES else 'refused'} "
+                f"({answers_text(reader.value('rest'))})")
+    if vote not in (_LOCKED, _OLD):
+        return "queued" if vote == _QUEUED else f"unknown vote {vote}"
+    other = f"{reader.number('u64')}.{reader.number('u64')}"
+    return f"votes locked (by {other})" if vote == _LOCKED \
+        else f"votes old ({other} has ended)"
+
+
 PROPOSE = Message(messages.PROPOSE, messages.PROPOSE.name,
                   messages.PROPOSE.request, messages.PROPOSE.reply,
-                  in_words={"entry": _entry_in_words})
+                  in_words={"entry": entry_text},
+                  reply_text=messages.reply_text_with(_answer_text))
 
 INQUIRE = Message(97, "Inquire",
                   request=[("counter", "u64"), ("writer", "u64"), ("forward", "u8")],

@@ -8,6 +8,7 @@ from typing import Any, List, NamedTuple, Sequence, Tuple
 
 from conclave import BadBytes, Failure, Message, Reader
 from conclave.language.client import describe
+from conclave.observed.commands import short
 
 _VIEW = ("view", "span")
 _MEMBER = struct.Struct("<IQ")
@@ -79,7 +80,15 @@ def _command_in_words(spans: bytes) -> str:
     return describe(words)
 
 
-_IN_WORDS = {"view": lambda span: str(read_view(span)),
+def _answer_text(resp: bytes) -> str:
+    """A reply in RESP, without its framing: "answer OK"."""
+    first, _, rest = resp.rstrip(b"\r\n").partition(b"\r\n")
+    return "answer " + ("nil" if first == b"$-1" else
+                        f'"{short(rest)}"' if first[:1] == b"$" else
+                        "error " * (first[:1] == b"-") + short(first[1:], 60))
+
+
+_IN_WORDS = {"view": lambda span: str(read_view(span)), "answer": _answer_text,
              "command": _command_in_words}
 
 

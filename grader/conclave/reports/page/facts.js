@@ -46,6 +46,20 @@ function showLogs() {
     parent.append(row);
   }
   placeLanes();
+  fitLogBoxes();
+}
+
+/* Shortens each box's text until it fits; the box's tooltip has all of it. */
+function fitLogBoxes() {
+  for (const small of document.querySelectorAll("#logs span small")) {
+    const box = small.parentElement;
+    const full = small.dataset.full || (small.dataset.full = small.textContent);
+    const overflows = () => small.scrollWidth > small.clientWidth
+      || box.scrollHeight > box.clientHeight;
+    small.textContent = full;
+    for (let length = Math.min(full.length - 1, 20); length > 0 && overflows();
+      length -= 2) small.textContent = `${full.slice(0, length).trimEnd()}…`;
+  }
 }
 
 /* ---- Keys --------------------------------------------------------------- */

@@ -1,0 +1,159 @@
+"""Failure reports: the history of a shard, and which group has which shards."""
+
+from __future__ import annotations
+
+from typing import (Callable, Collection, Dict, Iterator, List, NamedTuple,
+                    Optional, Tuple)
+
+from conclave.common.table import Table
+from conclave.observed.commands import Command
+from conclave.observed.failed_run import Call, FailedRun, LabReport
+from conclave.observed.frames import field_texts
+from conclave.observed.history import (Event, History, Subject, history_of,
+                                       listed)
+from conclave.observed.key_history import (command_events, failed_command,
+                                           failed_keys, key_events,
+                                           key_subject)
+
+from .messages import (DELETE, FREEZE, INSTALL, PROPOSE, move_of, ranges,
+                       step_in_words)
+from .words import SHARDS, shard_of
+
+_SERVING, _FROZEN, _ABSENT = "serving", "frozen", "absent"
+_STEP = slice(9, 30)  # the bytes of an entry that identify a step
+_BY_HAND = (b"FREEZE", b"INSTALL", b"DELETE")
+
+
+class Proposal(NamedTuple):
+    """An entry that a group was asked for, or applied without a message."""
+
+    time_us: int
+    group: int
+    entry: bytes          # perhaps only its beginning
+    call: Optional[Call]  # None: a node of the group proposed it
+
+
+def proposals(run: FailedRun) -> List[Proposal]:
+    """In order of time. A request that a follower redirected is left out."""
+    found = [Proposal(call.request.time_us, run.group_of(call.request.to),
+                      call.args["entry"], call)
+             for call in run.calls_of(PROPOSE)
+             if call.result.get("proposed") != 1]
+    asked: Dict[Tuple[int, bytes], int] = {}
+    for one in found:
+        asked.setdefault((one.group, one.entry[_STEP]), one.time_us)
+    found += [Proposal(act.time_us, run.group_of(node), act.head, None)
+              for node, act in run.applied() if act.head and act.time_us
+              < asked.get((run.group_of(node), act.head[_STEP]), 1 << 62)]
+    return sorted(found, key=lambda one: one.time_us)
+
+
+def event_of(proposal: Proposal, text: str) -> Event:
+    """`text` describes the entry."""
+    time_us, group, _, call = proposal
+    if call is None:
+        return Event(time_us, None, f"group {group} applies {text}")
+    answer = ", ".join(filter(None, field_texts(call.reply).values())) \
+        if call.reply else ""
+    outcome = f"{answer} ({call.fate()})" if answer and call.fate() \
+        else answer or call.fate() or "failed"
+    return Event(time_us, call.request.frm, f"node {call.request.frm} to group "
+                 f"{group}: {text} -> {outcome}", call.frames)
+
+
+def shards_named(command: Optional[Command]) -> List[int]:
+    """The shards in a SHARD command."""
+    words = command.words if command else ()
+    if len(words) < 3 or words[0] != b"SHARD":
+        return []
+    named = words[3:] if words[1] == b"MOVE" else \
+        words[2:3] if words[1] in _BY_HAND else ()
+    return [int(word) for word in named if word.isdigit()]
+
+
+def move_events(run: FailedRun, shards: Collection[int]) -> List[Event]:
+    """A step that the test took by hand is shown as its command."""
+    by_hand = {(run.group_of(one.node), one.words[1].decode(),
+                *shards_named(one), one.words[3].decode())
+               for one in run.commands if len(one.words) > 3
+               and one.words[0] == b"SHARD" and one.words[1] in _BY_HAND}
+    events = command_events(
+        run, lambda one: not set(shards).isdisjoint(shards_named(one)))
+    for one in proposals(run):
+        move = move_of(one.entry)
+        if move and move.shard in shards and (one.call or (
+                one.group, str(move).split()[0].upper(), move.shard,
+                str(move.number)) not in by_hand):
+            events.append(event_of(one, str(move)))
+    return events
+
+
+def shard_of_key(key: bytes) -> int:
+    _, _, rest = key.partition(b"{")
+    tag, brace, _ = rest.partition(b"}")
+    return shard_of((tag if brace and tag else key).decode(errors="replace"))
+
+
+def history(run: FailedRun) -> Optional[History]:
+    keys = failed_keys(run)
+    shards = sorted(set(map(shard_of_key, keys))) or \
+        shards_named(failed_command(run))[:3]
+    if not shards:
+        return None
+    events = [*key_events(run, keys), *move_events(run, shards)]
+    name = listed("shard", shards) + f", with {key_subject(keys)}" * bool(keys)
+    return history_of(Subject(*name.split(" ", 1)), events,
+                      run.faults({event.node for event in events}))
+
+
+def _phases(run: FailedRun) -> Dict[Tuple[int, int], Tuple[str, int]]:
+    """(group, shard) -> (phase, map number), if each group has followed the
+    assignment in the steps that it applied."""
+    phases = {(1, shard): (_SERVING, 0) for shard in range(SHARDS)}
+    for node, act in run.applied():
+        move = move_of(act.head)
+        if move is None:
+            continue
+        place = run.group_of(node), move.shard
+        phase, number = phases.get(place, (_ABSENT, 0))
+        if move.act == FREEZE and move.number >= number and phase != _ABSENT:
+            phases[place] = _FROZEN, move.number
+        elif move.act == INSTALL and move.number > number:
+            phases[place] = _SERVING, move.number
+        elif move.act == DELETE and (phase, number) == (_FROZEN, move.number):
+            phases[place] = _ABSENT, number
+    return phases
+
+
+def group_rows(run: FailedRun) -> Iterator[Tuple[int, List[str]]]:
+    """(group, its cells) for the groups that have shards or a fault."""
+    phases = _phases(run)
+    for group in sorted({run.group_of(node) for node in run.members}):
+        serving, frozen = ([shard for shard in range(SHARDS) if phases.get(
+            (group, shard), (_ABSENT,))[0] == wanted]
+            for wanted in (_SERVING, _FROZEN))
+        nodes = [str(node) + (
+            f" ({run.status(node)})" if run.status(node) != "up" else
+            " (leader)" if node in run.reports and len(run.nodes_of(group)) > 1
+            and run.reports[node].role == "leader" else "")
+            for node in run.nodes_of(group)]
+        if serving or frozen or not "".join(nodes).isdigit():
+            yield group, [str(group), ", ".join(nodes), ranges(serving)
+                          + f"; frozen: {ranges(frozen)}" * bool(frozen)]
+
+
+HEADER = ("group", "nodes", "shards that it should serve")
+
+
+def state(run: FailedRun) -> Optional[Table]:
+    """With real processes, the record has no applied steps."""
+    return Table(HEADER, [row for _, row in group_rows(run)]) \
+        if any(run.applied()) else None
+
+
+def applied_text(describe: Callable[[bytes], str]) -> Callable[[bytes], str]:
+    """Only steps: the first bytes of other entries say too little."""
+    return lambda entry: describe(entry) if entry[:1] > b"\2" else ""
+
+
+REPORT = LabReport(history, state, entry=applied_text(step_in_words))

@@ -1,0 +1,132 @@
+"""Failure reports: the history of a transaction, or of the transactions on a
+key, and the transactions that hold locks."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import groupby
+from typing import Collection, Dict, List, Optional, Set, Tuple
+
+from conclave.common.table import Table
+from conclave.observed.commands import Command, keys_of
+from conclave.observed.failed_run import FailedRun, LabReport
+from conclave.observed.history import Event, History, Subject, history_of
+from conclave.observed.key_history import (command_events, failed_command,
+                                           failed_keys, key_events,
+                                           key_subject)
+from conclave_lab_5_kv.messages import commands_of
+from conclave_lab_10_sharding import report as sharding
+
+from .messages import (END, NAMES, PREPARE, PROPOSE, Step, entry_text, step_of,
+                       step_text)
+
+Stamp = Tuple[int, int]
+Taken = List[Tuple[sharding.Proposal, Step]]
+_MAX_TRANSACTIONS = 2  # in the history of a key: the latest that write it
+_MAX_ID = 8            # characters; a longer ID is replaced by a number
+_READS = ("GET", "MGET", "EXISTS", "TTL")
+
+
+def _steps(run: FailedRun) -> Taken:
+    return [(one, step) for one in sharding.proposals(run)
+            if len(one.entry) >= 27 for step in [step_of(one.entry)] if step]
+
+
+def _by_hand(command: Optional[Command]) -> Optional[Step]:
+    """The step in a TXN command, without its contents."""
+    words = command.words if command else ()
+    acts = {name.upper().encode(): act for act, name in NAMES.items()}
+    if len(words) < 5 or words[0] != b"TXN" or words[1] not in acts or \
+            not b"".join(words[2:5]).isdigit():
+        return None
+    shard, counter, writer = map(int, words[2:5])
+    return Step(acts[words[1]], shard, (counter, writer), b"")
+
+
+def _names(steps: Taken) -> Dict[Stamp, str]:
+    stamps = dict.fromkeys(step.stamp for _, step in steps)
+    return {stamp: text if len(text) <= _MAX_ID else f"T{number}"
+            for number, stamp in enumerate(stamps, 1)
+            for text in [f"{stamp[0]}.{stamp[1]}"]}
+
+
+def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
+            ) -> List[Event]:
+    """A step that the test took by hand is shown as its command."""
+    by_hand = {one: step[:3] for one in run.commands
+               for step in [_by_hand(one)] if step and step.stamp in stamps}
+    names, known = _names(steps), set(by_hand.values())
+    return [*(replace(event, text=f"the test, at {event.text}")
+              for event in command_events(run, by_hand.__contains__)),
+            *(sharding.event_of(one, step_text(
+                step, f"{step.stamp[0]}.{step.stamp[1]}"
+                if any(step.stamp == hand[2] for hand in known)
+                else names[step.stamp]))
+              for one, step in steps if step.stamp in stamps
+              and (step[:3] not in known or one.call and step.act != PREPARE))]
+
+
+def _on_keys(run: FailedRun, steps: Taken, keys: Set[bytes]) -> List[Stamp]:
+    """The latest transactions that write the keys, and the latest of all."""
+    found = [(one.time_us, step.stamp, command.name not in _READS)
+             for one, step in steps if step.act == PREPARE
+             for command in commands_of(step.rest[1:])[0]
+             if keys.intersection(command.keys)]
+    for command in run.commands:
+        step = _by_hand(command)
+        rest = command.words[8 if command.words[6:7] == (b"LANE",) else 6:]
+        if step and any(keys.intersection(keys_of(list(part)))
+                        for _, part in groupby(rest, b";".__eq__)):
+            found.append((command.time_us, step.stamp, True))
+    found.sort(reverse=True)
+    writers = dict.fromkeys(stamp for _, stamp, writes in found if writes)
+    return [*list(writers)[:_MAX_TRANSACTIONS], *(one[1] for one in found[:1])]
+
+
+def history(run: FailedRun) -> Optional[History]:
+    steps, keys = _steps(run), failed_keys(run)
+    cited = run.cited(run.calls_of(PROPOSE))
+    step = next((step for one, step in steps if cited and one.call is cited),
+                None) or _by_hand(failed_command(run))
+    if step:
+        subject = Subject("transaction", f"{step.stamp[0]}.{step.stamp[1]}")
+        events = _events(run, steps, [step.stamp])
+        shards = {step.shard}
+    elif keys:
+        subject = key_subject(keys)
+        events = [*key_events(run, keys),
+                  *_events(run, steps, _on_keys(run, steps, set(keys)))]
+        shards = set(map(sharding.shard_of_key, keys))
+    else:
+        return sharding.history(run)
+    moves = [event for event in sharding.move_events(run, shards)
+             if event.is_command or not run.scripted and event.frames]
+    return history_of(subject, events, [
+        *run.faults({event.node for event in events}), *moves])
+
+
+def state(run: FailedRun) -> Optional[Table]:
+    """Adds to the groups the transactions that were prepared and not ended."""
+    table = sharding.state(run)
+    if table is None:
+        return None
+    steps = _steps(run)
+    names = _names(steps)
+    refused = {step[1:3] for one, step in steps if step.act == PREPARE
+               and one.call and one.call.result.get("answer", b"")[:2] > b"\1\0"}
+    refused |= {step[1:3] for one in run.commands
+                for step in [_by_hand(one)] if step and one.error}
+    is_open: Dict[Tuple[int, Stamp], bool] = {}
+    for _, act in run.applied():
+        step = step_of(act.head) if len(act.head) >= 27 else None
+        if step and step.act in (PREPARE, END):
+            is_open[step[1:3]] = step.act == PREPARE and \
+                is_open.get(step[1:3], True)
+    held = [f"{names.get(stamp, '?')} in shard {shard}"
+            for (shard, stamp), value in is_open.items()
+            if value and (shard, stamp) not in refused]
+    return replace(table, note="prepared, and no End applied: " + (
+        ", ".join(held[-4:]) or "none") + ", ..." * (len(held) > 4))
+
+
+REPORT = LabReport(history, state, entry=sharding.applied_text(entry_text))

@@ -1,0 +1,106 @@
+"""Failure reports: the history of a register, and each replica's copy."""
+
+from __future__ import annotations
+
+from typing import Dict, List, Mapping, Optional
+
+from conclave.common.table import Table
+from conclave.observed.commands import short
+from conclave.observed.failed_run import Call, FailedRun, LabReport
+from conclave.observed.frames import OUTCOMES
+from conclave.observed.history import Event, History, history_of, listed
+from conclave.observed.key_history import failed_keys, key_events, key_subject
+
+from .messages import LOCAL_READ, LOCAL_WRITE
+
+
+def _calls(run: FailedRun) -> List[Call]:
+    """Those for the key of the failure."""
+    calls = run.calls_of(LOCAL_READ, LOCAL_WRITE)
+    cited = run.cited(calls)
+    keys = (cited.args["key"],) if cited else failed_keys(run)
+    return [call for call in calls if call.args["key"] in keys[:1]]
+
+
+def _cell(fields: Mapping) -> str:
+    """A value and its timestamp, of which long numbers keep their end."""
+    counter, writer = (text if len(text) <= 8 else f"..{text[-5:]}" for text
+                       in (str(fields["counter"]), str(fields["writer"])))
+    return f'"{short(fields["value"], 12)}" ({counter}.{writer})'
+
+
+def _outcome(call: Call) -> str:
+    if not call.result:
+        msg = call.reply and call.reply.msg
+        return OUTCOMES.get(msg["outcome"], "error") if msg else call.fate()
+    text = _cell(call.result) if call.request.method == LOCAL_READ else "OK"
+    return f"{text}, {call.fate()}" if call.fate() else text
+
+
+def _rounds(calls: List[Call]) -> List[List[Call]]:
+    """Equal requests of one sender, until a replica that replied is asked
+    again."""
+    rounds: List[List[Call]] = []
+    latest: Dict[int, List[Call]] = {}
+    for call in calls:
+        known = latest.get(call.request.frm)
+        if not known or _request(known[0]) != _request(call) or any(
+                one.request.to == call.request.to and one.result
+                and not one.fate() for one in known):
+            known = latest[call.request.frm] = []
+            rounds.append(known)
+        known.append(call)
+    return rounds
+
+
+def _request(call: Call) -> str:
+    return "LocalRead" if call.request.method == LOCAL_READ \
+        else f"LocalWrite {_cell(call.args)}"
+
+
+def _event(calls: List[Call]) -> Event:
+    first = calls[0].request
+    last = {call.request.to: call for call in calls}
+    outcomes: Dict[str, List[int]] = {}
+    for node, call in sorted(last.items()):
+        outcomes.setdefault(_outcome(call), []).append(node)
+    retries = len(calls) - len(last)
+    return Event(first.time_us, first.frm,
+                 f"node {first.frm} sends {_request(calls[0])} -> " + "; ".join(
+                     f"{listed('node', nodes)}: {text}"
+                     for text, nodes in outcomes.items())
+                 + f" (after {retries} retries)" * bool(retries),
+                 calls[0].frames)
+
+
+def history(run: FailedRun) -> Optional[History]:
+    calls = _calls(run)
+    keys = [calls[0].args["key"]] if calls else failed_keys(run)
+    return history_of(key_subject(keys), [
+        *map(_event, _rounds(calls)), *key_events(run, keys)],
+        run.faults(run.members))
+
+
+def state(run: FailedRun) -> Optional[Table]:
+    """Replicas with equal cells share a row."""
+    calls = _calls(run)
+    newest: Dict[int, Mapping] = {}
+    for call in calls:
+        cell = call.result if call.request.method == LOCAL_READ else call.args
+        if call.result:
+            newest[call.request.to] = max(
+                newest.get(call.request.to, cell), cell,
+                key=lambda one: (one["counter"], one["writer"]))
+    rows: Dict[str, List[str]] = {}
+    for node, cell in sorted(newest.items()):
+        status = run.status(node)
+        rows.setdefault(_cell(cell), []).append(
+            str(node) + f" ({status})" * (status != "up"))
+    return Table(
+        ("replicas", f"newest copy of {key_subject([calls[0].args['key']])} in "
+         "their replies (counter.writer)"),
+        [(", ".join(nodes), cell) for cell, nodes in rows.items()]
+    ) if rows else None
+
+
+REPORT = LabReport(history, state)

@@ -1,0 +1,84 @@
+"""Failure reports: the history of the configuration, and each node's voters."""
+
+from __future__ import annotations
+
+from typing import Dict, List, Optional, Tuple
+
+from conclave import Method
+from conclave.observed.entry_history import entries_of, term_at
+from conclave.observed.failed_run import Call, FailedRun, LabReport
+from conclave.observed.history import (Event, History, Subject, history_of,
+                                       listed)
+from conclave.observed.key_history import command_events, key_history
+
+from .messages import voters_text
+
+Entry = Tuple[int, int]  # index, term
+
+
+def _configurations(run: FailedRun) -> Dict[Entry, Tuple[str, Call]]:
+    """Each configuration entry, with the first request that carried it."""
+    found: Dict[Entry, Tuple[str, Call]] = {}
+    for call in run.calls_of(Method.APPEND_ENTRIES):
+        for entry, (_, data) in zip(entries_of(call).items(),
+                                    call.args["entries"]):
+            if voters_text(data):
+                found.setdefault(entry, (voters_text(data), call))
+    return found
+
+
+def _events(run: FailedRun) -> List[Event]:
+    takers: Dict[Entry, Dict[int, None]] = {}
+    for call in run.calls_of(Method.APPEND_ENTRIES):
+        for entry in entries_of(call).items() \
+                if call.result.get("success") else ():
+            takers.setdefault(entry, {})[call.request.to] = None
+    events = [Event(
+        call.request.time_us, call.request.frm,
+        f"node {call.request.frm} sends entry {index} of term {term}: {text}; "
+        + (f"{listed('node', sorted(takers[index, term]))} took it"
+           if (index, term) in takers else "no node took it"),
+        (call.request.n,))
+        for (index, term), (text, call) in _configurations(run).items()]
+    return events + [
+        Event(act.time_us, node, f"node {node} is the first to apply entry "
+              f"{act.index}: {voters_text(act.head)}")
+        for node, act in run.applied() if voters_text(act.head)]
+
+
+def history(run: FailedRun) -> Optional[History]:
+    events = _events(run)
+    if run.is_about_reply:
+        return key_history(run, events)
+    events += command_events(
+        run, lambda one: one.words[:1] in ((b"MEMBER",), (b"MEMBERS",)))
+    return history_of(Subject("the voters"), events,
+                      [*run.faults(run.members), *run.elections()])
+
+
+def columns(run: FailedRun) -> Dict[str, Dict[int, str]]:
+    """The latest configuration in each self-reported log. The cell is empty
+    if a snapshot may hold a later one than the record shows."""
+    known = _configurations(run)
+    applied = {(act.index, act.term) for _, act in run.applied()}
+    first = " ".join(str(node) for node, member in sorted(run.members.items())
+                     if not member.spare)
+    installed = {call.request.to
+                 for call in run.calls_of(Method.INSTALL_SNAPSHOT)
+                 if call.request.frm in run.scripted}
+    cells = {}
+    for node, log in run.reports.items():
+        terms = {entry: term_at(log, entry[0]) for entry in known}
+        held = [entry for entry, term in terms.items() if term == entry[1]
+                or term is None and entry in applied]
+        unsure = [entry for entry, term in terms.items()
+                  if term is None and entry not in applied]
+        latest = max(held, default=(0, 0))
+        if latest >= max(unsure, default=latest) and (
+                node not in installed or latest[0] > log.base):
+            cells[node] = f"{known[latest][0].partition(' ')[2]} (entry " \
+                f"{latest[0]})" if held else f"{first} (initial)"
+    return {"voters by its log": cells}
+
+
+REPORT = LabReport(history, columns=columns, entry=voters_text)
