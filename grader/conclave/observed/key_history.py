@@ -46,19 +46,26 @@ def key_subject(keys: Collection[bytes]) -> Subject:
                    ", ".join(f'"{short(key)}"' for key in keys))
 
 
-def command_events(run: FailedRun, is_wanted: Callable[[Command], bool]
-                   ) -> List[Event]:
+def is_idle(run: FailedRun) -> bool:
+    """Whether the test failed while no client was active, as after a wait."""
+    return failed_command(run) is None and all(
+        run.end_us - one.time_us > _JUST_NOW_US for one in run.commands)
+
+
+def command_events(run: FailedRun, is_wanted: Callable[[Command], bool],
+                   shows_refusals: bool = False) -> List[Event]:
     """Commands at the time of their replies. Refusals, unanswered reads and
-    reads that repeat the previous one are left out, unless they failed."""
+    repeated reads are left out, unless they failed or came last."""
     failed = failed_command(run)
     events: List[Event] = []
     last_read: Tuple[object, ...] = ()
-    for one in sorted(filter(is_wanted, run.commands),
-                      key=lambda one: one.time_us):
+    wanted = sorted(filter(is_wanted, run.commands),
+                    key=lambda one: one.time_us)
+    for one in wanted:
         read = (one.words, one.reply) if one.is_read else ()
-        is_noise = one.is_refused or one.is_read and (
+        is_noise = one.is_refused and not shows_refusals or one.is_read and (
             read == last_read or one.ended_us is None)
-        if one is failed or not is_noise:
+        if one is failed or one is wanted[-1] or not is_noise:
             last_read = read
             events.append(Event(one.time_us, one.node, _text(one),
                                 is_command=True))

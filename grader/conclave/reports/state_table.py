@@ -23,6 +23,7 @@ from ..observed.record import Moment
 WIDTH = 88
 _COLUMNS = ("node", "role", "term", "vote", "commit", "applied", "log")
 _LEGEND = " (* = self-reported)"
+_NARROW = 22  # characters of a lab's column that fits next to the log
 _MAX_RUNS = 4  # of one log
 # Some tests start near term 2^32. Only the last digits of such terms differ.
 _LARGE_TERM = re.compile(r"(?<!\d)4294967(\d{3})(?!\d)")
@@ -51,6 +52,10 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
             and frame.msg.get("entries")
             for frame in scene.record.frames[:moment.frames]):
         used |= {"commit", "applied"}
+    if any(extra.values()):  # they need the room
+        widest = max(len(cell) for cells in extra.values()
+                     for cell in cells.values())
+        used -= {"applied", "log"} if widest > _NARROW else {"applied"}
     columns = [name for name in (*_COLUMNS[:-1], *extra, _COLUMNS[-1])
                if name in used]
     cells = [columns, *([_short(row.get(name, "")) for name in columns]
@@ -159,8 +164,6 @@ def _shown_log(seen: RaftState) -> str:
     if frame.type == "REPLY":
         text = f"acknowledged up to {seen.acknowledged}" if msg["success"] \
             else "rejected the last AppendEntries"
-        if msg["success"] and msg["match_index"] < seen.acknowledged:
-            text += f" (its last reply: {msg['match_index']})"
         return text + f" in term {msg['term']}" * (msg["term"] != seen.term)
     if frame.method == Method.REQUEST_VOTE:
         return f"ends with {msg['last_log_index']}:t{msg['last_log_term']}" \

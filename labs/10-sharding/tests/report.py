@@ -1,4 +1,4 @@
-"""Failure reports: the history of a shard, and which group has which shards."""
+"""Failure reports: the history of a shard, and the shards of each group."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from conclave.observed.frames import field_texts
 from conclave.observed.history import (Event, History, Subject, history_of,
                                        listed)
 from conclave.observed.key_history import (command_events, failed_command,
-                                           failed_keys, key_events,
+                                           failed_keys, is_idle, key_events,
                                            key_subject)
 
 from .messages import (DELETE, FREEZE, INSTALL, PROPOSE, move_of, ranges,
@@ -57,8 +57,9 @@ def event_of(proposal: Proposal, text: str) -> Event:
         if call.reply else ""
     outcome = f"{answer} ({call.fate()})" if answer and call.fate() \
         else answer or call.fate() or "failed"
-    return Event(time_us, call.request.frm, f"node {call.request.frm} to group "
-                 f"{group}: {text} -> {outcome}", call.frames)
+    node = call.request.frm
+    return Event(time_us, node, f"node {node} to group {group}: {text} -> "
+                 f"{outcome}", call.frames)
 
 
 def shards_named(command: Optional[Command]) -> List[int]:
@@ -98,6 +99,9 @@ def history(run: FailedRun) -> Optional[History]:
     keys = failed_keys(run)
     shards = sorted(set(map(shard_of_key, keys))) or \
         shards_named(failed_command(run))[:3]
+    if not shards and is_idle(run):
+        shards = [move.shard for one in proposals(run)
+                  for move in [move_of(one.entry)] if move][-1:]
     if not shards:
         return None
     events = [*key_events(run, keys), *move_events(run, shards)]

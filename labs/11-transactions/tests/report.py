@@ -12,7 +12,7 @@ from conclave.observed.commands import Command, keys_of
 from conclave.observed.failed_run import FailedRun, LabReport
 from conclave.observed.history import Event, History, Subject, history_of
 from conclave.observed.key_history import (command_events, failed_command,
-                                           failed_keys, key_events,
+                                           failed_keys, is_idle, key_events,
                                            key_subject)
 from conclave_lab_5_kv.messages import commands_of
 from conclave_lab_10_sharding import report as sharding
@@ -24,6 +24,7 @@ Stamp = Tuple[int, int]
 Taken = List[Tuple[sharding.Proposal, Step]]
 _MAX_TRANSACTIONS = 2  # in the history of a key: the latest that write it
 _MAX_ID = 8            # characters; a longer ID is replaced by a number
+_VOTES_YES = b"\1\0"   # the shard is served, and the lowest vote
 _READS = ("GET", "MGET", "EXISTS", "TTL")
 
 
@@ -43,9 +44,12 @@ def _by_hand(command: Optional[Command]) -> Optional[Step]:
     return Step(acts[words[1]], shard, (counter, writer), b"")
 
 
-def _names(steps: Taken) -> Dict[Stamp, str]:
+def _names(run: FailedRun, steps: Taken) -> Dict[Stamp, str]:
+    """An ID that the test chose stays as it is in the test's commands."""
+    chosen = {step.stamp for step in map(_by_hand, run.commands) if step}
     stamps = dict.fromkeys(step.stamp for _, step in steps)
-    return {stamp: text if len(text) <= _MAX_ID else f"T{number}"
+    return {stamp: text if len(text) <= _MAX_ID or stamp in chosen
+            else f"T{number}"
             for number, stamp in enumerate(stamps, 1)
             for text in [f"{stamp[0]}.{stamp[1]}"]}
 
@@ -55,13 +59,10 @@ def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
     """A step that the test took by hand is shown as its command."""
     by_hand = {one: step[:3] for one in run.commands
                for step in [_by_hand(one)] if step and step.stamp in stamps}
-    names, known = _names(steps), set(by_hand.values())
+    names, known = _names(run, steps), set(by_hand.values())
     return [*(replace(event, text=f"the test, at {event.text}")
               for event in command_events(run, by_hand.__contains__)),
-            *(sharding.event_of(one, step_text(
-                step, f"{step.stamp[0]}.{step.stamp[1]}"
-                if any(step.stamp == hand[2] for hand in known)
-                else names[step.stamp]))
+            *(sharding.event_of(one, step_text(step, names[step.stamp]))
               for one, step in steps if step.stamp in stamps
               and (step[:3] not in known or one.call and step.act != PREPARE))]
 
@@ -88,9 +89,17 @@ def history(run: FailedRun) -> Optional[History]:
     cited = run.cited(run.calls_of(PROPOSE))
     step = next((step for one, step in steps if cited and one.call is cited),
                 None) or _by_hand(failed_command(run))
+    if step is None and steps and is_idle(run):
+        step = next((step for _, step in reversed(steps)
+                     if step.act == PREPARE), None)
     if step:
-        subject = Subject("transaction", f"{step.stamp[0]}.{step.stamp[1]}")
+        name = f"{step.stamp[0]}.{step.stamp[1]}"
+        label = _names(run, steps).get(step.stamp, name)
+        subject = Subject("transaction",
+                          name + f" ({label})" * (label != name))
         events = _events(run, steps, [step.stamp])
+        if all(event.is_command for event in events):
+            return None  # the test's steps show it, with its rivals
         shards = {step.shard}
     elif keys:
         subject = key_subject(keys)
@@ -111,9 +120,10 @@ def state(run: FailedRun) -> Optional[Table]:
     if table is None:
         return None
     steps = _steps(run)
-    names = _names(steps)
+    names = _names(run, steps)
     refused = {step[1:3] for one, step in steps if step.act == PREPARE
-               and one.call and one.call.result.get("answer", b"")[:2] > b"\1\0"}
+               and one.call
+               and one.call.result.get("answer", b"")[:2] > _VOTES_YES}
     refused |= {step[1:3] for one in run.commands
                 for step in [_by_hand(one)] if step and one.error}
     is_open: Dict[Tuple[int, Stamp], bool] = {}

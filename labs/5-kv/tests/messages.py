@@ -56,7 +56,7 @@ def commands_of(data: bytes) -> Tuple[List[Command], bool]:
 
 
 def entry_commands(entry: bytes) -> List[Command]:
-    """None if the entry has another format."""
+    """Empty if the entry has another format."""
     is_ours = entry[:1] == bytes([FORMAT])
     return commands_of(entry[_HEAD_BYTES:])[0] if is_ours else []
 

@@ -65,10 +65,10 @@ def _event(calls: List[Call]) -> Event:
     for node, call in sorted(last.items()):
         outcomes.setdefault(_outcome(call), []).append(node)
     retries = len(calls) - len(last)
+    replies = "; ".join(f"{listed('node', nodes)}: {text}"
+                        for text, nodes in outcomes.items())
     return Event(first.time_us, first.frm,
-                 f"node {first.frm} sends {_request(calls[0])} -> " + "; ".join(
-                     f"{listed('node', nodes)}: {text}"
-                     for text, nodes in outcomes.items())
+                 f"node {first.frm} sends {_request(calls[0])} -> {replies}"
                  + f" (after {retries} retries)" * bool(retries),
                  calls[0].frames)
 
@@ -97,8 +97,8 @@ def state(run: FailedRun) -> Optional[Table]:
         rows.setdefault(_cell(cell), []).append(
             str(node) + f" ({status})" * (status != "up"))
     return Table(
-        ("replicas", f"newest copy of {key_subject([calls[0].args['key']])} in "
-         "their replies (counter.writer)"),
+        ("replicas", f"newest copy of {key_subject([calls[0].args['key']])} "
+         "in their replies (counter.writer)"),
         [(", ".join(nodes), cell) for cell, nodes in rows.items()]
     ) if rows else None
 

@@ -70,8 +70,10 @@ def state(run: FailedRun) -> Optional[Table]:
         if call.result and request.time_us >= started.get(request.to, 0):
             updates[request.to] = \
                 f"{'took' if call.result['taken'] else 'refused'} {number}"
+    monitors = {call.request.to for call in run.calls_of(Method.CHANGE)}
     rows = [(str(node) + f" ({run.status(node)})" * (run.status(node) != "up"),
-             _role(node, view), updates.get(node, ""), str(view))
+             "monitor" if node in monitors else _role(node, view),
+             updates.get(node, ""), str(view))
             for node, view in sorted(views.items()) if view.number]
     return Table(("node", "role", "last update",
                   "newest view that it sent (members as id/incarnation)"),
@@ -81,7 +83,7 @@ def state(run: FailedRun) -> Optional[Table]:
 def _role(node: int, view: View) -> str:
     ids = [member.id for member in view.members]
     return "primary" if ids[:1] == [node] else \
-        "backup" if node in ids else "no member"
+        "backup" if node in ids else "not a member"
 
 
 REPORT = LabReport(history, state)

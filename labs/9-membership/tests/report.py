@@ -1,4 +1,4 @@
-"""Failure reports: the history of the configuration, and each node's voters."""
+"""Failure reports: the configuration's history, and each node's voters."""
 
 from __future__ import annotations
 
@@ -40,10 +40,10 @@ def _events(run: FailedRun) -> List[Event]:
            if (index, term) in takers else "no node took it"),
         (call.request.n,))
         for (index, term), (text, call) in _configurations(run).items()]
-    return events + [
-        Event(act.time_us, node, f"node {node} is the first to apply entry "
-              f"{act.index}: {voters_text(act.head)}")
-        for node, act in run.applied() if voters_text(act.head)]
+    applied = [Event(act.time_us, node, f"node {node} is the first to apply "
+                     f"entry {act.index}: {voters_text(act.head)}")
+               for node, act in run.applied() if voters_text(act.head)]
+    return events + applied[-1:]
 
 
 def history(run: FailedRun) -> Optional[History]:
@@ -51,7 +51,8 @@ def history(run: FailedRun) -> Optional[History]:
     if run.is_about_reply:
         return key_history(run, events)
     events += command_events(
-        run, lambda one: one.words[:1] in ((b"MEMBER",), (b"MEMBERS",)))
+        run, lambda one: one.words[:1] in ((b"MEMBER",), (b"MEMBERS",)),
+        shows_refusals=True)
     return history_of(Subject("the voters"), events,
                       [*run.faults(run.members), *run.elections()])
 
