@@ -3,6 +3,8 @@
 Up to that kit, labs/N-name/tests/words.py was labs/N-name/tests_words.py, and
 an instructor added a file by naming it in FILES of labs/N-name/tests.py. Such
 a file works in either directory, and can import the modules by either name.
+
+A name that a module has lost since a release is found in tests/retired.py.
 """
 
 from __future__ import annotations
@@ -13,6 +15,7 @@ import importlib.machinery
 import pathlib
 import re
 import sys
+from functools import partial
 from types import ModuleType
 from typing import Any, List, Optional
 
@@ -51,10 +54,23 @@ def add_files(package: ModuleType, lab: pathlib.Path) -> None:
         parent, _, last = name.rpartition(".")
         if parent == package.__name__:
             vars(package).setdefault(PREFIX + last, module)
+            if (lab / "tests" / "retired.py").is_file() and last != "retired":
+                vars(module).setdefault("__getattr__",
+                                        partial(_retired, module.__name__))
     known = getattr(package, "FILES", ())
     added = (importlib.import_module(f"{package.__name__}.{name}")
              for name in _added(lab))
     vars(package)["FILES"] = tuple(dict.fromkeys((*known, *added)))
+
+
+def _retired(module: str, name: str) -> Any:
+    """Looks up a name that a module lacks. retired.py loads on first use."""
+    if not name.startswith("_") and name not in ("FILES", "conclave_test"):
+        retired = importlib.import_module(
+            f"{module.rpartition('.')[0]}.retired")
+        if name in vars(retired):
+            return vars(retired)[name]
+    raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
 
 def _added(lab: pathlib.Path) -> List[str]:
