@@ -60,23 +60,25 @@ def _table(lines: Sequence[str]) -> Dict[str, str]:
 
 
 def update_warning(root: pathlib.Path, courses: Sequence[Course]) -> List[str]:
-    """Warns that a package with these labs' tests changes the tests of started labs."""
+    """Warns that a package of these labs gives started labs new tests."""
     older = root / "handout" / "older"
-    changed: Dict[str, List[str]] = {}  # a kit -> labs that it is the last to lack tests of
-    kits = {number: {line.split()[0] for line in releases.read(older, number, "tests")}
-            for number in releases.kits(older, "tests") if number != kit.number(root)}
+    kits = {number: {line.split()[0]
+                     for line in releases.read(older, number, "tests")}
+            for number in releases.kits(older, "tests")
+            if number != kit.number(root)}
+    changed: Dict[str, List[str]] = {}  # by the last kit that lacks a test
     for course in courses:
         names = {discover.test_id(course.lab, test) for test in course.tests
                  if not (test.hidden or test.from_course)}
-        lacking = [number for number, known in kits.items() if names & known and names - known]
+        lacking = [number for number, known in kits.items()
+                   if names & known and names - known]
         if lacking:
             changed.setdefault(lacking[-1], []).append(str(course.lab.number))
     if not changed:
         return []
-    newest = max(changed, key=list(kits).index)
-    return ["warning: if this package updates an earlier kit, labs that students have "
-            "started get new tests:",
-            *(f"  after kit {number} or older: lab {', '.join(changed[number])}"
+    return ["warning: if this package updates an earlier kit, labs that "
+            "students have started get new tests:",
+            *(f"  from kit {number} or older: lab {', '.join(changed[number])}"
               for number in reversed(kits) if number in changed),
-            f"  `make compare-kits KIT={newest}` lists them. To keep that kit's tests, set "
-            f"kit = {newest} in the course file."]
+            "  `make compare-kits KIT=N` lists them. To keep the tests of "
+            "kit N, set kit = N in the course file."]

@@ -20,8 +20,8 @@ from .archive import Entry
 from .tracked import tracked
 
 # A page marks such a passage. The list of targets is generated, and cannot.
-_OPTIONAL = re.compile(r"<!-- lab 12 -->(?s:.*?)<!-- /lab 12 -->|^  hunt  .*\n",
-                       re.MULTILINE)
+_OPTIONAL = re.compile(
+    r"<!-- lab 12 -->(?s:.*?)<!-- /lab 12 -->|^  hunt  .*\n", re.MULTILINE)
 
 
 def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
@@ -49,7 +49,9 @@ def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
 
 
 def forget(files: Dict[str, Entry]) -> None:
-    """Removes the passages about lab 12 from the pages of a package without it."""
+    """Removes the passages about lab 12 from the pages of a package without
+    it."""
     for name in files:
         if name.startswith("docs/") and name.endswith(".md"):
-            files[name] = Entry(_OPTIONAL.sub("", files[name].content.decode()).encode())
+            files[name] = Entry(
+                _OPTIONAL.sub("", files[name].content.decode()).encode())

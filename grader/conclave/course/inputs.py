@@ -7,8 +7,9 @@ Apart from the submission and the options, a result depends on:
                file outside the kit that a test imported or read
 
 The first is known before a run. The second is known only afterwards, because a
-test may import a module while it runs. A cache therefore puts the first into its
-key, stores the second with the result, and asks is_current() before reusing it.
+test may import a module while it runs. A cache therefore puts the first into
+its key, stores the second with the result, and asks is_current() before
+reusing it.
 """
 
 from __future__ import annotations
@@ -26,22 +27,26 @@ from ..common import contents
 
 STARTED_NS = time.time_ns()  # before any test file is read
 _ROOT = str(pathlib.Path(__file__).resolve().parents[3])
-_VARIABLES = "CC", "CFLAGS", "LDFLAGS", "FLAVOUR", "NODE_WRAPPER", "LD_LIBRARY_PATH"
-# In labs/, the rest is the student's: sources, notes, an editor's files, lab 12.
+_VARIABLES = ("CC", "CFLAGS", "LDFLAGS", "FLAVOUR", "NODE_WRAPPER",
+              "LD_LIBRARY_PATH")
+# The student's part of labs/: sources, notes, an editor's files, lab 12.
 _NOT_TESTS = re.compile(r"labs/(?!(?!12-)[^/]+/(tests/|[^/]+\.py$))")
-_IN_KIT = tuple(f"{_ROOT}/{top}/" for top in (*contents.KIT, "solution/hidden"))
+_IN_KIT = tuple(f"{_ROOT}/{top}/"
+                for top in (*contents.KIT, "solution/hidden"))
 _GRADER = f"{_ROOT}/grader/", f"{pathlib.Path(__file__).parents[2]}/"
 _PYTHON = os.path.dirname(os.__file__) + "/"
 _SYSTEM = "/proc/", "/sys/", "/dev/"
 
-_used: Dict[str, str] = {}  # a path -> its digest; a directory ends with a slash
+# a path -> its digest; a directory ends with a slash
+_used: Dict[str, str] = {}
 _fresh: Set[str] = set()    # those that were written after the grade began
 _is_watching = False
 
 
 class Kit(NamedTuple):
     digest: str
-    is_stable: bool  # No file has changed since this process began to import them.
+    # No file has changed since this process began to import them.
+    is_stable: bool
 
 
 def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
@@ -49,7 +54,8 @@ def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
     """Identifies the kit and its tools. A caller whose key includes the built
     programs does not need their sources. The file `memo` saves time."""
     top = str(root)
-    tops = (*contents.KIT, "solution", "reference") if with_sources else contents.KIT
+    tops = (*contents.KIT, "solution", "reference") if with_sources \
+        else contents.KIT
     names = [name for one in tops for name in contents.files(one, top)
              if not name.endswith(".md") and (with_sources or not (
                  name.endswith(contents.COMPILED) or _NOT_TESTS.match(name)))]
@@ -97,8 +103,8 @@ def is_current(found: Mapping[str, str]) -> bool:
 
 
 def used() -> Dict[str, str]:
-    """The inputs outside the kit so far, with their digests at their first use.
-    A file that a test created and removed again is no input."""
+    """The inputs outside the kit so far, with their digests at their first
+    use. A file that a test created and removed again is no input."""
     for path in [path for path in _fresh if not os.path.exists(path)]:
         _fresh.remove(path)
         del _used[path]
@@ -113,7 +119,8 @@ def add(found: Mapping[str, str]) -> None:
 
 
 def watch(directory: Optional[pathlib.Path] = None) -> None:
-    """Records from now on what tests import and read, and a directory of tests."""
+    """Records from now on what tests import and read, and a directory of
+    tests."""
     global _is_watching
     if not _is_watching:
         _is_watching = True
@@ -137,19 +144,22 @@ def _audit(event: str, args: Tuple[Any, ...]) -> None:
 
 def _is_pythons(path: str) -> bool:
     """Whether a file is generated code or belongs to the standard library."""
-    return path.startswith("<") or path.startswith(_PYTHON) and "-packages/" not in path
+    return path.startswith("<") or \
+        path.startswith(_PYTHON) and "-packages/" not in path
 
 
 def _is_called_by_test(frame: Optional[FrameType]) -> bool:
     """Whether the nearest caller outside the standard library is a test."""
     while frame is not None and _is_pythons(frame.f_code.co_filename):
         frame = frame.f_back
-    return frame is not None and not frame.f_code.co_filename.startswith(_GRADER)
+    return frame is not None and \
+        not frame.f_code.co_filename.startswith(_GRADER)
 
 
 def _record(name: str) -> None:
     path = os.path.abspath(name)
-    is_covered = path.startswith(_IN_KIT) and not _NOT_TESTS.match(path, len(_ROOT) + 1)
+    is_covered = path.startswith(_IN_KIT) and \
+        not _NOT_TESTS.match(path, len(_ROOT) + 1)
     if not (path in _used or is_covered or path.startswith(_SYSTEM)):
         _used[path] = contents.digest(path)
         if _is_fresh(path):

@@ -1,7 +1,8 @@
 """Tests of a change that a lab asks for in the earlier labs.
 
 Such a test must pass with the student's own earlier labs (scoring.py). If that
-run does not exist, the test fails, so that leaving a lab out never earns points.
+run does not exist, the test fails, so that leaving a lab out never earns
+points.
 """
 
 from __future__ import annotations
@@ -26,13 +27,15 @@ def without_own_run(result: TestResult, reason: str) -> TestResult:
         observed=f"not run with your own earlier labs: {reason}",
         was_run=False, own=True)
     return replace(result, verdict=verdict, worlds={}, evidence=Evidence(hint=(
-        "Put every earlier lab into your submission. If you were given the source of "
-        "the reference solution, you may copy its C files into labs/.")))
+        "Put every earlier lab into your submission. If you were given the "
+        "source of the reference solution, you may copy its C files into "
+        "labs/.")))
 
 
-def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]) -> List[str]:
-    """Warns an instructor whose students have no source of the labs `lacking`."""
-    below = [name for name in lab.stages[:-1] if name in lacking]
-    return [f"warning: {lab.name}/{test} needs each student's own earlier labs. "
-            f"Students who have only objects of {', '.join(below)} cannot pass it: hand "
-            "out the source, or drop the test" for test in tests if below]
+def warnings(lab: Lab, tests: Iterable[str], lacking: Sequence[str]
+             ) -> List[str]:
+    """Warns an instructor whose students lack the source of some labs."""
+    below = ", ".join(name for name in lab.stages[:-1] if name in lacking)
+    return [f"warning: {lab.name}/{test} needs each student's own earlier "
+            f"labs. Students who have only objects of {below} cannot pass it: "
+            "hand out the source, or drop the test" for test in tests if below]

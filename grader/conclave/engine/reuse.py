@@ -5,9 +5,9 @@ An entry is one file in the build directory:
     SHA-256 of the key and the rest | JSON | newline | sim_script, compressed
 
 The key covers the built programs, the options and the kit. The JSON also lists
-the other files that the tests used (course/inputs.py). An entry with another key,
-a damaged or half-written entry and a missing one all look alike, and the test
-runs again. Grades that run at the same time therefore need no lock.
+the other files that the tests used (course/inputs.py). An entry with another
+key, a damaged or half-written entry and a missing one all look alike, and the
+test runs again. Grades that run at the same time therefore need no lock.
 """
 
 from __future__ import annotations
@@ -45,11 +45,13 @@ class Reuse:
         self._reads = reads
         self._programs: Dict[pathlib.Path, str] = {}
         self._checked: Dict[str, bool] = {}  # by the text of a list of inputs
-        kit = inputs.of_kit(root, directory.parent / "kit.json", with_sources=False)
+        kit = inputs.of_kit(root, directory.parent / "kit.json",
+                            with_sources=False)
         self._writes = reads and kit.is_stable
-        self._kit = hashlib.sha256(ascii((kit.digest, sorted(inputs.used().items()), [
-            inputs.digest(inputs.name_of(one) if one.is_dir() else str(one))
-            for one in named])).encode())
+        course = [inputs.digest(inputs.name_of(one) if one.is_dir()
+                                else str(one)) for one in named]
+        self._kit = hashlib.sha256(ascii(
+            (kit.digest, course, sorted(inputs.used().items()))).encode())
 
     def find(self, trial: Trial) -> Optional[TestResult]:
         """The result, if the trial has passed before and nothing changed."""
@@ -92,7 +94,8 @@ class Reuse:
         value, used = json.loads(text)
         if repr(used) not in self._checked:
             self._checked[repr(used)] = inputs.is_current(used)
-        return (value, zlib.decompress(data)) if self._checked[repr(used)] else None
+        return (value, zlib.decompress(data)) \
+            if self._checked[repr(used)] else None
 
     def write(self,
               name: str,
