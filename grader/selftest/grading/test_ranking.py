@@ -118,6 +118,13 @@ class Benchmark(unittest.TestCase):
         self.assertEqual(last_screens.named_functions(screen, solution),
                          {("election.c", "await_vote")})
 
+    def test_chance_is_that_of_a_random_screen(self):
+        names = [("a.c", str(number)) for number in range(10)]
+        for faulty, named, chance in (1, 3, 0.3), (1, 0, 0), (2, 9, 1):
+            self.assertAlmostEqual(last_screens.Measured(
+                faulty=set(names[:faulty]), named=set(names[:named]),
+                written=10).chance, chance)
+
     def test_a_screen_with_too_many_functions_is_a_miss(self):
         for count, is_found in (6, True), (7, False):
             named = {("a.c", str(number)) for number in range(count)}
