@@ -28,9 +28,14 @@ class Function:
     is_to_do: bool  # a comment asks the student for code
 
 
+def code_of(source: str) -> str:
+    """The text with spaces in place of comments, strings and directives."""
+    return _NOT_CODE.sub(lambda one: re.sub(r"[^\n]", " ", one[0]), source)
+
+
 def functions_in(source: str) -> Dict[str, Function]:
     """The functions that a file defines, by name."""
-    code = _NOT_CODE.sub(lambda one: re.sub(r"[^\n]", " ", one[0]), source)
+    code = code_of(source)
     code = _ATTRIBUTE.sub(lambda one: re.sub(r"[^\n]", " ", one[0]), code)
     found = {}
     depth = start = body = line = counted = 0

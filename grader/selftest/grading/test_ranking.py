@@ -33,12 +33,13 @@ def events(text):
                      for one in text)
 
 
-def ranked(reported, failing, passing, **origins):
+def ranked(reported, failing, passing, source="", **origins):
     names = set("".join([reported, *origins]).lower())
     return "".join(one.line.function for one in ranking.rank(ranking.Spectrum(
         events(reported), [*map(events, failing)], [*map(events, passing)],
         {ord(name): Line("2-lab/a.c", name, 1) for name in names},
-        {("2-lab/a.c", name): origins.get(name, WRITTEN) for name in names})))
+        {("2-lab/a.c", name): origins.get(name, WRITTEN) for name in names},
+        {"2-lab/a.c": source})))
 
 
 class Ranking(unittest.TestCase):
@@ -59,6 +60,14 @@ class Ranking(unittest.TestCase):
 
     def test_code_that_every_passing_test_runs_is_not_named(self):
         self.assertEqual(ranked("ab", [], ["ab", "ab", "ab"]), "")
+
+    def test_code_that_sets_what_the_best_suspect_reads_replaces_a_weak_one(self):
+        case = "abcd", [], ["bcd", "bcd", "bcd", "d"]
+        self.assertEqual(ranked(*case), "abc")
+        for body, found in (("s.x = 1;", "adb"), ("p->x++;", "adb"),
+                            ("s.x == 1; /* s.x = 1 */ s.xx = 1;", "abc")):
+            self.assertEqual(ranked(*case, "int a(void) { return s.x < 2; }\n"
+                                    f"void d(void) {{ {body} }}"), found)
 
     def test_given_code_is_not_named(self):
         self.assertEqual(ranked("ab", [], ["b", "", ""], a=GIVEN), "b")
