@@ -55,6 +55,9 @@ class Ranking(unittest.TestCase):
     def test_a_tie_goes_to_the_larger_function(self):
         self.assertEqual(ranked("abB", [], ["", "", ""]), "ba")
 
+    def test_a_tie_goes_first_to_code_that_fewer_passing_tests_run(self):
+        self.assertEqual(ranked("abB", ["bB"], ["bB", "bB", "", ""]), "ab")
+
     def test_only_code_that_the_reported_test_ran_is_named(self):
         self.assertEqual(ranked("a", ["b"], ["a", "", ""], b=WRITTEN), "a")
 
