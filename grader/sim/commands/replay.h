@@ -6,12 +6,13 @@
  *
  * It prints which upcall was the first wrong one, counted from 1,
  *
- *     FOUND wrong=N fatal=N fatal_us=T answer=N answer_us=T last=N
+ *     FOUND wrong=N fatal=N fatal_us=T answer=N answer_us=T last=N hash=HEX
  *
  * wrong: the one in which a node violated the rule given as rule=NAME, or ended
  * as no node may; 0: there was none. fatal: the last one in which a node called
  * node_fatal, at fatal_us. answer: in which a node sent what the test heard
- * last, at answer_us. last: the last that was made. With
+ * last, at answer_us. last: the last that was made. hash: the trace hash.
+ * recorder.h describes watch=FILE and record=FILE. With
  *
  *     at=N          replay_stop_here is called before upcall N is made
  *     copies=DIR    the nodes' code is loaded from files there

@@ -1,0 +1,107 @@
+/*
+ * recorder.h - records what lab code does in each step, for the step debugger
+ * (grader/conclave/stepping/). A step is one upcall of one node.
+ *
+ *     sim replay NODE.so ... watch=FILE record=FILE
+ *
+ * The lab code must be built with MEMCHECK=steps (memcheck.mk). Each line of the
+ * watch file is a letter and two numbers. Addresses are offsets in the image.
+ *
+ *     f FROM TO       a function to record, in ascending order
+ *     l OFFSET SIZE   a local of that function, relative to its frame pointer
+ *     v ADDRESS SIZE  a static variable of at most 8 bytes
+ *     d STEP SKIP     a step to record in detail, without its first SKIP probes;
+ *                     in ascending order
+ *     w MARK LAST     the step that divides `struct block_steps`, and the last
+ *                     step to run
+ *     r 1 0           also ask the nodes for their Raft state
+ *
+ * The record is a mapped file, so it survives a node's crash:
+ *
+ *     | header | struct block_steps for each byte of code | record | record | ...
+ *
+ * The header is a record whose `a` counts the records, and whose `b` is 1 if a
+ * limit ended the run.
+ */
+#ifndef CONCLAVE_SIM_RECORDER_H
+#define CONCLAVE_SIM_RECORDER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Only STEP is recorded for a step that is not recorded in detail. A writer is
+ * the step (c), the return address (d) and the caller (e) of the last write. */
+enum record_kind {
+    RECORD_STEP = 'S',   /* size: enum upcall_kind; a: time_us; b: trace hash
+                              after it; c: probes; d: 1 if it ended; e: peer */
+    RECORD_TEXT = '"',   /* a, b, c: `size` bytes for the next other record */
+    RECORD_CAUSE = 'c',  /* a: a frame that arrived; or text, and b: 1 if the
+                              disk operation failed */
+    RECORD_SENT = 's',   /* a: a frame */
+    RECORD_ACT = 'a',    /* text: the arguments what and data of host_act; size:
+                              1 for a disk operation */
+    RECORD_BEFORE = '<', /* the state records since the last step are older */
+    RECORD_NODE = 'n',   /* state: a: 1 if it is up; b: 1 if its variables and
+                              coroutines are all zero or gone */
+    RECORD_RAFT = 'r',   /* state: the text of conclave_raft_state */
+    RECORD_VARIABLE = 'v', /* state: a: its number; b: value; writer */
+    RECORD_WAITER = 'w',   /* state: coroutine a, named by the text, last ran in
+                              step b; it replaces the one in slot pc; its `size`
+                              WAITS_AT records follow */
+    RECORD_WAITS_AT = '@', /* state: pc, innermost first */
+    RECORD_TURN = 'T',     /* coroutine a (0: none), named by the text, runs; it
+                              last ran in step b; c: the image's address */
+    RECORD_WORD = 'F',     /* the stack holds b at address a */
+    RECORD_RESUME = 'U',   /* frame a continues at pc; outermost first */
+    RECORD_ENTER = 'E',    /* frame a starts at pc; b: the caller's frame */
+    RECORD_BLOCK = 'B',    /* frame a starts a basic block at pc */
+    RECORD_HERE = 'H',     /* frame a has reached pc */
+    RECORD_WAIT = 'P',     /* frame a waits at pc */
+    RECORD_COMPARE = 'C',  /* a with b; size: 1 if a is a constant */
+    RECORD_READ = 'R',     /* `size` bytes at a hold b; writer */
+    RECORD_WRITE = 'W',    /* `size` bytes at a become b; c: the old value */
+};
+
+struct record {
+    uint8_t kind;
+    uint8_t size;
+    int16_t node;
+    uint32_t pc; /* a return address in the image */
+    uint64_t a, b, c;
+    uint32_t d, e;
+};
+
+/* When the basic block whose probe returns to an address ran; 0: never. */
+struct block_steps {
+    uint32_t last; /* up to the step MARK */
+    uint32_t next; /* after it */
+};
+
+struct code;
+struct host;
+struct upcall;
+
+/* For replay.c. False: a file cannot be used. The others do nothing before it. */
+bool recorder_open(const struct code *submission, const char *watch_path,
+                   const char *record_path);
+void recorder_begin(struct host *host, const struct upcall *upcall, int peer);
+void recorder_delivered(uint64_t frame);
+void recorder_sent(uint64_t frame);
+void recorder_act(const char *what, uint64_t a, const void *data, size_t len);
+
+/* For probes.c. `frame` is the probe's own frame pointer: frame[0] is that of
+ * its caller, and frame[1] is the return address. */
+void sim_record_point(void **frame, enum record_kind kind);
+void sim_record_compare(void **frame, bool has_constant, int64_t a, int64_t b);
+void sim_record_read(void **frame, const void *at, size_t len);
+void sim_record_write(void **frame, const void *at, size_t len);
+void sim_record_turn(const void *coroutine, const char *name);
+void sim_record_resume(void **frame);
+void sim_record_wait(void **frame);
+
+/* A heap block is new, or was moved from `old`. With len 0: one is about to go. */
+void sim_record_block(const void *block, size_t len, uintptr_t old,
+                      size_t old_len);
+
+#endif

@@ -1,0 +1,30 @@
+/*
+ * writers.h - remembers the last write of each byte of the nodes' memory, for
+ * recorder.c.
+ */
+#ifndef CONCLAVE_SIM_WRITERS_H
+#define CONCLAVE_SIM_WRITERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct writer {
+    uint32_t step;   /* 0: not known */
+    uint32_t pc;     /* 0: code without probes */
+    uint32_t caller; /* of that function; 0: code without probes */
+};
+
+/* The bytes now hold what `writer` wrote. False: the table is full. */
+bool writers_note(const void *at, size_t len, struct writer writer);
+
+void writers_forget(const void *at, size_t len);
+
+/* realloc has copied a block. False: the table is full. */
+bool writers_move(const void *to, uintptr_t from, size_t len);
+
+/* The writer of the first byte. It is not known if code without probes has
+ * changed one of the bytes since. */
+struct writer writers_find(const void *at, size_t len);
+
+#endif
