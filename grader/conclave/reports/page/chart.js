@@ -149,6 +149,7 @@ function paintBase(ctx) {
   paintBarTexts(ctx);
   paintLives(ctx);
   paintWrong(ctx);
+  if (DATA.debugger) paintRecordedSteps(ctx);
   ctx.restore();
   return count;
 }

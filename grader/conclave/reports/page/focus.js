@@ -32,7 +32,7 @@ function spanAroundFailure() {
   const all = FRAMES.length ? FRAMES
     : EVENTS.filter((one) => one !== wrongEvent);
   if (!all.length) return null;
-  const time = wrongEvent.time;
+  const time = DATA.wrong.focus ? DATA.wrong.focus[0] : wrongEvent.time;
   const last = Math.max(0, firstFrom(all, time + 1) - 1);
   const slice = (before, after) =>
     all.slice(Math.max(0, last - before), last + after + 1);

@@ -40,6 +40,9 @@ function makeLegend(keys) {
   const key = (names) => make("span", "", ...names.split(" ")
     .map((name) => make("kbd", "", name)));
   legend.append(
+    make("h2", "", "Keys"),
+    items(...keys.map(([names, text]) => [key(names), text]),
+      [key("?"), "show or hide this legend"]),
     make("h2", "", "Nodes"),
     items([bar("leader", 12), "leader"], [bar("candidate", 12), "candidate"],
       [bar("follower", 6), "follower, or running with no known role"],
@@ -65,9 +68,6 @@ function makeLegend(keys) {
         "a write, rename or other change"], [bar("disk", 10), "a sync"],
       [picture(["M12 2l12 12M24 2l-12 12", "bad", 2.5]),
         "a failure, or changes lost in a crash"])] : [],
-    make("h2", "", "Keys"),
-    items(...keys.map(([names, text]) => [key(names), text]),
-      [key("?"), "show or hide this legend"]),
     make("p", "quiet", "Roles and terms are inferred from the frames that a "
       + "node sent, not from the status that it reports."));
 }

@@ -189,6 +189,7 @@ function listenToKeys() {
       return;
     }
     if (target === search || target.tagName === "SELECT") return;
+    if (DATA.debugger && takeDebuggerKey(event)) return;
     const near = target === list ? LIST_KEYS[event.key]
       : target.tagName === "BUTTON" ? undefined : CHART_KEYS[event.key];
     const act = near || KEYS[event.key];
@@ -206,7 +207,8 @@ function start() {
   showFailure();
   readColours();
   makeFilters();
-  makeLegend([["+ -", "zoom (or use the wheel)"], ["← →", "pan (or drag)"],
+  if (DATA.debugger) layOutDebugger();
+  makeLegend([...DATA.debugger ? DEBUGGER_LEGEND : [], ["+ -", "zoom (or use the wheel)"], ["← →", "pan (or drag)"],
     ["0", "show all"], ["w", "go to the failure"], ["n p", "next or previous event"],
     ["/", "search"], ["Esc", "clear the selection"]]);
   applyFilter();
@@ -227,11 +229,12 @@ function start() {
   listenToMap();
   list.addEventListener("scroll", () => ask(paintSide));
   listenToKeys();
-  new ResizeObserver(resize).observe(scroll);
+  new ResizeObserver(() => requestAnimationFrame(resize)).observe(scroll);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
     readColours();
     resize();
   });
+  if (DATA.debugger) startDebugger();
   paintAll();
   revealRow();
   document.documentElement.dataset.ready = String(drawn);

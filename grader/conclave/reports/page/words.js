@@ -19,6 +19,12 @@ function button(text, act) {
   return element;
 }
 
+/* A log entry's box has the same color in the demo and in the debugger. */
+function colourByTerm(box, term) {
+  const colours = ["side0", "side1", "side2", "side3", "m0", "m1", "m3"];
+  box.style.setProperty("--c", `var(--${colours[term % colours.length]})`);
+}
+
 /* ---- Words ------------------------------------------------------------- */
 
 /* A time, with as many digits as a scale (microseconds a step) needs. */
@@ -77,6 +83,8 @@ function describe(event, isLong) {
       ["answered", event.ended === null ? "never"
         : `${when(event.ended)}, after ${spanText(event.ended - event.time)}`],
       ...(event.reply ? [["reply", event.reply]] : [])]));
+  } else if (event.what === "upcall") {
+    what.append(make("h2", "", event.text), make("p", "quiet", when(event.time)));
   } else if (event.what === "band") {
     what.append(make("h2", "", event.text), make("p", "quiet",
       `${when(event.time)} to ${when(event.end)}`),

@@ -1,0 +1,99 @@
+/*
+ * state.js - the cluster after the current step: each node's Raft state and log,
+ * its variables, and its waiting coroutines.
+ */
+"use strict";
+
+const SHOWN_VARIABLES = 150;
+const ENTRY_WIDTH = 27, WHO_WIDTH = 200; /* pixels */
+const variableFilter = document.getElementById("variable-filter");
+
+/* Terms near 2^32 differ only in their last digits. */
+const lastDigits = (number, most) => String(number).length > most
+  ? `…${String(number).slice(1 - most)}` : String(number);
+
+function entryElement({ base, commit, applied, runs }, index) {
+  const run = runs.find(([first, last]) => first <= index && index <= last);
+  if (index > Math.max(base, ...runs.map((one) => one[1]))) return make("span", "entry");
+  const box = make("span", "entry", run ? lastDigits(run[2], 3) : index <= base ? "S" : "?");
+  if (run) colourByTerm(box, Number(run[2]));
+  box.classList.toggle("snapshot", !run);
+  box.classList.toggle("done", index <= Math.max(commit, base));
+  box.classList.toggle("applied", index <= applied);
+  box.title = `entry ${index}` + (run ? ` of term ${run[2]}` : "")
+    + (index <= base ? ", in the snapshot" : "") + (index <= commit ? ", committed" : "")
+    + (index <= applied ? ", applied" : "");
+  return box;
+}
+
+function showCluster(nodes) {
+  const parent = document.getElementById("cluster");
+  const logs = [...nodes.values()].filter((node) => node.raft).map(({ raft }) =>
+    Math.max(raft.base, ...raft.runs.map((run) => run[1])));
+  const room = Math.max(3, Math.floor((stage.clientWidth - WHO_WIDTH) / ENTRY_WIDTH));
+  /* The last entries, unless that would hide all of this step's node. */
+  const own = nodes.get(cursor.step.node).raft;
+  const last = Math.min(Math.max(0, ...logs), own ? Math.max(room,
+    Math.max(own.base, ...own.runs.map((run) => run[1])) + room - 3) : Infinity);
+  const indexes = Array.from({ length: Math.min(room, last) },
+    (_, at) => Math.max(0, last - room) + at + 1);
+  const rows = NODES.filter((node) => !node.is_seat).map(({ id }) => {
+    const { isUp, raft } = nodes.get(id);
+    const who = make("span", "who", make("b", "", `${id} `), !isUp ? "down" : raft
+      ? `${raft.role} · t${lastDigits(raft.term, 4)} · `
+        + (raft.vote < 0 ? "no vote" : `voted ${raft.vote}`) : "up");
+    if (raft) who.title = `term ${raft.term}, snapshot up to ${raft.base}, committed up to `
+      + `${raft.commit}, applied up to ${raft.applied}`;
+    const row = make("div", isUp ? "" : "down", who,
+      ...raft ? indexes.map((index) => entryElement(raft, index)) : []);
+    row.classList.toggle("current", id === cursor.step.node);
+    return row;
+  });
+  parent.replaceChildren(make("div", "", make("span", "who", "after this step"),
+    ...indexes.map((index) => make("span", "entry", lastDigits(index, 4)))), ...rows,
+  make("p", "", "Terms of entries. Solid: committed. Underlined: applied. S: snapshot."));
+}
+
+/* Changed variables come first, then those that this step used. */
+function showVariables(nodes) {
+  const { step } = cursor, wanted = variableFilter.value.trim().toLowerCase();
+  const ids = IDS.filter((id) => nodes.get(id).values.size);
+  const used = new Set(step.visits.flatMap(valuesOf).map((value) => value[1]));
+  const own = nodes.get(step.node).values;
+  const rank = (number) => {
+    const value = own.get(number);
+    return value && value.old !== undefined && value.old !== value.text ? 0
+      : used.has(RUN.variables[number][0]) ? 1 : 2;
+  };
+  const numbers = RUN.variables.map((_, number) => number).filter((number) =>
+    RUN.variables[number][0].toLowerCase().includes(wanted))
+    .sort((a, b) => rank(a) - rank(b) || RUN.variables[a][2] - RUN.variables[b][2]);
+  const cell = (id, number) => {
+    const [name, zero] = RUN.variables[number], node = nodes.get(id);
+    const { text, writer, old } = node.values.get(number) || { text: zero, writer: [] };
+    const isChanged = old !== undefined && old !== text;
+    return !node.isUp ? make("td", "quiet", "down") : make("td", isChanged ? "changed" : "",
+      isChanged ? `${old} → ` : "",
+      link(text, () => whoSet(name, text, writer), "Who set this?"));
+  };
+  document.getElementById("variables").replaceChildren(make("table", "mono",
+    make("thead", "", make("tr", "", make("th", ""), ...ids.map((id) =>
+      make("th", id === step.node ? "current" : "", `node ${id}`)))),
+    make("tbody", "", ...numbers.slice(0, SHOWN_VARIABLES).map((number) => make("tr", "",
+      make("th", "", RUN.variables[number][0]), ...ids.map((id) => cell(id, number)))))),
+  make("p", "quiet", numbers.length > SHOWN_VARIABLES
+    ? `${numbers.length - SHOWN_VARIABLES} more; use the filter.`
+    : "Static variables that stay zero are not listed."));
+}
+
+function showCoroutines(nodes) {
+  const rows = waitersOf(nodes, cursor.step.node).map((waiter) => {
+    const places = waiter.places.map((one) => placeText(placeOf(one)));
+    return make("tr", "", make("td", "", `node ${waiter.node}`), make("td", "", waiter.name),
+      make("td", "", link(places[0], () => goToWaiter(waiter), places.join("\n"))),
+      make("td", "", ...readsOf(waiter)));
+  });
+  document.getElementById("coroutines").replaceChildren(rows.length
+    ? make("table", "", ...rows)
+    : make("p", "empty", "No coroutine waits in your recorded code."));
+}

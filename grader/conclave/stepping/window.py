@@ -1,0 +1,72 @@
+"""Chooses the steps that are recorded in detail, by counted work.
+
+They are a window of consecutive steps around the step at which the page opens,
+and some earlier steps that its questions lead to: the last turn of each waiting
+coroutine, the last execution of each basic block, and the last write of each
+variable.
+"""
+
+from __future__ import annotations
+
+from typing import Dict, Iterable, Iterator, NamedTuple, Sequence
+
+from .program import Program
+from .recording import Recording, Step
+
+MAX_STEP_PROBES = 4_000  # of one step; its end is kept
+_WINDOW_PROBES, _WINDOW_CODE_STEPS, _WINDOW_STEPS = 24_000, 300, 2_000
+_LATER_SHARE = 0.2       # of the window, for the steps after the opening one
+_EARLIER_PROBES, _EARLIER_STEPS = 16_000, 80
+
+
+class Choice(NamedTuple):
+    first: int  # of the window
+    last: int
+    details: Dict[int, int]  # step -> how many of its probes to skip
+
+
+def skipped(step: Step) -> int:
+    return max(0, step.probes - MAX_STEP_PROBES)
+
+
+def choose(survey: Recording, program: Program, focus: int, linked: Iterable[int],
+           share: float) -> Choice:
+    """`survey` has the step `focus` in detail, and as its mark. `linked` are steps
+    that the page has links to. `share` scales all limits."""
+    steps = survey.steps
+    before = list(_affordable(steps[focus - 1::-1], share)) or [steps[focus - 1]]
+    after = list(_affordable(steps[focus:], share * _LATER_SHARE))
+    details = {one.number: skipped(one) for one in before + after}
+    probes, count = _EARLIER_PROBES * share, _EARLIER_STEPS * share
+    for number in (*linked, *_leads(survey, program, focus)):
+        if not 0 < number <= len(steps) or number in details:
+            continue
+        step = steps[number - 1]
+        if count >= 1 and step.probes - skipped(step) <= probes:
+            details[number] = skipped(step)
+            probes, count = probes - (step.probes - skipped(step)), count - 1
+    return Choice(before[-1].number, focus + len(after), details)
+
+
+def _affordable(steps: Sequence[Step], share: float) -> Iterator[Step]:
+    probes = with_code = 0
+    for step in steps[:int(_WINDOW_STEPS * share)]:
+        probes += step.probes - skipped(step)
+        with_code += step.probes > 0
+        if probes > _WINDOW_PROBES * share or with_code > _WINDOW_CODE_STEPS * share:
+            return
+        yield step
+
+
+def _leads(survey: Recording, program: Program, focus: int) -> Iterator[int]:
+    """The most useful steps come first."""
+    records = list(survey.records(focus))
+    blocks = [[survey.block_steps(at + program.call_bytes)[0] for at in one.blocks]
+              for one in program.functions]
+    for numbers in (
+            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"R" and pc},
+            {one[0] for one in blocks if one},
+            {b for kind, _, _, _, _, b, _, _, _ in records if kind in b"wT"},
+            {number for one in blocks for number in one},
+            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"v" and pc}):
+        yield from sorted(numbers, reverse=True)
