@@ -46,7 +46,7 @@ class LeasedStalls(Stalls):
 
 @test("A read under a lease still waits for the current state", part="B",
       points=2, peers=[2, 3], config=SHORT_LEASE, worlds=("sim",),
-      needs="no_round", rule=ONLY_THE_ROUND)
+      needs="no_round", own_labs=True, rule=ONLY_THE_ROUND)
 async def current_state(c: Any) -> None:
     """The followers reply but store nothing. Reads arrive at a leader that was
     elected again, has restarted, is still applying its log, or has a key that
