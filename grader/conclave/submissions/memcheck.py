@@ -46,15 +46,16 @@ class MemcheckBuild:
         raise Unavailable("the unoptimized build failed: " + (
             text.strip().partition("\n")[0] or "make printed nothing"))
 
-    def make_covered(self, stages: Sequence[str]) -> pathlib.Path:
-        """The node for `sim cover`, with probes in the code of these labs
-        ("2-election"). Unavailable."""
+    def make_covered(self, stages: Sequence[str], kind: str = "coverage"
+                     ) -> pathlib.Path:
+        """The node for `sim cover`, or with "steps" for the recorder, with probes
+        in the code of these labs ("2-election"). Unavailable."""
         plain = self.recipe.out
-        out = plain.with_name(f"{plain.name}.coverage")
+        out = plain.with_name(f"{plain.name}.{kind}")
         target = f"memcheck-{self.recipe.lab}"
         text, made = self.builder.rebuild(
             self.recipe,
-            [target, "MEMCHECK=coverage", f"MEMCHECK_LABS={' '.join(stages)}",
+            [target, f"MEMCHECK={kind}", f"MEMCHECK_LABS={' '.join(stages)}",
              f"MEMCHECK_BASE={os.path.relpath(plain, self.builder.root)}"],
             out, [out / f"{target}.so"])
         if not made:
