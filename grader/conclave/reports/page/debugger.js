@@ -127,7 +127,8 @@ function paintRecordedSteps(ctx) {
     const isCurrent = step === cursor.step;
     if (step.time < view.from || step.time > view.to || !(step.visits.length || isCurrent))
       continue;
-    const x = xOf(step.time), y = barY(PLACE.get(step.node)) + BAR_H / 2;
+    const x = xOf(step.time);
+    const y = barY(PLACE.get(step.node)) + (isCurrent ? BAR_H / 2 : BAR_H + 3);
     ctx.fillStyle = isCurrent ? colour.accent : colour.ink;
     ctx.strokeStyle = colour.panel;
     ctx.beginPath();
