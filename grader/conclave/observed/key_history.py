@@ -22,8 +22,9 @@ def failed_command(run: FailedRun) -> Optional[Command]:
     """
     answered = [one for one in run.commands if one.ended_us is not None]
     if run.is_about_reply:
-        return min((one for one in answered if one.keys and not one.error),
-                   key=lambda one: abs(one.time_us - run.end_us), default=None)
+        served = [one for one in answered if one.keys and not one.error]
+        served.sort(key=lambda one: abs(one.time_us - run.end_us))
+        return served[0] if served else None
     last = max(reversed(answered), key=lambda one: one.time_us, default=None)
     if last and run.culprit in (None, last.node) and \
             run.end_us - last.time_us <= _JUST_NOW_US:

@@ -42,7 +42,8 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
     """
     extra = extra or {}
     rows = [{**row, **{name: extra[name].get(node, "") for name in extra}}
-            for node in scene.ids for row in [_row(scene, moment, node)] if row]
+            for node in scene.ids for row in [_row(scene, moment, node)]
+            if row]
     if not any(row.get("term") for row in rows):
         return []
     used = {name for row in rows for name in row if row[name] not in _EMPTY}
