@@ -37,13 +37,18 @@ function readColours() {
   for (const name of ["page", "panel", "ink", "dim", "line", "faint", "accent",
     "bad", "good", "lane", "lane-other", "follower", "candidate", "leader",
     "up", "down", "pause", "cut", "fault", "client", "disk", "on-role", "vote",
-    "append", "snapshot", "alive", "m0", "m1", "m2", "m3", "m4", "side0",
+    "append", "snapshot", "alive", "m0", "m1", "m2", "m3", "m4", "m5", "m6", "m7", "m8", "side0",
     "side1", "side2", "side3"])
     colour[name] = style.getPropertyValue(`--${name}`).trim();
 }
 
 const KNOWN = { RequestVote: "vote", AppendEntries: "append",
-  InstallSnapshot: "snapshot", [KEEPALIVE]: "alive" };
+  InstallSnapshot: "snapshot", [KEEPALIVE]: "alive",
+  /* Kinds share a colour only if no lab uses both. */
+  PreVote: "m0", History: "m1", Recall: "m2", TimeoutNow: "m3", Release: "m4",
+  Propose: "m5", Inquire: "m6", Lanes: "m7", health: "m8",
+  LocalRead: "m0", LocalWrite: "m5", Heartbeat: "m0", View: "m1", Change: "vote",
+  Join: "m3", Execute: "m5", Update: "append" };
 const OTHERS = []; /* in the order in which they were asked for */
 
 /* The CSS variable of a kind's colour. */

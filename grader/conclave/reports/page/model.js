@@ -47,6 +47,9 @@ function brief(frame) {
     const count = parseInt(fields.entries, 10) || 0;
     return (count ? `+${count}` : "heartbeat") + inTerm;
   }
+  if (method === "Propose") /* its lab's first words: "Prepare", "votes yes" */
+    return type === "REQUEST" ? (fields.entry || method).split(" ")[0]
+      : (fields.proposed || fields.answer || "ok").split(/,| \(/)[0];
   if (type === "REPLY") return "ok" + inTerm;
   return method + inTerm;
 }
