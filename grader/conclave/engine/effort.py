@@ -13,11 +13,13 @@ _FAULTS = {"partition": "network", "link": "network", "bridge": "network",
 
 def measure(evidence: Evidence, record: Record, until: Moment) -> None:
     """Notes the number of frames and the kinds of fault before a failure."""
-    events = [text for time_us, text in record.orders if time_us <= until.time_us]
+    events = [text for time_us, text in record.orders
+              if time_us <= until.time_us]
     events += [text for _, _, text in record.notes[:until.notes]]
     faults = {_FAULTS.get(text.partition(" ")[0], "") for text in events}
+    disks = DiskHistory(record.disk_lines[:until.disk_lines])
     if any(isinstance(one, Error) or isinstance(one, Sync) and one.has_failed
-           for one in DiskHistory(record.disk_lines[:until.disk_lines]).events):
+           for one in disks.events):
         faults.add("disk")
     evidence.faults = sorted(faults - {""})
     evidence.frame_count = until.frames

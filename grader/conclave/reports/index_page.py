@@ -26,9 +26,10 @@ def write_index(folder: pathlib.Path, grade: Grade) -> None:
 
 
 def index(grade: Json, about: str, pages: Container[str]) -> str:
-    """The page of a grade as JSON. A test is linked if it has one of `pages`."""
+    """The page of a grade as JSON. Tests link to those in `pages`."""
     parts = {"STYLE": (_PARTS / "index.css").read_text(encoding="utf-8"),
-             "SCORE": escape(causes.total(grade, grade["score"], grade["max_score"])),
+             "SCORE": escape(causes.total(grade, grade["score"],
+                                          grade["max_score"])),
              "ABOUT": escape(about),
              "LABS": _causes(grade, pages) + _adjustments(grade)
              + "".join(_lab(lab, pages) for lab in grade["labs"])}
@@ -38,15 +39,17 @@ def index(grade: Json, about: str, pages: Container[str]) -> str:
 
 def _causes(grade: Json, pages: Container[str]) -> str:
     found = causes.of(grade)
-    tests = {test["name"]: test for lab in grade["labs"] for test in lab["tests"]}
+    tests = {test["name"]: test for lab in grade["labs"]
+             for test in lab["tests"]}
     blocks = []
     for cause in found:
         lost = ", ".join(f"{_link(tests[name], pages)}&nbsp;({points:g})"
                          for name, points in cause.tests)
         rows = [*((label, escape(text)) for label, text in cause.details),
                 *[("tests", lost)] * bool(lost)]
+        kind = "failed" if cause.points > 0 else "passed"
         blocks.append(
-            f'<div class="cause"><b class="{"failed" if cause.points > 0 else "passed"}">'
+            f'<div class="cause"><b class="{kind}">'
             f"{-cause.points:+g}</b><h3>{escape(cause.title)}</h3><dl>"
             + "".join(f"<dt>{label}<dd>{text}" for label, text in rows)
             + "</dl></div>\n")
@@ -65,8 +68,8 @@ def _lab(lab: Json, pages: Container[str]) -> str:
     others = lab.get("other_tests", ())
     return (f"<section><h2>{escape(lab['title'])} <span>{lab['score']:g}/"
             f"{lab['max_score']:g}</span></h2>{_table(lab['tests'], pages)}"
-            + ("<details><summary>The other run, which does not count</summary>"
-               f"{_table(others, pages)}</details>") * bool(others)
+            + ("<details><summary>The other run, which does not count"
+               f"</summary>{_table(others, pages)}</details>") * bool(others)
             + "</section>\n")
 
 
@@ -77,14 +80,16 @@ def _table(tests: Sequence[Json], pages: Container[str]) -> str:
     if kept:
         points = f"{sum(test['score'] for test in kept):g}"
         rows += (f'<tr><td><b class="other">kept</b><td>{points}/{points}'
-                 f'<td colspan="4" class="kept">{escape(causes.kept_sentence(kept))}: '
+                 f'<td colspan="4" class="kept">'
+                 f"{escape(causes.kept_sentence(kept))}: "
                  f"{', '.join(_link(test, pages) for test in kept)}.\n")
     head = "".join(f"<th>{column}" for column in _COLUMNS)
     return f"<table><thead><tr>{head}</thead><tbody>{rows}</tbody></table>"
 
 
 def _link(test: Json, pages: Container[str]) -> str:
-    name = escape(test["name"]) + " (on the reference)" * (test["stack"] != OWN)
+    name = escape(test["name"])
+    name += " (on the reference)" * (test["stack"] != OWN)
     page = next((one for one in names_of(test) if one in pages), None)
     return name if page is None else f'<a href="{escape(page)}">{name}</a>'
 

@@ -1,15 +1,14 @@
-"""Every lost point has exactly one stated cause, in every form of a grade, and
-every platform displays the grade's score."""
+"""Every lost point has exactly one stated cause, in every form of a grade,
+and every platform displays the grade's score."""
 
 import base64
-import html
 import json
 import random
 import re
 import unittest
 
-from adapters import (autolab, classroom50, common, github, gradescope, markdown,
-                      prairielearn, shown, text)
+from adapters import (autolab, classroom50, common, github, gradescope,
+                      markdown, prairielearn, shown, text)
 from classroom.results import for_student
 from conclave.course import causes, results, scoring
 from conclave.course.verdicts import Check
@@ -23,21 +22,22 @@ def random_result(rng, lab, number, points, stack, is_hidden):
     """Its `expected` starts with what truly costs its points."""
     earlier = f"{lab}/t{rng.randrange(number + 1)}"
     rule = rng.choice(("vote-once", "durable"))
-    violation = {"status": "failed", "broken": rule, "expected": f"rule {rule}"}
+    violation = {"status": "failed", "broken": rule, "expected": rule}
     own = f"check {number % 4}"
+    other = rng.choice(("crashed", "not_built", "not_run", "grader_error"))
     verdict = rng.choice([
         {"status": "passed"}, {"status": "passed"}, violation,
         {**violation, "held": True}, {**violation, "held": True},
         {**violation, "check": Check("failed", "", own, "seen")},
         {"status": "failed", "expected": own, "own": rng.random() < 0.3},
         {"status": "failed", "expected": own, "symptom_of": earlier},
-        {"status": "failed", "expected": own, "needs": earlier, "was_run": False},
+        {"status": "failed", "expected": own, "needs": earlier,
+         "was_run": False},
         {"status": "failed", "expected": own, "earned": points - 1},
-        {"status": rng.choice(("crashed", "not_built", "not_run", "grader_error")),
-         "expected": "it runs"}])
-    return results.TestResult(f"{lab}/t{number}", "A claim", "A", "peer", stack,
-                              points, 1, "", hidden=is_hidden, observed="seen",
-                              **verdict)
+        {"status": other, "expected": "it runs"}])
+    return results.TestResult(
+        f"{lab}/t{number}", "A claim", "A", "peer", stack, points, 1, "",
+        hidden=is_hidden, observed="seen", **verdict)
 
 
 def random_grades():
@@ -57,7 +57,8 @@ def random_grades():
 
 def stated(report):
     """The points of each cause in a text."""
-    return [-float(one) for one in re.findall(r"(?m)^ *([-+][\d.]+)  \S", report)]
+    return [-float(one)
+            for one in re.findall(r"(?m)^ *([-+][\d.]+)  \S", report)]
 
 
 class Causes(unittest.TestCase):
@@ -74,7 +75,8 @@ class Causes(unittest.TestCase):
                 self.assertEqual(points, sorted(points, reverse=True))
                 score, most = common.total(view)
                 self.assertEqual(sum(points), most - score)
-                for report in (text.render(view), gradescope.results(view)["output"]):
+                for report in (text.render(view),
+                               gradescope.results(view)["output"]):
                     self.assertEqual(stated(report), points)
 
     def test_the_stated_cause_is_the_failure_that_cost_the_points(self):
@@ -93,21 +95,23 @@ class Causes(unittest.TestCase):
                   "max_score": 2, "expected": "yes", "observed": "no"}
         for skipped in ({"needs": "a/b"},  # Kit 1.4 wrote only the sentence.
                         {"observed": "not run: it needs a/b, which failed"}):
-            (cause,) = causes.of({"labs": [{"title": "A", "tests": [
-                {**failed, "name": "a/c", "expected": "", **skipped}, failed]}]})
-            self.assertEqual((cause.points, dict(cause.details)["actual"]), (4, "no"))
+            test = {**failed, "name": "a/c", "expected": "", **skipped}
+            (cause,) = causes.of(
+                {"labs": [{"title": "A", "tests": [test, failed]}]})
+            self.assertEqual((cause.points, dict(cause.details)["actual"]),
+                             (4, "no"))
 
     def test_tests_that_kept_their_points_are_one_line(self):
         count = 0
         for _, grade in random_grades():
             view = shown.look(grade, shown.STAFF)
-            page = html.unescape(index_page.index(
-                {**grade, "labs": [{**lab, "other_tests": []} for lab in grade["labs"]]},
-                "", ()))
+            labs = [{**lab, "other_tests": []} for lab in grade["labs"]]
+            page = index_page.index({**grade, "labs": labs}, "", ())
+            reports = text.render(view), markdown.render(view), page
             for test in common.tests_of(view):
                 if test["held"] and test["score"]:
                     count += 1
-                    for report in text.render(view), markdown.render(view), page:
+                    for report in reports:
                         (line,) = [one for one in report.splitlines()
                                    if test["name"] in one]
                         self.assertIn(causes.KEPT_BECAUSE, line)
@@ -127,16 +131,18 @@ class Causes(unittest.TestCase):
             report = text.render(view)
             self.assertEqual(report.splitlines()[0], f"Total: {total}")
             self.assertAlmostEqual(sum(stated(report)), most - score)
-            self.assertIn(f"<h1>Conclave: {total}<", index_page.index(view.result, "", ()))
+            self.assertIn(f"<h1>Conclave: {total}<",
+                          index_page.index(view.result, "", ()))
             self.assertEqual(view.result["score"], score)
 
 
 class Platforms(unittest.TestCase):
-    """Each function computes what a platform displays, as its source does."""
+    """Each function computes the numbers that a platform displays."""
 
     def github(self, view):
         """autograding-grading-reporter: getTestScore, and NotifyClassroom."""
-        found = json.loads(base64.b64decode(github.render(view).partition("=")[2]))
+        data = github.render(view).partition("=")[2]
+        found = json.loads(base64.b64decode(data))
         passed = [test["status"] == "pass" for test in found["tests"]]
         return [sum(passed) / max(len(passed), 1) * found["max_score"],
                 sum(test["score"] for test in found["tests"])]
@@ -150,7 +156,8 @@ class Platforms(unittest.TestCase):
         """pl-external-grader-results.py: a percentage, and the tests' sum."""
         found = json.loads(prairielearn.render(view))
         tests = found.get("tests", ())
-        return [found.get("score", 0) * sum(test["max_points"] for test in tests),
+        most = sum(test["max_points"] for test in tests)
+        return [found.get("score", 0) * most,
                 sum(test["points"] for test in tests)]
 
     def autolab(self, view):
@@ -169,11 +176,13 @@ class Platforms(unittest.TestCase):
             for platform in (self.github, self.gradescope, self.prairielearn,
                              self.autolab, self.classroom50):
                 for number in platform(view):
-                    self.assertAlmostEqual(number, grade["score"], msg=platform.__name__)
+                    self.assertAlmostEqual(number, grade["score"],
+                                           msg=platform.__name__)
 
     def test_github_refuses_more_points_than_it_can_show(self):
         test = {"name": "a/b", "title": "B", "status": "passed", "seconds": 0}
         view = shown.look({"labs": [{"name": "a", "tests": [
-            {**test, "score": points, "max_score": points} for points in (1, 5000)]}]})
-        with self.assertRaisesRegex(common.BadResult, "5001 points are too many"):
+            {**test, "score": points, "max_score": points}
+            for points in (1, 5000)]}]})
+        with self.assertRaisesRegex(common.BadResult, "5001 points are too"):
             github.render(view)

@@ -64,7 +64,7 @@ class Ranking(unittest.TestCase):
     def test_code_that_every_passing_test_runs_is_not_named(self):
         self.assertEqual(ranked("ab", [], ["ab", "ab", "ab"]), "")
 
-    def test_code_that_sets_what_the_best_suspect_reads_replaces_a_weak_one(self):
+    def test_a_writer_of_the_best_suspects_field_replaces_a_weak_one(self):
         case = "abcd", [], ["bcd", "bcd", "bcd", "d"]
         self.assertEqual(ranked(*case), "abc")
         for body, found in (("s.x = 1;", "adb"), ("p->x++;", "adb"),
