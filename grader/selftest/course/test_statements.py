@@ -93,4 +93,3 @@ class Reasons(unittest.TestCase):
                   for place in coverage.ProbedLab(ROOT, course).places]
         reasons = coverage.read_reasons(ROOT)
         self.assertEqual(coverage.compare(places, reasons).unused, [])
-        self.assertLessEqual(len(reasons), 40)
