@@ -76,11 +76,12 @@ def test_files(directory: pathlib.Path) -> List[str]:
     """The files in a directory of added tests, relative to it. Of a directory
     that also holds a course file, and so perhaps submissions and results, only
     the labs' subdirectories count."""
-    names = [name[2:] for name in contents.files(".", str(directory))] \
-        if not any(directory.glob("course*.ini")) else \
-        [name for lab in directory.glob("[0-9]*-*/")
-         for name in contents.files(lab.name, str(directory))]
-    return sorted(names)
+    top = str(directory)
+    if not any(directory.glob("*.ini")):
+        return sorted(name[2:] for name in contents.files(".", top))
+    labs = {path.parent.name for pattern in ("tests.py", "tests")
+            for path in directory.glob(f"[0-9]*-*/{pattern}")}
+    return sorted(name for lab in labs for name in contents.files(lab, top))
 
 
 def digest(path: str) -> str:
@@ -112,7 +113,7 @@ def used() -> Dict[str, str]:
 
 
 def add(found: Mapping[str, str]) -> None:
-    """Adds what used() returned in a worker."""
+    """Adds what used() returned in a worker, or in a reused run."""
     for path, value in found.items():
         if _used.setdefault(path, value) != value:
             _used[path] = "changed during the grade"

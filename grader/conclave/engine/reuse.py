@@ -94,8 +94,10 @@ class Reuse:
         value, used = json.loads(text)
         if repr(used) not in self._checked:
             self._checked[repr(used)] = inputs.is_current(used)
-        return (value, zlib.decompress(data)) \
-            if self._checked[repr(used)] else None
+        if not self._checked[repr(used)]:
+            return None
+        inputs.add(used)
+        return value, zlib.decompress(data)
 
     def write(self,
               name: str,
