@@ -170,7 +170,8 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
             names=[*identity.names_of(row.who), *identity.names_of(one)])
         mark = told.mark_of(one.student)
         row.shares[at] = None if mark.excused else \
-            round(100 * mark.final / mark.max_score, 2) if mark.max_score else 0.0
+            round(100 * mark.final / mark.max_score, 2) \
+            if mark.max_score else 0.0
 
 
 def _dropped(shares: Dict[int, float], weights: Sequence[float], drop: int

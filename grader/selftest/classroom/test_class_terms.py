@@ -154,10 +154,11 @@ class Term:
                     for who, (days, where) in lab.extensions.items()
                     if where == file}
 
-        found = {"times.csv": ("--roster", "id,submitted,extension\n" + "".join(
+        times = "id,submitted,extension\n" + "".join(
             f"{who},{time(name, lab.work[who][1]) if who in lab.work else ''},"
             f"{until('times.csv').get(who, '')}\n"
-            for who in self.facts.students))}
+            for who in self.facts.students)
+        found = {"times.csv": ("--roster", times)}
         if until("more.json"):
             found["more.json"] = "--late", {"extensions": until("more.json")}
         for file, rows in lab.points.items():
@@ -316,10 +317,9 @@ class Term:
             if posted and row["status"] != "no submission":
                 test.assertEqual(posted[student]["Lab (1)"],
                                  "EX" if grade == EXCUSED else final)
-            if is_number and row["status"] != "no submission" and \
-                    store.read_json(folder / "for-student/result.json")["labs"]:
-                test.assertEqual(store.read_json(
-                    folder / "for-student/result.json")["score"], grade[0])
+            shown = store.read_json(folder / "for-student/result.json")
+            if is_number and shown["labs"]:
+                test.assertEqual(shown["score"], grade[0])
             if grade != PENDING:
                 with zipfile.ZipFile(results / "feedback-others.zip") as sent:
                     test.assertEqual(sent.read(
