@@ -51,6 +51,7 @@ class Mutant:
     function: str
     first: int  # the lines of the function
     last: int
+    removed: str = ""
 
     def apply(self, text: str) -> str:
         lines = text.split("\n")
@@ -134,7 +135,8 @@ class _File:
                     after = after.lstrip()
                 yield Mutant(self.name, line, (before + new + after).rstrip(),
                              operator, self.tokens[name], self._line(name),
-                             self._line(self.mate[body]))
+                             self._line(self.mate[body]),
+                             self._source(first, last))
 
     def _edits(self, at: int) -> Iterator[Edit]:
         token, before = self.tokens[at], self.tokens[at - 1]

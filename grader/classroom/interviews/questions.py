@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import pathlib
 import re
 from dataclasses import dataclass
@@ -27,7 +26,8 @@ class Key:
 
     rule: str
     tests: Tuple[str, ...]
-    cue: str   # the removed code must match it
+    cue: str   # the operator and the removed code must match it
+    near: str  # the function must match it
     text: str  # what goes wrong, and in which scenario
 
 
@@ -36,7 +36,8 @@ def read_keys() -> List[Key]:
     for paragraph in KEYS_FILE.read_text().split("\n\n")[1:]:
         head, cue, *text = paragraph.splitlines()
         rule, _, tests = head.partition(":")
-        keys.append(Key(rule, tuple(tests.split()), cue, " ".join(text)))
+        cue, _, near = cue.partition(" @ ")
+        keys.append(Key(rule, tuple(tests.split()), cue, near, " ".join(text)))
     return keys
 
 
@@ -65,6 +66,8 @@ class Author:
 
     def __init__(self, written: Mapping[str, str]):
         self.written, self._keys = written, read_keys()
+        self._code = {name: mutants.without_comments(text).split("\n")
+                      for name, text in written.items()}
 
     def repeats(self, mutant: Mutant, asked: Sequence[Question]) -> bool:
         """Whether there is a question about this line, or one like it."""
@@ -78,16 +81,11 @@ class Author:
 
     def keys_for(self, mutant: Mutant) -> List[Tuple[Key, str]]:
         """The keys that can be about this change, each with a test."""
-        old = mutants.without_comments(
-            self.written[mutant.file].split("\n")[mutant.line - 1])
-        if mutant.operator in ("operand", "guard"):
-            start = len(os.path.commonprefix([old, mutant.new]).rstrip(
-                "abcdefghijklmnopqrstuvwxyz_.>-"))
-            end = len(os.path.commonprefix([old[::-1], mutant.new[::-1]]))
-            old = old[start:max(len(old) - end + 8, start)]
-        return [(key, test) for key in self._keys if re.search(key.cue, old)
-                and (mutant.operator != "sync" or "sync" in key.cue
-                     or "leadership" in key.cue) for test in key.tests]
+        lines = self._code[mutant.file][mutant.first - 1:mutant.last]
+        change = f"{mutant.operator} {mutant.removed}"
+        return [(key, test) for key in self._keys
+                if re.search(key.cue, change[:400])
+                and re.search(key.near, " ".join(lines)) for test in key.tests]
 
     def question(self, mutant: Mutant, key: Key, failure: TestResult
                  ) -> Question:
@@ -95,8 +93,7 @@ class Author:
             mutant.file, mutant.function, mutant.line, mutant.new,
             self._excerpt(mutant), failure.name, {
                 "answer": [key.text],
-                "test": [f"{failure.title} ({failure.name})"],
-                "observed": [failure.observed.partition("\n")[0][:200]]},
+                "test": [f"{failure.title} ({failure.name})"]},
             key.rule)
 
     def _line(self, file: str, number: int) -> str:

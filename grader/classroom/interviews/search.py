@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import dataclasses
 import io
+import itertools
 import multiprocessing
 import os
 import pathlib
@@ -40,7 +41,7 @@ from . import mutants
 from .questions import Author, Question, explains, read_keys
 
 MAX_QUESTIONS = 5        # per lab
-MAX_CHANGES = 32         # per submission
+MAX_CHANGES = 40         # per submission
 CHANGE_LIMIT_S = 8.0     # of CPU time; a change that takes longer is discarded
 # A change that fails one of these breaks everything: a dull question.
 BASIC_TESTS = ("election/first_leader", "replication/agreement",
@@ -154,8 +155,17 @@ class _Lab:
                       for name, text in written.items() if name.endswith(".c")}
         self.author = Author(written)
         self.trials = {one.name: one for one in self.grading.trials}
-        self.candidates = mutants.candidates(
-            self.files, starter_code(self.lab.folder), random.Random(seed))
+        # Every rule gets its first try before any rule gets a second.
+        by_rule: Dict[str, List[mutants.Mutant]] = {}
+        for mutant in mutants.candidates(
+                self.files, starter_code(self.lab.folder),
+                random.Random(seed)):
+            rules = [key.rule for key, test in self.author.keys_for(mutant)
+                     if test in self.trials]
+            if rules:
+                by_rule.setdefault(rules[0], []).append(mutant)
+        self.candidates = [one for turn in itertools.zip_longest(
+            *by_rule.values()) for one in turn if one]
 
     def advance(self, found: Found) -> None:
         """Grades the unchanged code, or the next change."""

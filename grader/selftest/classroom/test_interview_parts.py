@@ -83,7 +83,8 @@ class Keys(unittest.TestCase):
 
     def test_the_key_of_a_missing_sync_has_a_crash(self):
         sync, = (one for one in changes(CODE) if one.line == 12)
-        keys = questions.Author({"a.c": CODE}).keys_for(sync)
+        keys = questions.Author({"a.c": CODE.replace(
+            "int f(", "int snapshot_write(int granted, ")}).keys_for(sync)
         self.assertTrue(keys)
         for key, _ in keys:
             self.assertIn("crash", key.text)
