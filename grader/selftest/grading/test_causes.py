@@ -61,6 +61,20 @@ def stated(report):
             for one in re.findall(r"(?m)^ *([-+][\d.]+)  \S", report)]
 
 
+class Verdicts(unittest.TestCase):
+    def test_a_verdict_is_frozen_and_survives_json(self):
+        rng = random.Random(1)
+        for _ in range(CASES):
+            result = random_result(rng, "rpc", 1, 2, scoring.OWN, False)
+            data = json.loads(json.dumps(result.as_data()))
+            again = results.TestResult.from_data(data)
+            self.assertEqual(again.verdict, result.verdict)
+            self.assertEqual(again.as_json(), result.as_json())
+        for holder in result, result.verdict:
+            with self.assertRaises(AttributeError):
+                holder.status = "passed"
+
+
 class Causes(unittest.TestCase):
     def test_every_lost_point_belongs_to_exactly_one_cause(self):
         for _, grade in random_grades():
@@ -89,6 +103,15 @@ class Causes(unittest.TestCase):
                             not (test["needs"] or test["symptom_of"]):
                         self.assertEqual(dict(cause.details)["expected"],
                                          (test["check"] or test)["expected"])
+
+    def test_no_cause_quotes_a_node_that_ran_on_the_reference(self):
+        for _, grade in random_grades():
+            for lab in grade["labs"]:
+                for test in (*lab["tests"], *lab["other_tests"]):
+                    if test["stack"] != scoring.OWN and test["check"]:
+                        test["check"]["observed"] = "the solution"
+            self.assertNotIn('"the solution',
+                             json.dumps(shown.look(grade).result))
 
     def test_a_skipped_test_shares_the_cause_of_its_prerequisite(self):
         failed = {"name": "a/b", "title": "B", "status": "failed", "score": 0,
