@@ -27,6 +27,9 @@
 /* Its name in the directory of NODE_TASK_EXPORT and NODE_TASK_IMPORT (host.h). */
 #define BACKUP_FILE_NAME "backup"
 
+/* NODE_TASK_IMPORT writes the number of restored keys to this file, as a u64. */
+#define BACKUP_KEYS_NAME "backup.keys"
+
 /* Which state machine wrote the state. */
 enum backup_file_kind {
     BACKUP_OF_STORE = 1,      /* node-kv, node-lease */

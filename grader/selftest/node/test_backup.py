@@ -4,7 +4,7 @@ directories from before a restore out of the new cluster."""
 import shutil
 import tarfile
 
-from backups import BackupCluster
+from backups import UNVERIFIED, BackupCluster
 from paths import ROOT
 from store_client import Store, wait_until
 
@@ -127,7 +127,7 @@ class OneNode(BackupCluster):
                          for one in tar if one.isfile()}
             for name, data in files.items():
                 (copy / name).write_bytes(data)
-            self.restore(copy)
+            self.restore(copy, UNVERIFIED)
             self.assertEqual({one.name: one.read_bytes()
                               for one in copy.iterdir()}, files)
             said = dict(line.split("\t") for line in archive.with_name(

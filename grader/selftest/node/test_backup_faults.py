@@ -118,6 +118,7 @@ class MembershipUnderFaults(UnderFaults):
         with self.cluster:
             self.assertEqual(self.ask("MEMBER", "REMOVE", 2), "+OK")
             self.succeeds("--backup", "two-voters")
+            self.stop_cleanly()
         shutil.copytree(self.where / "1", self.where / "copy")
         for source in "two-voters", "copy":
             self.restore(source)

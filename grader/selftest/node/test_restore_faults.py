@@ -11,11 +11,12 @@ import subprocess
 import threading
 import unittest
 
-from backups import BackupCluster
+from backups import UNVERIFIED, BackupCluster
 from conclave.common import ports
 from store_client import Store, wait_until
 
-SLOW = ("handout/uv/tool", "handout/apps/kv/kv_backup",
+SLOW = ("handout/uv/tool", "handout/uv/manifest",
+        "handout/apps/kv/kv_backup",
         "solution/4-persistence/wal")
 KEYS = 12
 
@@ -33,13 +34,14 @@ class Restore(BackupCluster):
                 self.ask("SET", at, "x" * 1000)
             self.succeeds("--backup", "good")
             self.logs = wait_until(self.whole_log, "the next file exists")
+            self.stop_cleanly()
 
     def whole_log(self):
         logs = sorted((self.where / "1").glob("wal.*"))
         return logs[-1].read_bytes() == bytes(4096) and logs
 
-    def restored_keys(self, source):
-        self.restore(source)
+    def restored_keys(self, source, warning=""):
+        self.restore(source, warning)
         with self.cluster:
             return self.ask("DBSIZE")
 
@@ -67,6 +69,33 @@ class Restore(BackupCluster):
                 self.fails("", "--restore", "copy", "--data", "new")
         self.assertFalse((self.where / "new").exists())
         self.assertEqual(self.restored_keys(self.copy()), KEYS)
+
+    def test_a_zeroed_tail_is_refused(self):
+        log = self.copy() / self.logs[-2].name
+        os.truncate(log, 30)
+        os.truncate(log, self.logs[-2].stat().st_size)
+        self.fails(f"{log.name} differs", "--restore", "copy", "--data", "new")
+
+    def test_a_file_of_any_name_is_checked(self):
+        (self.where / "1" / "my journal").write_bytes(b"entries")
+        with self.cluster:
+            self.stop_cleanly()
+        self.succeeds("--restore", self.copy(), "--data", "whole")
+        os.truncate(self.copy() / "my journal", 3)
+        self.fails("my journal has 3 bytes instead of 7", "--restore", "copy",
+                   "--data", "new")
+
+    def test_a_killed_node_is_restored_with_its_index_and_keys(self):
+        manifest = (self.where / "1" / ".manifest").read_bytes()
+        with self.cluster:
+            self.ask("SET", "late", 1)
+            index = self.cluster.number("commit")
+        # An older kit would have left the list of the earlier shutdown.
+        (self.copy() / ".manifest").write_bytes(manifest)
+        for source in "1", "copy":
+            self.assertEqual(self.restored_keys(
+                source, f"{UNVERIFIED}.* index is {index}, and it has "
+                f"{KEYS + 1} keys"), KEYS + 1)
 
     def test_an_incomplete_copy_is_restored_on_request(self):
         (self.copy() / self.logs[-1].name).unlink()

@@ -6,6 +6,8 @@ import subprocess
 from real_cluster import RealCluster
 from store_client import LIMIT_S, ask_leader
 
+UNVERIFIED = "warning: .* no record of a clean shutdown"
+
 
 class BackupCluster(RealCluster):
     config = {"heartbeat_ms": 50, "election_min_ms": 250,
@@ -29,10 +31,17 @@ class BackupCluster(RealCluster):
     def ask(self, *words):
         return ask_leader(self.cluster, *words)
 
-    def restore(self, source):
+    def stop_cleanly(self):
+        for process in self.cluster.processes.values():
+            process.terminate()
+            self.assertEqual(process.wait(LIMIT_S), 0)
+
+    def restore(self, source, warning=""):
         """Installs the restored cluster. The former files move to old/."""
         new, old = self.where / "new", self.where / "old"
-        self.succeeds("--restore", source, "--data", new)
+        done = self.run_node("--restore", source, "--data", new)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stderr, warning or "^$")
         shutil.rmtree(old, ignore_errors=True)
         old.mkdir()
         names = {f"node-{node}": str(node) for node in self.cluster.clients}

@@ -1,0 +1,160 @@
+/*
+ * manifest.c - see manifest.h.
+ */
+#define _GNU_SOURCE
+
+#include "manifest.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "folder.h"
+#include "wire.h"
+
+#define MANIFEST    ".manifest"
+#define LAST_LINE   "end\n"
+#define BLOCK_BYTES (64u << 10)
+#define LINE_BYTES  320 /* two numbers and the longest name */
+
+struct summary {
+    uint64_t size_bytes;
+    uint64_t checksum;
+};
+
+static FILE *open_file(int folder_fd, const char *name, int flags)
+{
+    int fd = openat(folder_fd, name, flags | O_CLOEXEC, 0644);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, flags == O_RDONLY ? "r" : "w");
+
+    if (fd >= 0 && !file)
+        close(fd);
+    return file;
+}
+
+/* Reads a whole file. On failure, errno says why. */
+static bool summarize(int folder_fd, const char *name, struct summary *summary)
+{
+    static uint8_t block[BLOCK_BYTES];
+    FILE *file = open_file(folder_fd, name, O_RDONLY);
+    size_t len;
+
+    if (!file)
+        return false;
+    *summary = (struct summary){0};
+    while ((len = fread(block, 1, sizeof block, file)) > 0) {
+        summary->size_bytes += len;
+        summary->checksum = bytes_hash(summary->checksum, bytes_of(block, len));
+    }
+    bool is_read = !ferror(file);
+    fclose(file);
+    return is_read;
+}
+
+static bool list_files(int folder_fd, FILE *manifest)
+{
+    int fd = openat(folder_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *directory = fd < 0 ? NULL : fdopendir(fd);
+    const struct dirent *entry;
+    struct summary summary;
+    struct stat facts;
+    bool is_listed = directory != NULL;
+
+    while (is_listed && (entry = readdir(directory)) != NULL) {
+        const char *name = entry->d_name;
+        if (name[0] == '.' || (fstatat(folder_fd, name, &facts, 0) == 0 &&
+                               !S_ISREG(facts.st_mode)))
+            continue;
+        is_listed = summarize(folder_fd, name, &summary) &&
+                    fprintf(manifest, "%" PRIu64 " %" PRIx64 " %s\n",
+                            summary.size_bytes, summary.checksum, name) > 0;
+    }
+    if (directory)
+        closedir(directory);
+    return is_listed;
+}
+
+/* The list needs no sync: one that lacks its last line proves nothing. */
+void manifest_write(int folder_fd)
+{
+    FILE *manifest = open_file(folder_fd, MANIFEST,
+                               O_WRONLY | O_CREAT | O_TRUNC);
+
+    if (!manifest)
+        return;
+    fprintf(manifest, "%" PRIu64 "\n", folder_incarnation(folder_fd));
+    if (list_files(folder_fd, manifest))
+        fputs(LAST_LINE, manifest);
+    fclose(manifest);
+}
+
+void manifest_remove(int folder_fd)
+{
+    (void)unlinkat(folder_fd, MANIFEST, 0);
+}
+
+/* Checks the file that one line names. */
+static enum manifest_verdict check_file(int folder_fd, const char *line,
+                                        char *reason, size_t reason_bytes)
+{
+    struct summary listed, found;
+    char name[256], end;
+
+    if (sscanf(line, "%" SCNu64 " %" SCNx64 " %255[^/\n]%c", &listed.size_bytes,
+               &listed.checksum, name, &end) != 4 ||
+        end != '\n')
+        return MANIFEST_UNKNOWN;
+    if (!summarize(folder_fd, name, &found))
+        snprintf(reason, reason_bytes, "cannot read %.64s: %s", name,
+                 strerror(errno));
+    else if (found.size_bytes != listed.size_bytes)
+        snprintf(reason, reason_bytes,
+                 "%.64s has %" PRIu64 " bytes instead of %" PRIu64, name,
+                 found.size_bytes, listed.size_bytes);
+    else if (found.checksum != listed.checksum)
+        snprintf(reason, reason_bytes,
+                 "%.64s differs from the file that the node left", name);
+    else
+        return MANIFEST_COMPLETE;
+    return MANIFEST_INCOMPLETE;
+}
+
+static enum manifest_verdict check_lines(int folder_fd, FILE *manifest,
+                                         char *reason, size_t reason_bytes)
+{
+    char line[LINE_BYTES];
+    uint64_t incarnation;
+
+    /* A kit before 1.5 may have run here since, and does not remove the list. */
+    if (!fgets(line, sizeof line, manifest) ||
+        sscanf(line, "%" SCNu64, &incarnation) != 1 ||
+        incarnation < folder_incarnation(folder_fd))
+        return MANIFEST_UNKNOWN;
+    while (fgets(line, sizeof line, manifest)) {
+        if (strcmp(line, LAST_LINE) == 0)
+            return MANIFEST_COMPLETE;
+        enum manifest_verdict verdict = check_file(folder_fd, line, reason,
+                                                   reason_bytes);
+        if (verdict != MANIFEST_COMPLETE)
+            return verdict;
+    }
+    return MANIFEST_UNKNOWN;
+}
+
+enum manifest_verdict manifest_check(int folder_fd, char *reason,
+                                     size_t reason_bytes)
+{
+    FILE *manifest = open_file(folder_fd, MANIFEST, O_RDONLY);
+
+    if (!manifest)
+        return MANIFEST_UNKNOWN;
+    enum manifest_verdict verdict = check_lines(folder_fd, manifest, reason,
+                                                reason_bytes);
+    fclose(manifest);
+    return verdict;
+}
