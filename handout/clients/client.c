@@ -228,12 +228,26 @@ static void take_stock(struct client *client)
     client->is_unread = is_unread;
 }
 
+/* Gives the abandonable commands of a client that has left their deadline. */
+static void abandon_runs(struct client *client)
+{
+    if (!client->has_ended && !client->is_gone)
+        return;
+    list_each(at, &client->runs) {
+        struct client_run *run = list_entry(at, struct client_run, link);
+        if (run->scope)
+            cancel_after(run->scope, CLIENT_DEADLINE_MS);
+        run->scope = NULL;
+    }
+}
+
 /*
  * Does what can be done for a client now. It may be freed by this: nothing may
  * use it afterwards.
  */
 static void go_on(struct client *client)
 {
+    abandon_runs(client);
     send_replies(client);
     while (client->is_stalled && !client->is_gone) {
         buf_drop(&client->unparsed, take(client, buf_span(&client->unparsed)));
@@ -278,6 +292,18 @@ static void go_on_with_stalled(void)
     }
 }
 
+static void await_abandonable_run(struct client_run *run)
+{
+    struct cancel scope;
+
+    cancel_open(&scope);
+    run->scope = &scope;
+    abandon_runs(run->batch->client);
+    await_client_run(run);
+    run->scope = NULL;
+    cancel_close(&scope);
+}
+
 /* The coroutine of one run, or of a part of it. */
 static void execute(void *arg)
 {
@@ -286,7 +312,10 @@ static void execute(void *arg)
     size_t before = run->reply.len;
     int requests = run->count - run->answered;
 
-    await_client_run(run);
+    if (run->command->is_abandonable)
+        await_abandonable_run(run);
+    else
+        await_client_run(run);
     running -= requests;
     running_bytes -= run->input_bytes;
     client->reply_bytes += run->reply.len - before;

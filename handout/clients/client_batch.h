@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 
+#include "cancel.h"
 #include "client.h"
 #include "client_table.h"
 
@@ -33,6 +34,8 @@ struct client_run {
     bool is_done;    /* nothing more comes to the reply */
     struct client_batch *batch; /* where it lies */
     struct list link;           /* among the client's runs */
+    struct cancel
+        *scope; /* of an abandonable command, until it has a deadline */
 };
 
 /* Requests that came together. */

@@ -30,4 +30,8 @@
                                                 single one is larger */
 #define MAX_CLIENTS_BYTES (256u << 20) /* of all clients together */
 
+/* How long a request is retried, and how long an abandonable one (client.h) may
+ * still wait after its client has stopped sending. */
+#define CLIENT_DEADLINE_MS 10000
+
 #endif

@@ -104,6 +104,11 @@ void client_lose(struct client *client)
     buf_free(&client->unparsed);
 }
 
+bool client_is_gone(const struct client *client)
+{
+    return client->is_gone;
+}
+
 void client_holds(struct client *client, size_t bytes)
 {
     held_bytes += bytes - client->held_bytes;

@@ -2,7 +2,7 @@
  * kv_ask.h - the words of Redis over the few commands of lab 5's state machine.
  *
  *     SET lock me NX PX 3000
- *        | words: kv_words.c reads them into commands
+ *        | kv_words.c reads the arguments into commands; kv_request.c checks them
  *        v
  *     KV_CAS lock, "me", version 0, expires in 3000 ms
  *        | await_kv, together with others of the connection: kv_front.c
@@ -23,6 +23,12 @@
 #include "kv.h"
 #include "resp.h"
 
+#define KV_KEY_TOO_LONG "ERR a key has at most 1024 bytes"
+#define KV_WRONG_COUNT  "ERR wrong number of arguments for '%s' command"
+
+/* Like PROPOSED_BUSY, but because the request may not be retried any longer. */
+#define PROPOSED_CONTENDED ((enum proposed)100)
+
 struct kv_ask;
 
 /* Commands of the state machine: a list that grows. */
@@ -30,6 +36,7 @@ struct kv_list {
     struct kv_command *all; /* count of them */
     uint32_t count;         /* how many */
     uint32_t room;          /* allocated */
+    struct client *client;  /* who asked; NULL: no client */
 };
 
 /* One word of Redis. */
@@ -65,9 +72,11 @@ struct kv_ask {
     bool wants_old;          /* SET ... GET: the value that was there */
     bool may_replace;        /* RENAME, COPY ... REPLACE: the other key */
 
-    /* Instead of commands, if its reader has set it: does all that it asks for,
-     * and writes the reply. May suspend. */
+    /* If the reader sets this, it executes the request and writes the reply. The
+     * reader's commands then only show the checks what it may do to which keys. */
     void (*await_alone)(struct kv_ask *ask);
+
+    size_t entry_bytes; /* about what its commands add to an entry */
 };
 
 /*
@@ -75,7 +84,7 @@ struct kv_ask {
  * another before it starts.
  */
 struct kv_below {
-    /* Executes commands, as await_kv does (kv.h). */
+    /* Executes commands, as await_kv does (kv.h). Only kv_await calls it. */
     enum proposed (*await)(const struct kv_command commands[], uint32_t count,
                            struct buf *answers);
 
@@ -96,16 +105,51 @@ struct kv_below {
                                     uint32_t count, struct buf *answers,
                                     bool *is_refused);
     int (*count_together)(const struct bytes keys[], int count);
+
+    /* Adds a command that makes the next `count` ones succeed or fail together.
+     * NULL: they always do. */
+    void (*add_guard)(struct kv_ask *ask, struct kv_list *list, int count);
 };
 extern struct kv_below kv_below;
 
 /* All words; the last has no name. */
 extern const struct kv_word kv_words[];
 
-/* Reads a request: its commands are added to the list, or ask->wrong says why
- * there are none. */
+/* The word of that name, or NULL. */
+const struct kv_word *kv_find_word(struct bytes name);
+
+/* Reads and checks a request: its commands are added to the list, or ask->wrong
+ * says why there are none. Every request that names a key starts here. */
 void kv_ask_read(struct kv_ask *ask, struct client_request *request,
                  struct kv_list *list);
+
+/* The same for a word that is not in kv_words, and that outlives the ask. */
+void kv_ask_read_as(struct kv_ask *ask, struct client_request *request,
+                    const struct kv_word *word, struct kv_list *list);
+
+/* Returns the error for the first limit that a command exceeds. Otherwise returns
+ * NULL, and sets *entry_bytes as in struct kv_ask. */
+const char *kv_check_limits(const struct kv_command commands[], uint32_t count,
+                            size_t *entry_bytes);
+
+/* Whether a request may be part of a transaction. */
+bool kv_fits_transaction(const struct kv_ask *ask, const struct kv_list *list);
+
+/* Executes commands with kv_below. PROPOSED_TOO_LARGE if no entry can hold one. */
+enum proposed kv_await(const struct kv_command commands[], uint32_t count,
+                       struct buf *answers);
+
+/* A request is retried until its client, which may be NULL, has gone, or for
+ * CLIENT_DEADLINE_MS. */
+struct kv_retry {
+    struct client *client;
+    uint64_t deadline_us;
+};
+struct kv_retry kv_retry_start(struct client *client);
+bool kv_may_retry(const struct kv_retry *retry);
+
+/* The length of a key's value on this node; 0 if there is none. */
+size_t kv_stored_length(struct bytes key);
 
 /* The reader of words that read a value and write another (kv_rewrite.c). */
 const char *kv_rewrite_read(struct kv_ask *ask, struct kv_list *list);
@@ -123,7 +167,7 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
  * (kv_conditions.c). */
 bool kv_has_condition(const struct kv_command *command);
 
-/* await_kv for commands some of which may have such a condition. */
+/* kv_await for commands some of which may have such a condition. */
 enum proposed kv_await_list(const struct kv_list *list, struct buf *answers);
 
 /* Whether reads of a client are answered from what this node holds. */
@@ -144,6 +188,9 @@ size_t kv_answer_bytes(const struct kv_ask *ask, const struct kv_list *list);
 
 /* Whether put_kv_answer has left out a value in this upcall (kv_codec.c). */
 bool kv_has_left_out(void);
+
+/* Whether this upcall has answered so much that an entry's values may be left out. */
+bool kv_has_answered_much(void);
 
 /* Whether answers become part of the replicated state just now: then no value is
  * left out, or replicas would differ. */

@@ -25,7 +25,8 @@
 
 #include "machine.h"
 
-/* The same machine, whose entries kv_now_ms takes note of. Called once. */
+/* The same machine, whose entries kv_now_ms takes note of. It skips entries that
+ * older kits have damaged (kv_entry_is_truncated). Called once. */
 const struct machine *kv_clock_watch(const struct machine *machine);
 
 /*

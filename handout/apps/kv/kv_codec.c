@@ -14,6 +14,7 @@
 #include "client_limits.h"
 #include "kv.h"
 #include "kv_ask.h"
+#include "kv_entry.h"
 #include "node.h"
 
 #define ENTRY_FORMAT 2
@@ -60,6 +61,16 @@ static uint8_t fields_of(const struct kv_command *command)
                      (command->value.len > 0 ? HAS_VALUE : 0));
 }
 
+/* A truncated length would stop every node that applies the entry. */
+static void put_length(struct buf *out, size_t len, size_t limit)
+{
+    if (len > limit)
+        node_fatal("put_kv_command was given too many keys or too long a key: "
+                   "%zu, and the limit is %zu",
+                   len, limit);
+    put_u16(out, (uint16_t)len);
+}
+
 void put_kv_command(struct buf *out, const struct kv_command *command)
 {
     uint8_t fields = fields_of(command);
@@ -78,9 +89,9 @@ void put_kv_command(struct buf *out, const struct kv_command *command)
         put_u64(out, (uint64_t)command->amount);
     if (fields & HAS_VALUE)
         put_span(out, command->value);
-    put_u16(out, (uint16_t)command->key_count);
+    put_length(out, command->key_count, KV_MAX_KEYS);
     for (uint32_t i = 0; i < command->key_count; i++) {
-        put_u16(out, (uint16_t)command->keys[i].len);
+        put_length(out, command->keys[i].len, KV_MAX_ENCODED_KEY_BYTES);
         put_bytes(out, command->keys[i]);
     }
 }
@@ -158,6 +169,12 @@ static bool may_come(const struct buf *out, const struct kv_answer *answer)
 bool kv_has_left_out(void)
 {
     return limit.left_out_us == node_upcall_us();
+}
+
+bool kv_has_answered_much(void)
+{
+    return limit.made_bytes > MAX_CLIENT_ANSWER_BYTES / 8 &&
+           limit.upcall_us == node_upcall_us();
 }
 
 void put_kv_answer(struct buf *out, const struct kv_answer *answer)

@@ -147,7 +147,7 @@ static enum proposed await_known(struct plan *plan)
         kv_add(&nobody, &reads, KV_GET, &plan->known[i].node.key, 1);
         kv_add(&nobody, &reads, KV_TTL, &plan->known[i].node.key, 1);
     }
-    enum proposed proposed = kv_below.await(reads.all, reads.count, &answers);
+    enum proposed proposed = kv_await(reads.all, reads.count, &answers);
     struct wire_in in = wire_in(buf_span(&answers));
     for (uint32_t i = 0; i < plan->count && proposed == PROPOSED_OK; i++) {
         plan->known[i].version = get_kv_answer(&in).version;
@@ -178,7 +178,7 @@ static enum proposed await_commands(const struct kv_list *list,
                                     struct buf *answers)
 {
     uint64_t proposed_ms = kv_now_ms();
-    enum proposed proposed = kv_below.await(list->all, list->count, answers);
+    enum proposed proposed = kv_await(list->all, list->count, answers);
 
     kv_answered_ms = kv_is_read(list->all, list->count) ? kv_now_ms()
                                                         : proposed_ms;
@@ -218,8 +218,9 @@ enum proposed kv_await_list(const struct kv_list *list, struct buf *answers)
         i++;
     if (i == list->count)
         return await_commands(list, answers);
+    struct kv_retry retry = kv_retry_start(list->client);
     do
         proposed = await_try(list, answers, &is_stale);
-    while (proposed == PROPOSED_OK && is_stale);
-    return proposed;
+    while (is_stale && kv_may_retry(&retry));
+    return is_stale ? PROPOSED_CONTENDED : proposed;
 }

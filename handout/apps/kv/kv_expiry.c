@@ -6,8 +6,7 @@
 #include "kv_clock.h"
 #include "node.h"
 
-#define LONGEST_MS (INT64_MAX / 4) /* longer ones are cut: no sum overflows */
-#define INVALID    "ERR invalid expire time in '%s' command"
+#define INVALID "ERR invalid expire time in '%s' command"
 
 /* How a time is written. */
 struct unit {
@@ -35,9 +34,9 @@ static const char *read_time(struct bytes word, struct unit unit,
         left_ms = left_ms > 0 ? left_ms - now_ms : -1;
     }
     expiry->is_past = left_ms <= 0;
-    expiry->in_ms = left_ms <= 0           ? 0
-                    : left_ms > LONGEST_MS ? (uint64_t)LONGEST_MS
-                                           : (uint64_t)left_ms;
+    expiry->in_ms = left_ms <= 0              ? 0
+                    : left_ms > KV_LONGEST_MS ? (uint64_t)KV_LONGEST_MS
+                                              : (uint64_t)left_ms;
     return NULL;
 }
 

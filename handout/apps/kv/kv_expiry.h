@@ -7,6 +7,9 @@
 
 #include "kv_ask.h"
 
+#define KV_LONGEST_MS \
+    (INT64_MAX / 4) /* a longer TTL is cut, so no sum overflows */
+
 /* What a time in a client's words comes to. */
 struct kv_expiry {
     uint64_t in_ms; /* from now on; 0: never */

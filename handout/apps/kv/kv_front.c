@@ -2,7 +2,7 @@
  * kv_front.c - what a client has sent together, executed as few entries or reads
  * as can be; see kv_ask.h.
  *
- *     GET a | SET b 1 | INCR c | EXPIRE d 9 NX | GET e
+ *     GET a | SET b 1 | INCR c | RENAME d f    | GET e
  *     +----- one entry ------+   alone           a read
  *
  * What stands below it is lab 5's store, or an elective's (struct kv_below).
@@ -22,27 +22,32 @@
 #include "kv_script.h"
 #include "node.h"
 
-#define MAX_ENTRY_BYTES    (256u << 10) /* of values, until an entry is full */
-#define USUAL_ANSWER_BYTES 128  /* room for one: most buffers grow no more */
-#define MAX_TRIES          1000 /* of a read, while others are answered much */
+#define MAX_ENTRY_BYTES    (256u << 10) /* of commands, until an entry is full */
+#define USUAL_ANSWER_BYTES 128 /* room for one: most buffers grow no more */
 
-size_t (*kv_length_of)(struct bytes key);
+size_t (*kv_length_of)(struct bytes key) = kv_stored_length;
 void (*kv_read_here)(const struct kv_command commands[], uint32_t count,
                      struct buf *answers);
 
 /* ---- What goes together ------------------------------------------------------ */
 
-/* How long the answers to an ask's reads will be, as far as can be known. */
+/* The length of the values that a command's keys have now. */
+static size_t values_bytes(const struct kv_command *command)
+{
+    size_t len = 0;
+
+    for (uint32_t i = 0; i < command->key_count; i++)
+        len += kv_length_of(command->keys[i]);
+    return len;
+}
+
 size_t kv_answer_bytes(const struct kv_ask *ask, const struct kv_list *list)
 {
     size_t len = 0;
 
-    for (uint32_t i = ask->first; i < ask->first + ask->count; i++) {
-        const struct kv_command *command = &list->all[i];
-        bool has_values = command->op == KV_GET || command->op == KV_MGET;
-        for (uint32_t k = 0; has_values && k < command->key_count; k++)
-            len += kv_length_of ? kv_length_of(command->keys[k]) : 0;
-    }
+    for (uint32_t i = ask->first; i < ask->first + ask->count; i++)
+        if (list->all[i].op == KV_GET || list->all[i].op == KV_MGET)
+            len += values_bytes(&list->all[i]);
     return len;
 }
 
@@ -80,10 +85,26 @@ static void read_one(struct kv_ask *ask, struct client_request *request,
                      struct kv_list *list)
 {
     kv_ask_read(ask, request, list);
-    if (kv_below.await_together && ask->count > 1 && ask->word->keys[1] < 0) {
-        list->count = ask->first;
+    if (!kv_below.await_together || ask->count < 2 || ask->word->keys[1] >= 0)
+        return;
+    if (kv_fits_transaction(ask, list))
         ask->await_alone = await_transaction;
-    }
+    else
+        ask->wrong = KV_KEY_TOO_LONG;
+    list->count = ask->first;
+    ask->count = 0;
+}
+
+/* Whether a request needs an entry of its own. A condition puts a KV_CHECK before
+ * the whole entry, which would tie the other requests to its key's shard. And
+ * kv_conditions.c cannot predict whether an earlier REQ is executed. */
+static bool is_alone(const struct kv_ask *ask, const struct kv_list *list,
+                     bool follows_session)
+{
+    if (ask->await_alone || ask->entry_bytes > MAX_ENTRY_BYTES)
+        return true;
+    return (follows_session || kv_below.put_elsewhere) && ask->count > 0 &&
+           kv_has_condition(&list->all[list->count - 1]);
 }
 
 /* Reads requests for as long as they may share an entry. Returns how many. */
@@ -91,18 +112,21 @@ static int read_some(struct client_request *requests[], int count,
                      struct kv_ask asks[], struct kv_list *list)
 {
     size_t len_bytes = 0;
+    bool has_session = false;
     int taken = 0;
 
     while (taken < count && len_bytes <= MAX_ENTRY_BYTES) {
         struct kv_ask *ask = &asks[taken];
         read_one(ask, requests[taken], list);
-        if (ask->await_alone && taken > 0)
+        if (is_alone(ask, list, has_session)) {
+            if (taken == 0)
+                return 1;
+            list->count = ask->first;
             break;
+        }
         taken++;
-        if (ask->await_alone)
-            break;
-        for (uint32_t i = ask->first; i < list->count; i++)
-            len_bytes += list->all[i].value.len;
+        len_bytes += ask->entry_bytes;
+        has_session |= ask->session > 0;
     }
     return taken;
 }
@@ -112,12 +136,27 @@ static int read_some(struct client_request *requests[], int count,
 static int cut_entry(const struct kv_ask asks[], int count,
                      struct kv_list *list)
 {
-    size_t len = 0;
+    size_t stored = 0;  /* bytes that the reads would return now */
+    size_t growth = 0;  /* the most that the entry has added to one value */
+    size_t written = 0; /* the most that this adds to the reads */
 
     for (int i = 0; i < count; i++) {
-        len += kv_answer_bytes(&asks[i], list);
-        if (i > 0 && len > MAX_CLIENT_PIECE_BYTES) {
-            list->count = asks[i].first;
+        const struct kv_ask *ask = &asks[i];
+
+        for (uint32_t at = ask->first; at < ask->first + ask->count; at++) {
+            const struct kv_command *command = &list->all[at];
+            if (command->op == KV_GET || command->op == KV_MGET) {
+                stored += values_bytes(command);
+                written += growth * command->key_count;
+            } else if (command->op == KV_APPEND) {
+                growth += command->value.len;
+            } else if (command->value.len > growth) {
+                growth = command->value.len;
+            }
+        }
+        if (i > 0 && (stored > MAX_CLIENT_PIECE_BYTES ||
+                      written > MAX_CLIENT_ANSWER_BYTES / 2)) {
+            list->count = ask->first;
             return i;
         }
     }
@@ -253,16 +292,16 @@ static int run(struct client_request *requests[], int count)
         asks[0].await_alone(&asks[0]);
         answered = 1;
     }
-    for (int tries = 0; answered == 0; tries++) {
+    struct kv_retry retry = kv_retry_start(list.client);
+    while (answered == 0) {
         answered = await_some(asks, taken, &list, out);
-        if (answered == 0 && tries == MAX_TRIES) {
+        /* Meanwhile, other clients are sent what they have read. */
+        if (answered == 0 && (await_sleep(1) != OK || !kv_may_retry(&retry))) {
             resp_error(
                 out,
                 "BUSY too many large reads are in progress; try again later");
             answered = 1;
         }
-        if (answered == 0)
-            await_sleep(1); /* others send what they have read */
     }
     free(list.all);
     free(asks);
@@ -273,6 +312,9 @@ static int run(struct client_request *requests[], int count)
 
 void kv_front_start(void)
 {
+    /* A transaction or a lock can keep a request waiting for another group. */
+    bool is_abandonable = kv_below.await_together != NULL;
+
     kv_store_start();
     kv_script_start();
     for (const struct kv_word *word = kv_words; word->name; word++)
@@ -282,8 +324,12 @@ void kv_front_start(void)
             .max_argc = word->most,
             .keys = {word->keys[0], word->keys[1], word->keys[2]},
             .is_write = word->is_write,
+            .is_abandonable = is_abandonable,
             .data = word,
             .batch_fn = run});
-    client_add(&(struct client_command){
-        .name = "req", .min_argc = 4, .is_write = true, .batch_fn = run});
+    client_add(&(struct client_command){.name = "req",
+                                        .min_argc = 4,
+                                        .is_write = true,
+                                        .is_abandonable = is_abandonable,
+                                        .batch_fn = run});
 }

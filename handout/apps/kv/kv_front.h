@@ -19,12 +19,11 @@ void kv_keyspace_start(void);
 /* What tools ask about a key: OBJECT, MEMORY USAGE; and WAIT. */
 void kv_object_start(void);
 
-/* How long a key's value is now, as far as this node knows; NULL: nobody can
- * tell. kv_keyspace_start sets it. */
+/* How long a key's value is now, as far as this node knows. */
 extern size_t (*kv_length_of)(struct bytes key);
 
-/* Answers reads from what this node holds, whoever leads; NULL: it cannot. The
- * same. */
+/* Answers reads from what this node holds, whoever leads; NULL: it cannot.
+ * kv_keyspace_start sets it. */
 extern void (*kv_read_here)(const struct kv_command commands[], uint32_t count,
                             struct buf *answers);
 

@@ -26,10 +26,13 @@
 #include "node.h"
 #include "state.h"
 
-#define USUAL_COUNT   10           /* keys that a SCAN looks at */
-#define MAX_COUNT     5000         /* keys that are looked at without a pause */
-#define SAMPLED       1000         /* places, to estimate what all keys take */
-#define MAX_DEL_BYTES (256u << 10) /* of keys in one entry */
+#define USUAL_COUNT       10   /* keys that a SCAN looks at */
+#define MAX_COUNT         5000 /* keys that are looked at without a pause */
+#define SAMPLED           1000 /* places, to estimate what all keys take */
+#define MAX_DEL_BYTES     (256u << 10) /* of keys in one entry */
+#define MAX_PATTERN_BYTES 4096
+#define MAX_MATCH_STEPS   (32u << 20) /* without a pause, in the worst case */
+#define LONG_PATTERN      "ERR a pattern has at most 4096 bytes"
 #define PLACE_BITS \
     32 /* of a cursor: the rest is the mark. Some clients
                                read a cursor as a number of 53 bits */
@@ -38,13 +41,6 @@ static bool is_walking;        /* somebody goes over all keys */
 static struct cond walk_ended; /* broadcast when he has done so */
 
 /* ---- What the front wants to know ------------------------------------------- */
-
-static size_t length_of(struct bytes key)
-{
-    const struct pair *pair = pair_find(key);
-
-    return pair ? pair->value.len : 0;
-}
 
 static void read_here(const struct kv_command commands[], uint32_t count,
                       struct buf *answers)
@@ -103,7 +99,7 @@ static bool await_current(struct client_request *request)
     struct kv_command size = {.op = KV_DBSIZE};
     struct kv_ask ask = {.request = request, .argc = 1, .argv = request->argv};
     struct buf ignored = {0};
-    enum proposed proposed = kv_below.await(&size, 1, &ignored);
+    enum proposed proposed = kv_await(&size, 1, &ignored);
 
     buf_free(&ignored);
     if (proposed != PROPOSED_OK)
@@ -119,6 +115,7 @@ struct walk {
     bool has_none;        /* TYPE: none of ours is of that type */
     uint64_t place;       /* where to go on; 0: at the beginning, or the end */
     size_t seen;          /* keys */
+    size_t steps;         /* the most that matching took since the last pause */
     size_t found;         /* of them that match */
     struct buf keys;      /* these, as replies */
 };
@@ -128,6 +125,7 @@ static void on_key(const struct map_node *node, void *arg)
     struct walk *walk = arg;
 
     walk->seen++;
+    walk->steps += walk->pattern.len * node->key.len;
     if (walk->has_none || !resp_matches(walk->pattern, node->key))
         return;
     walk->found++;
@@ -139,7 +137,8 @@ static void walk_on(struct walk *walk, size_t count)
 {
     size_t until = walk->seen + count;
 
-    for (size_t i = 0; i < 10 * count; i++) {
+    walk->steps = 0;
+    for (size_t i = 0; i < 10 * count && walk->steps < MAX_MATCH_STEPS; i++) {
         walk->place = pairs_walk(walk->place, on_key, walk);
         if (walk->place == 0 || walk->seen >= until)
             break;
@@ -158,6 +157,8 @@ static const char *read_options(const struct client_request *request,
             return "ERR syntax error";
         if (word_is(word, "MATCH")) {
             walk->pattern = request->argv[i + 1];
+            if (walk->pattern.len > MAX_PATTERN_BYTES)
+                return LONG_PATTERN;
         } else if (word_is(word, "TYPE")) {
             walk->has_none = !word_is(request->argv[i + 1], "string");
         } else if (word_is(word, "COUNT")) {
@@ -223,6 +224,10 @@ static void keys(struct client_request *request)
 {
     struct walk walk = {.pattern = request->argv[1]};
 
+    if (walk.pattern.len > MAX_PATTERN_BYTES) {
+        resp_error(request->reply, LONG_PATTERN);
+        return;
+    }
     if (!kv_is_replica_read(request->client) && !await_current(request))
         return;
     await_walk(&walk);
@@ -312,7 +317,7 @@ static enum proposed await_flush(struct victims *victims, uint64_t *place)
     command.key_count = (uint32_t)victims->count;
     if (victims->count == 0)
         return await_sleep_us(1) == OK ? PROPOSED_OK : PROPOSED_CANCELLED;
-    enum proposed proposed = kv_below.await(&command, 1, &ignored);
+    enum proposed proposed = kv_await(&command, 1, &ignored);
     buf_free(&ignored);
     return proposed;
 }
@@ -368,6 +373,5 @@ void kv_keyspace_start(void)
     cond_init(&walk_ended, "another walk over all keys");
     client_info("Memory", put_memory);
     client_info("Keyspace", put_keyspace);
-    kv_length_of = length_of;
     kv_read_here = read_here;
 }

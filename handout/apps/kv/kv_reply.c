@@ -37,15 +37,21 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
 {
     int leader = app_status().leader;
     const struct config_node *node = config_find(node_config(), leader);
-    bool has_key = ask->argc > 1 && (!ask->word || ask->word->keys[0] > 0);
+    int key = ask->word ? ask->word->keys[0] : 0;
+    bool has_key = key > 0 && key < ask->argc;
 
     if (proposed == PROPOSED_NOT_LEADER && node && leader != node_id()) {
-        client_put_moved(out, node, has_key ? ask->argv[1] : bytes_text(""));
+        client_put_moved(out, node, has_key ? ask->argv[key] : bytes_text(""));
         if (ask->request)
             client_was_moved(ask->request->client);
     } else if (proposed == PROPOSED_BUSY && kv_lacks_room()) {
         resp_error(out, "MISCONF too few nodes can store writes; check for "
                         "full disks. Writes resume when there is free space");
+    } else if (proposed == PROPOSED_CONTENDED) {
+        resp_error(out,
+                   "BUSY other clients kept the keys busy for %d seconds; "
+                   "nothing was done",
+                   CLIENT_DEADLINE_MS / 1000);
     } else {
         boot_answer_refusal(out, proposed);
     }
@@ -78,8 +84,8 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
                         "the answer to this one is forgotten");
         return true;
     case KV_TOO_MUCH:
-        resp_error(out, "TOOLARGE the value has grown too large for a combined "
-                        "reply; read it separately");
+        resp_error(out, "TOOLARGE the values are too large for a combined "
+                        "reply; read them separately");
         return true;
     default:
         return false;
@@ -90,14 +96,18 @@ void kv_reply(const struct kv_ask *ask, struct wire_in *answers,
               struct buf *out)
 {
     struct wire_in look = *answers;
-    struct kv_answer first = get_kv_answer(&look);
+    bool has_failed = false;
 
-    if (!kv_reply_error(ask, &first, out)) {
-        ask->word->reply(ask, answers, out);
-        return;
+    /* Any command may fail, such as the write of a GETSET in a full shard. */
+    for (uint64_t left = ask->count; left > 0 && !look.bad; left--) {
+        struct kv_answer answer = get_kv_answer(&look);
+        left += answer.count;
+        has_failed = has_failed || kv_reply_error(ask, &answer, out);
     }
-    for (uint32_t i = 0; i < ask->count; i++)
-        get_kv_answer(answers);
+    if (has_failed)
+        *answers = look;
+    else
+        ask->word->reply(ask, answers, out);
 }
 
 static void put_value(const struct kv_ask *ask, const struct kv_answer *answer,

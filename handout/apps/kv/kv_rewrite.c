@@ -1,9 +1,7 @@
 /*
  * kv_rewrite.c - words whose new value hangs on the old one in a way that the
  * state machine does not know: INCRBYFLOAT, SETRANGE, RENAME, RENAMENX, COPY.
- *
- *     GET a        "1.5", version 7
- *     CAS a 7 "2"  another has written meanwhile: once more
+ * They are optimistic updates (kv_retry.h).
  */
 #include <errno.h>
 #include <math.h>
@@ -11,40 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "co.h"
-#include "kv_ask.h"
-#include "node.h"
+#include "kv_retry.h"
 
 #define MAX_FLOAT_BYTES 5120 /* of a number with all its digits: 1e4932 */
 #define NO_FLOAT        "ERR value is not a valid float"
-
-/* A key as it was read. */
-struct seen {
-    struct buf answers;     /* where the value lies */
-    struct kv_answer value; /* KV_VALUE, or KV_NOTHING */
-    int64_t left_ms;        /* until it expires; -1: never */
-};
-
-static enum proposed await_look(const struct bytes *key, struct seen *seen)
-{
-    struct kv_command reads[] = {{.op = KV_GET, .keys = key, .key_count = 1},
-                                 {.op = KV_TTL, .keys = key, .key_count = 1}};
-    enum proposed proposed;
-
-    do {
-        buf_clear(&seen->answers);
-        proposed = kv_below.await(reads, 2, &seen->answers);
-        struct wire_in in = wire_in(buf_span(&seen->answers));
-        seen->value = (struct kv_answer){.kind = KV_NOTHING};
-        if (proposed == PROPOSED_OK) {
-            seen->value = get_kv_answer(&in);
-            seen->left_ms = get_kv_answer(&in).number;
-        } /* much may be answered just now: then it comes a little later */
-    } while (seen->value.kind == KV_TOO_MUCH && await_sleep(1) == OK);
-    if (seen->value.kind == KV_NOTHING)
-        seen->value.value = (struct bytes){0};
-    return seen->value.kind == KV_TOO_MUCH ? PROPOSED_CANCELLED : proposed;
-}
 
 /* ---- INCRBYFLOAT, SETRANGE --------------------------------------------------- */
 
@@ -77,13 +45,13 @@ static void put_float(struct buf *out, long double number)
 }
 
 /* The new value. Returns what is wrong, or NULL. */
-static const char *add_float(const struct kv_ask *ask, struct bytes old,
-                             struct buf *value)
+static const char *add_float(const struct kv_ask *ask,
+                             const struct kv_seen *old, struct buf *value)
 {
     long double sum = 0;
     long double amount;
 
-    if ((old.data && !read_float(old, &sum)) ||
+    if ((old->version > 0 && !read_float(buf_span(&old->value), &sum)) ||
         !read_float(ask->argv[2], &amount))
         return NO_FLOAT;
     sum += amount;
@@ -94,8 +62,8 @@ static const char *add_float(const struct kv_ask *ask, struct bytes old,
 }
 
 /* The same. What lies between the old value's end and the place is 0. */
-static const char *set_range(const struct kv_ask *ask, struct bytes old,
-                             struct buf *value)
+static const char *set_range(const struct kv_ask *ask,
+                             const struct kv_seen *old, struct buf *value)
 {
     struct bytes part = ask->argv[3];
     int64_t at;
@@ -106,7 +74,7 @@ static const char *set_range(const struct kv_ask *ask, struct bytes old,
         return "ERR offset is out of range";
     if (part.len > 0 && (size_t)at + part.len > KV_MAX_VALUE_BYTES)
         return "ERR string exceeds maximum allowed size";
-    put_bytes(value, old);
+    put_bytes(value, buf_span(&old->value));
     while (part.len > 0 && value->len < (size_t)at + part.len)
         put_u8(value, 0);
     if (part.len > 0)
@@ -114,118 +82,70 @@ static const char *set_range(const struct kv_ask *ask, struct bytes old,
     return NULL;
 }
 
-/* Writes the new value if nobody else has written since the key was seen. *is_done:
- * it is replied. */
-static enum proposed await_edit(struct kv_ask *ask, struct seen *seen,
-                                bool *is_done)
+static void decide_edit(struct kv_update *update)
 {
+    struct kv_ask *ask = update->ask;
     bool is_float = ask->argc == 3;
-    struct buf *out = ask->request->reply;
-    struct buf value = {0};
-    enum proposed proposed = PROPOSED_OK;
-    const char *wrong = (is_float ? add_float
-                                  : set_range)(ask, seen->value.value, &value);
-    struct kv_command write = {.op = KV_CAS,
-                               .version = seen->value.version,
-                               .expires_in_ms = KV_KEEP_EXPIRY,
-                               .value = buf_span(&value),
-                               .keys = &ask->argv[1],
-                               .key_count = 1};
-    bool is_same = !is_float && ask->argv[3].len == 0;
+    const char *wrong = (is_float ? add_float : set_range)(ask, update->seen,
+                                                           &update->value);
 
-    *is_done = wrong || is_same;
-    if (!*is_done) {
-        buf_clear(&seen->answers);
-        proposed = kv_below.await(&write, 1, &seen->answers);
-        struct wire_in in = wire_in(buf_span(&seen->answers));
-        *is_done = get_kv_answer(&in).kind == KV_DONE;
+    if (wrong) {
+        resp_error(&update->reply, "%s", wrong);
+        return;
     }
-    if (wrong)
-        resp_error(out, "%s", wrong);
-    else if (proposed == PROPOSED_OK && *is_done && is_float)
-        resp_bulk(out, buf_span(&value));
-    else if (proposed == PROPOSED_OK && *is_done)
-        resp_int(out, (int64_t)value.len);
-    buf_free(&value);
-    return proposed;
+    if (is_float)
+        resp_bulk(&update->reply, buf_span(&update->value));
+    else
+        resp_int(&update->reply, (int64_t)update->value.len);
+    if (!is_float && ask->argv[3].len == 0)
+        return;
+    struct kv_command *set = kv_add(ask, update->writes, KV_SET, ask->argv + 1,
+                                    1);
+    set->value = buf_span(&update->value);
+    set->expires_in_ms = KV_KEEP_EXPIRY;
+}
+
+static void await_edit(struct kv_ask *ask)
+{
+    await_kv_update(ask, ask->argv + 1, 1, decide_edit, NULL);
 }
 
 /* ---- RENAME, RENAMENX, COPY --------------------------------------------------- */
 
-/* What each of them is answered, if it is done or not. */
-static void reply_moved(const struct kv_ask *ask, bool is_done)
+static bool is_word(const struct kv_ask *ask, const char *name)
 {
-    if (word_is(ask->argv[0], "RENAME"))
-        resp_simple(ask->request->reply, "OK");
+    return strcmp(ask->word->name, name) == 0;
+}
+
+static void decide_move(struct kv_update *update)
+{
+    struct kv_ask *ask = update->ask;
+    const struct kv_seen *source = &update->seen[0];
+    bool moves = source->version > 0 &&
+                 !bytes_equal(ask->argv[1], ask->argv[2]) &&
+                 (ask->may_replace || update->seen[1].version == 0);
+
+    if (source->version == 0 && !is_word(ask, "copy"))
+        resp_error(&update->reply, "ERR no such key");
+    else if (is_word(ask, "rename"))
+        resp_simple(&update->reply, "OK");
     else
-        resp_int(ask->request->reply, is_done);
+        resp_int(&update->reply, moves);
+    if (!moves)
+        return;
+    struct kv_command *set = kv_add(ask, update->writes, KV_SET, ask->argv + 2,
+                                    1);
+    set->value = buf_span(&source->value);
+    if (source->left_ms >= 0) /* 0 would be never */
+        set->expires_in_ms = (uint64_t)source->left_ms + 1;
+    if (!is_word(ask, "copy"))
+        kv_add(ask, update->writes, KV_DEL, ask->argv + 1, 1);
 }
 
-/* Writes the second key if the first is as it was, and the second may be replaced
- * or is not there. *is_done: it is replied. */
-static enum proposed await_move(struct kv_ask *ask, struct seen *seen,
-                                bool *is_done)
+static void await_move(struct kv_ask *ask)
 {
-    const struct bytes *keys = &ask->argv[1];
-    bool is_copy = word_is(ask->argv[0], "COPY");
-    bool is_same = bytes_equal(keys[0], keys[1]);
-    struct kv_command all[] = {
-        {.op = KV_CHECK, .version = seen->value.version, .amount = 3},
-        {.op = KV_CHECK, .amount = 2},
-        {.op = KV_SET, .value = seen->value.value},
-        {.op = is_copy ? KV_TICK : KV_DEL}};
-    struct buf answers = {0};
-
-    *is_done = true;
-    if (seen->value.kind == KV_NOTHING && !is_copy) {
-        resp_error(ask->request->reply, "ERR no such key");
-        return PROPOSED_OK;
-    }
-    if (seen->value.kind == KV_NOTHING || is_same) {
-        reply_moved(ask, false);
-        return PROPOSED_OK;
-    }
-    for (int i = 0; i < 4; i++) {
-        all[i].keys = &keys[i == 1 || i == 2];
-        all[i].key_count = all[i].op != KV_TICK;
-    }
-    if (seen->left_ms >= 0) /* 0 would be never */
-        all[2].expires_in_ms = (uint64_t)seen->left_ms + 1;
-    if (ask->may_replace)
-        all[1] = (struct kv_command){.op = KV_TICK};
-    enum proposed proposed = kv_below.await(all, 4, &answers);
-    struct wire_in in = wire_in(buf_span(&answers));
-    *is_done = get_kv_answer(&in).kind == KV_DONE;
-    if (proposed == PROPOSED_OK && *is_done)
-        reply_moved(ask, get_kv_answer(&in).kind == KV_DONE);
-    buf_free(&answers);
-    return proposed;
-}
-
-/* ---- All of them --------------------------------------------------------------- */
-
-static void await_rewrite(struct kv_ask *ask)
-{
-    bool is_move = word_is(ask->argv[0], "COPY") ||
-                   word_is(ask->argv[0], "RENAME") ||
-                   word_is(ask->argv[0], "RENAMENX");
-    struct seen seen = {0};
-    enum proposed proposed;
-    bool is_done = false;
-
-    do {
-        proposed = await_look(&ask->argv[1], &seen);
-        if (proposed == PROPOSED_OK && seen.value.kind == KV_ELSEWHERE) {
-            kv_below.put_elsewhere(ask, ask->request->reply);
-            is_done = true;
-        } else if (proposed == PROPOSED_OK) {
-            proposed = (is_move ? await_move : await_edit)(ask, &seen,
-                                                           &is_done);
-        }
-    } while (proposed == PROPOSED_OK && !is_done);
-    if (proposed != PROPOSED_OK)
-        kv_reply_refusal(ask, proposed, ask->request->reply);
-    buf_free(&seen.answers);
+    await_kv_update(ask, ask->argv + 1, ask->may_replace ? 1 : 2, decide_move,
+                    NULL);
 }
 
 /* What stands behind COPY's keys. Returns what is wrong, or NULL. */
@@ -249,12 +169,15 @@ static const char *read_copy(struct kv_ask *ask)
                : NULL;
 }
 
+/* ---- All of them --------------------------------------------------------------- */
+
 const char *kv_rewrite_read(struct kv_ask *ask, struct kv_list *list)
 {
-    const char *wrong = word_is(ask->argv[0], "COPY") ? read_copy(ask) : NULL;
+    int target = ask->word->keys[1];
 
-    if (word_is(ask->argv[0], "RENAME"))
-        ask->may_replace = true;
-    ask->await_alone = wrong ? NULL : await_rewrite;
-    return wrong;
+    kv_add(ask, list, KV_GET, ask->argv + 1, 1);
+    kv_add(ask, list, KV_SET, ask->argv + target, 1);
+    ask->await_alone = target == 1 ? await_edit : await_move;
+    ask->may_replace = is_word(ask, "rename");
+    return is_word(ask, "copy") ? read_copy(ask) : NULL;
 }

@@ -17,11 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "co.h"
-#include "kv_ask.h"
+#include "kv_expiry.h"
+#include "kv_retry.h"
 #include "kv_script.h"
 #include "kv_sha1.h"
-#include "node.h"
 
 #define MAX_SCRIPT_BYTES 4096 /* longer ones are none of these */
 #define MAX_SEEN         64   /* scripts whose own digests are remembered */
@@ -117,166 +116,113 @@ static void refuse(struct client_request *request)
 
 /* A call of a script. */
 struct call {
-    struct client_request *request;
+    struct kv_ask ask; /* first, so that the reader finds the call */
     enum deed deed;
     const struct bytes *keys; /* its keys, */
     int key_count;            /* so many, */
     const struct bytes *args; /* and what stands behind them */
     int arg_count;
-    int64_t ms;          /* the second of these */
-    struct kv_list list; /* the entry in the making */
-    int64_t result;      /* what the script returns */
+    int64_t ms; /* the second of these */
 };
 
-/* A key as it was read. */
-struct held {
-    uint64_t version; /* 0: it is not there */
-    bool is_ours;     /* its value is the token */
-    int64_t left_ms;  /* until it expires; -1: never */
-};
-
-/* Adds what the script does to one key, if it does anything at all. */
-static void add_write(struct call *call, int key, const struct held *held)
+static bool sets_keys(const struct call *call)
 {
-    struct kv_ask nobody = {0};
-    int64_t ms = call->ms;
+    return call->deed == ACQUIRE || call->deed == RENEW;
+}
+
+static bool has_token(const struct call *call, const struct kv_seen *held)
+{
+    return held->version > 0 &&
+           bytes_equal(buf_span(&held->value), call->args[0]);
+}
+
+/* Adds what the script does to one key. */
+static void add_write(struct call *call, int key, int64_t left_ms,
+                      struct kv_list *list)
+{
+    int64_t ms = call->ms < KV_LONGEST_MS ? call->ms : KV_LONGEST_MS;
     bool adds = call->deed == EXTEND &&
                 (call->arg_count < 3 || word_is(call->args[2], "0"));
 
-    if (call->deed == RELEASE && !held->is_ours)
-        return;
     if (adds)
-        ms += held->left_ms;
+        ms += left_ms < KV_LONGEST_MS ? left_ms : KV_LONGEST_MS;
     bool is_over = call->deed == RELEASE || ms <= 0;
-    bool is_set = call->deed == ACQUIRE || call->deed == RENEW;
-    struct kv_command *write = kv_add(&nobody, &call->list,
-                                      is_over  ? KV_DEL
-                                      : is_set ? KV_SET
-                                               : KV_EXPIRE,
+    struct kv_command *write = kv_add(&call->ask, list,
+                                      is_over           ? KV_DEL
+                                      : sets_keys(call) ? KV_SET
+                                                        : KV_EXPIRE,
                                       &call->keys[key], 1);
     if (!is_over)
         write->expires_in_ms = (uint64_t)ms;
-    if (is_set && !is_over)
+    if (write->op == KV_SET)
         write->value = call->args[0];
-    call->result++;
 }
 
 /* Whether the script goes on, by what one of its keys has. */
-static bool may_go_on(const struct call *call, const struct held *held)
+static bool may_go_on(const struct call *call, const struct kv_seen *held)
 {
     switch (call->deed) {
     case ACQUIRE:
         return held->version == 0;
     case RENEW:
     case EXPIRE:
-        return held->is_ours;
+        return has_token(call, held);
     case EXTEND:
-        return held->is_ours && held->left_ms >= 0;
+        return has_token(call, held) && held->left_ms >= 0;
     default:
-        return true;
+        return call->deed == RELEASE;
     }
 }
 
-/* Puts a check of each key, and what is to be done, into the list. */
-static void decide(struct call *call, const struct held held[])
+static void decide(struct kv_update *update)
 {
-    struct kv_ask nobody = {0};
+    struct call *call = update->arg;
+    const struct kv_seen *held = update->seen;
+    bool writes = true;
+    int64_t result = 0;
 
-    call->result = 0;
-    call->list.count = 0;
-    if (call->deed == LEFT) {
-        if (held[0].is_ours && held[0].left_ms > 0)
-            call->result = held[0].left_ms;
-        return;
+    if (call->deed == LEFT && has_token(call, held) && held->left_ms > 0)
+        result = held->left_ms;
+    for (int i = 0; i < call->key_count; i++)
+        writes = writes && may_go_on(call, &held[i]);
+    for (int i = 0; i < call->key_count && writes; i++) {
+        if (call->deed == RELEASE && !has_token(call, &held[i]))
+            continue;
+        add_write(call, i, held[i].left_ms, update->writes);
+        result++;
     }
-    for (int i = 0; i < call->key_count; i++)
-        if (!may_go_on(call, &held[i]))
-            return;
-    for (int i = 0; i < call->key_count; i++)
-        kv_add(&nobody, &call->list, KV_CHECK, &call->keys[i], 1)->version =
-            held[i].version;
-    for (int i = 0; i < call->key_count; i++)
-        add_write(call, i, &held[i]);
-    for (int i = 0; i < call->key_count; i++)
-        call->list.all[i].amount = call->list.count - 1 - i;
-    if (call->result == 0)
-        call->list.count = 0;
+    resp_int(&update->reply, result);
 }
 
-/* Reads all keys. *is_elsewhere: another group has one, and that is replied. */
-static enum proposed await_look(struct call *call, struct held held[],
-                                bool *is_elsewhere)
+static void await_call_alone(struct kv_ask *ask)
 {
-    struct kv_ask nobody = {.request = call->request,
-                            .argc = call->request->argc,
-                            .argv = call->request->argv};
-    struct kv_list reads = {0};
-    struct buf answers = {0};
-    bool is_left_out;
-    enum proposed proposed;
+    struct call *call = (struct call *)ask;
 
-    for (int i = 0; i < call->key_count; i++) {
-        kv_add(&nobody, &reads, KV_GET, &call->keys[i], 1);
-        kv_add(&nobody, &reads, KV_TTL, &call->keys[i], 1);
-    }
-    *is_elsewhere = false;
-    do {
-        is_left_out = false;
-        buf_clear(&answers);
-        proposed = kv_below.await(reads.all, reads.count, &answers);
-        struct wire_in in = wire_in(buf_span(&answers));
-        for (int i = 0; i < call->key_count && proposed == PROPOSED_OK; i++) {
-            struct kv_answer value = get_kv_answer(&in);
-            *is_elsewhere |= value.kind == KV_ELSEWHERE;
-            is_left_out |= value.kind == KV_TOO_MUCH;
-            held[i] = (struct held){
-                .version = value.kind == KV_VALUE ? value.version : 0,
-                .is_ours = value.kind == KV_VALUE &&
-                           bytes_equal(value.value, call->args[0]),
-                .left_ms = get_kv_answer(&in).number};
-        } /* much may be answered just now: then it comes a little later */
-    } while (is_left_out && await_sleep(1) == OK);
-    if (*is_elsewhere)
-        kv_below.put_elsewhere(&nobody, call->request->reply);
-    buf_free(&answers);
-    free(reads.all);
-    return proposed;
+    await_kv_update(ask, call->keys, call->key_count, decide, call);
 }
 
-/* Does it all, as often as somebody else writes a key in between. */
-static void await_deed(struct call *call)
+static const char *read_call(struct kv_ask *ask, struct kv_list *list)
 {
-    struct held *held = calloc((size_t)call->key_count, sizeof *held);
-    struct kv_ask ask = {.request = call->request,
-                         .argc = call->request->argc,
-                         .argv = call->request->argv};
-    struct buf answers = {0};
-    bool is_stale, is_elsewhere;
-    enum proposed proposed;
+    struct call *call = (struct call *)ask;
 
-    if (!held)
-        node_fatal("out of memory for %d keys", call->key_count);
-    do {
-        is_stale = false;
-        proposed = await_look(call, held, &is_elsewhere);
-        if (proposed != PROPOSED_OK || is_elsewhere)
-            break;
-        decide(call, held);
-        if (call->list.count == 0)
-            break;
-        buf_clear(&answers);
-        proposed = kv_below.await(call->list.all, call->list.count, &answers);
-        struct wire_in in = wire_in(buf_span(&answers));
-        for (int i = 0; i < call->key_count && proposed == PROPOSED_OK; i++)
-            is_stale |= get_kv_answer(&in).kind == KV_WRONG_VERSION;
-    } while (is_stale);
-    if (proposed != PROPOSED_OK)
-        kv_reply_refusal(&ask, proposed, call->request->reply);
-    else if (!is_elsewhere)
-        resp_int(call->request->reply, call->result);
-    buf_free(&answers);
-    free(call->list.all);
-    free(held);
+    for (int i = 0; i < call->key_count; i++)
+        add_write(call, i, 0, list);
+    ask->await_alone = await_call_alone;
+    return NULL;
+}
+
+static void await_deed(struct call *call, struct client_request *request)
+{
+    struct kv_word word = {
+        .name = "eval", .keys = {3, 2 + call->key_count, 1}, .read = read_call};
+    struct kv_list list = {0};
+
+    kv_ask_read_as(&call->ask, request, &word, &list);
+    free(list.all);
+    if (call->ask.wrong)
+        kv_reply_wrong(&call->ask, request->reply);
+    else
+        call->ask.await_alone(&call->ask);
 }
 
 /* ---- The words ---------------------------------------------------------------- */
@@ -288,8 +234,7 @@ static void evaluate(struct client_request *request)
     char digest[SHA1_TEXT];
     int64_t keys;
 
-    struct call call = {.request = request,
-                        .deed = has_text ? learn(request->argv[1], digest)
+    struct call call = {.deed = has_text ? learn(request->argv[1], digest)
                                          : recall(request->argv[1])};
     if (call.deed == UNKNOWN && has_text) {
         refuse(request);
@@ -312,11 +257,11 @@ static void evaluate(struct client_request *request)
             (has_time && word_to_int(call.args[1], &call.ms) != OK))
             resp_error(request->reply, "ERR this script takes a key, a token%s",
                        has_time ? " and a time in milliseconds" : "");
-        else if ((call.deed == ACQUIRE || call.deed == RENEW) && call.ms <= 0)
+        else if (sets_keys(&call) && call.ms <= 0)
             resp_error(request->reply,
                        "ERR invalid expire time in 'set' command");
         else
-            await_deed(&call);
+            await_deed(&call, request);
     }
 }
 
@@ -360,6 +305,7 @@ void kv_script_start(void)
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         struct client_command command = commands[i];
         command.is_ordered = true;
+        command.is_abandonable = kv_below.await_together != NULL;
         client_add(&command);
     }
 }

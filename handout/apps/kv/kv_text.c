@@ -34,38 +34,35 @@
 /* Of commands that share an entry, unless a single one is larger. */
 #define MAX_BATCH_BYTES (128u << 10)
 
+#define INVALID   "ERR_CMD_ERR"
 #define LONGEST_S (INT64_MAX / 4000) /* an expiry no sum of which overflows */
 
 /* ---- From words ------------------------------------------------------------ */
 
-/* What a request asks for. False: it cannot be asked. */
-static bool read_command(const struct client_request *request,
-                         struct kv_command *command)
+static const char *read_command(struct kv_ask *ask, struct kv_list *list)
 {
-    const struct bytes *words = request->argv;
+    const struct bytes *words = ask->argv;
+    enum kv_op op = word_is(words[0], "set")      ? KV_SET
+                    : word_is(words[0], "cas")    ? KV_CAS
+                    : word_is(words[0], "delete") ? KV_DEL
+                                                  : KV_GET;
+    struct kv_command *command = kv_add(ask, list, op, &words[1], 1);
     uint64_t expires_in_s = 0;
 
-    *command = (struct kv_command){
-        .op = KV_GET, .keys = &words[1], .key_count = 1};
-    if (word_is(words[0], "delete"))
-        command->op = KV_DEL;
-    if (word_is(words[0], "set"))
-        command->op = KV_SET;
-    if (word_is(words[0], "cas"))
-        command->op = KV_CAS;
-    if (command->op == KV_SET || command->op == KV_CAS) {
-        command->value = words[request->argc - 1];
+    if (op == KV_SET || op == KV_CAS) {
+        command->value = words[ask->argc - 1];
         if (word_to_uint(words[2], &expires_in_s) != OK ||
             expires_in_s > LONGEST_S)
-            return false;
+            return INVALID;
         command->expires_in_ms = expires_in_s * 1000;
     }
-    if (command->op == KV_CAS &&
-        word_to_uint(words[3], &command->version) != OK)
-        return false;
-    return words[1].len <= KV_MAX_KEY_BYTES &&
-           command->value.len <= KV_MAX_VALUE_BYTES;
+    if (op == KV_CAS && word_to_uint(words[3], &command->version) != OK)
+        return INVALID;
+    return NULL;
 }
+
+static const struct kv_word text_word = {
+    .name = "text", .keys = {1, 1, 1}, .read = read_command};
 
 /* ---- To lines -------------------------------------------------------------- */
 
@@ -161,82 +158,82 @@ static const struct config_node *leader_for(struct bytes key)
 /* What a client has sent together, or the first of it: reads among themselves,
  * or writes, for an entry's answers cannot be asked for again. */
 struct part {
-    struct kv_command *commands; /* right of them */
-    uint32_t right;              /* requests that make sense */
-    int taken;                   /* requests */
-    bool is_read;                /* they are reads */
+    struct kv_ask *asks; /* one for each request */
+    struct kv_list list; /* a command for each ask that is not wrong */
+    int taken;           /* requests */
 };
 
 static void read_part(struct client_request *requests[], int count,
                       struct part *part)
 {
+    struct kv_list *list = &part->list;
     size_t len = 0;
 
     for (; part->taken < count && len <= MAX_BATCH_BYTES; part->taken++) {
-        struct kv_command *command = &part->commands[part->right];
-        if (!read_command(requests[part->taken], command)) {
-            command->key_count = 0;
-            continue;
-        }
-        if (part->right > 0 && part->is_read != KV_IS_READ(command->op))
+        struct kv_ask *ask = &part->asks[part->taken];
+        kv_ask_read_as(ask, requests[part->taken], &text_word, list);
+        if (!ask->wrong && KV_IS_READ(list->all[0].op) !=
+                               KV_IS_READ(list->all[ask->first].op)) {
+            list->count = ask->first;
             break;
-        part->is_read = KV_IS_READ(command->op);
-        len += command->value.len + command->keys[0].len;
-        part->right++;
+        }
+        len += ask->entry_bytes;
     }
 }
 
 /* Answers the requests, or those before a value that was left out. Returns how
  * many. */
-static int put_outcomes(struct client_request *requests[], int count,
-                        enum proposed proposed, struct bytes answers)
+static int put_outcomes(const struct part *part, enum proposed proposed,
+                        struct bytes answers)
 {
     struct wire_in in = wire_in(answers);
-    struct kv_command ignored;
 
-    for (int i = 0; i < count; i++) {
+    for (int i = 0; i < part->taken; i++) {
+        const struct client_request *request = part->asks[i].request;
         struct kv_answer answer = {0};
-        bool is_right = read_command(requests[i], &ignored);
+        bool is_right = !part->asks[i].wrong;
         if (is_right && proposed == PROPOSED_OK)
             answer = get_kv_answer(&in); /* a silent request has one, too */
         if (answer.kind == KV_TOO_MUCH)
             return i;
-        if (requests[i]->is_silent)
+        if (request->is_silent)
             continue;
         if (!is_right)
-            text_line(requests[i]->reply, "ERR_CMD_ERR");
+            text_line(request->reply, INVALID);
         else if (proposed == PROPOSED_OK && answer.kind == KV_ELSEWHERE)
-            put_redirect(requests[i]->reply, leader_for(requests[i]->argv[1]));
+            put_redirect(request->reply, leader_for(request->argv[1]));
         else if (proposed == PROPOSED_OK)
-            put_answer(requests[i], &answer);
+            put_answer(request, &answer);
         else
-            put_refusal(requests[i]->reply, proposed);
+            put_refusal(request->reply, proposed);
     }
-    return count;
+    return part->taken;
 }
 
 /* All commands. */
 static int run(struct client_request *requests[], int count)
 {
-    struct part part = {
-        .commands = calloc((size_t)count, sizeof *part.commands)};
+    struct part part = {.asks = malloc((size_t)count * sizeof *part.asks)};
+    struct kv_retry retry = kv_retry_start(requests[0]->client);
     int answered = 0;
 
-    if (!part.commands)
+    if (!part.asks)
         node_fatal("out of memory for %d requests", count);
     read_part(requests, count, &part);
     while (answered == 0) {
         struct buf answers = {0};
         enum proposed proposed = PROPOSED_OK;
-        if (part.right > 0)
-            proposed = kv_below.await(part.commands, part.right, &answers);
-        answered = put_outcomes(requests, part.taken, proposed,
-                                buf_span(&answers));
+        if (part.list.count > 0)
+            proposed = kv_await(part.list.all, part.list.count, &answers);
+        answered = put_outcomes(&part, proposed, buf_span(&answers));
         buf_free(&answers);
-        if (answered == 0)
-            await_sleep(1); /* much is being answered just now */
+        /* Meanwhile, other clients are sent what they have read. */
+        if (answered == 0 && (await_sleep(1) != OK || !kv_may_retry(&retry)))
+            answered = put_outcomes(&part, PROPOSED_CONTENDED,
+                                    bytes_of(NULL, 0));
     }
-    free(part.commands);
+    free(part.list.all);
+    free(part.asks);
     return answered;
 }
 
@@ -245,5 +242,9 @@ void kv_text_start(void)
     static const char *const names[] = {"set", "get", "getm", "cas", "delete"};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        client_text_command(names[i], run);
+        client_add(&(struct client_command){
+            .port = PORT_TEXT,
+            .name = names[i],
+            .is_abandonable = kv_below.await_together != NULL,
+            .batch_fn = run});
 }

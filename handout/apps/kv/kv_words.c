@@ -12,7 +12,6 @@
 
 #define SYNTAX       "ERR syntax error"
 #define NOT_A_NUMBER "ERR value is not an integer or out of range"
-#define WRONG_COUNT  "ERR wrong number of arguments for '%s' command"
 
 struct kv_command *kv_add(struct kv_ask *ask, struct kv_list *list,
                           enum kv_op op, const struct bytes *keys, int count)
@@ -23,9 +22,6 @@ struct kv_command *kv_add(struct kv_ask *ask, struct kv_list *list,
         if (!list->all)
             node_fatal("out of memory for %u commands", (unsigned)list->room);
     }
-    for (int i = 0; i < count; i++)
-        if (keys[i].len > KV_MAX_KEY_BYTES)
-            ask->wrong = "ERR a key has at most 1024 bytes";
     struct kv_command *command = &list->all[list->count++];
     *command = (struct kv_command){.op = op,
                                    .session = ask->session,
@@ -42,8 +38,6 @@ static struct kv_command *add_value(struct kv_ask *ask, struct kv_list *list,
 {
     struct kv_command *command = kv_add(ask, list, op, key, 1);
 
-    if (value.len > KV_MAX_VALUE_BYTES)
-        ask->wrong = "ERR a value has at most 524288 bytes";
     command->value = value;
     return command;
 }
@@ -146,7 +140,7 @@ static const char *read_set(struct kv_ask *ask, struct kv_list *list)
         return wrong;
     if (ask->wants_old)
         kv_add(ask, list, KV_GET, ask->argv + 1, 1);
-    if (options.expiry.is_past) {
+    if (options.expiry.is_past && ask->argv[2].len <= KV_MAX_VALUE_BYTES) {
         add_past(ask, list, &options);
         return NULL;
     }
@@ -218,7 +212,9 @@ static const char *read_mset(struct kv_ask *ask, struct kv_list *list)
     int pairs = (ask->argc - 1) / 2;
 
     if (ask->argc % 2 == 0)
-        return WRONG_COUNT;
+        return KV_WRONG_COUNT;
+    if (pairs > 1 && kv_below.add_guard)
+        kv_below.add_guard(ask, list, must_be_new ? 2 * pairs : pairs);
     for (int i = 0; i < pairs && must_be_new; i++)
         kv_add(ask, list, KV_CHECK, ask->argv + 1 + 2 * i, 1)->amount =
             2 * pairs - 1 - i;
@@ -321,49 +317,10 @@ const struct kv_word kv_words[] = {
     {0},
 };
 
-/* What REQ says before the command. Returns what is wrong, or NULL. */
-static const char *read_session(struct kv_ask *ask)
+const struct kv_word *kv_find_word(struct bytes name)
 {
-    if (word_to_uint(ask->argv[1], &ask->session) != OK || ask->session == 0)
-        return "ERR the session must be a number returned by SESSION";
-    if (word_to_uint(ask->argv[2], &ask->sequence) != OK || ask->sequence == 0)
-        return "ERR a session's requests are numbered 1, 2, 3, ...";
-    ask->argc -= 3;
-    ask->argv += 3;
     for (const struct kv_word *word = kv_words; word->name; word++)
-        if (word_is(ask->argv[0], word->name))
-            ask->word = word;
-    return ask->word && ask->word->op != KV_OPEN
-               ? NULL
-               : "ERR REQ does not take this command";
-}
-
-void kv_ask_read(struct kv_ask *ask, struct client_request *request,
-                 struct kv_list *list)
-{
-    *ask = (struct kv_ask){.request = request,
-                           .word = request->command->data,
-                           .argc = request->argc,
-                           .argv = request->argv,
-                           .first = list->count};
-    if (!ask->word)
-        ask->wrong = read_session(ask);
-    if (!ask->wrong && (ask->argc < ask->word->least ||
-                        (ask->word->most > 0 && ask->argc > ask->word->most)))
-        ask->wrong = WRONG_COUNT;
-    if (!ask->wrong) {
-        const char *wrong = ask->word->read(ask, list);
-        ask->wrong = wrong ? wrong : ask->wrong;
-    }
-    ask->count = list->count - ask->first;
-    if (!ask->wrong && kv_below.refuse)
-        ask->wrong = kv_below.refuse(ask);
-    /* A session remembers one answer, and only of a write. */
-    if (!ask->wrong && ask->session > 0 &&
-        (ask->count > 1 || ask->await_alone ||
-         kv_has_condition(&list->all[ask->first])))
-        ask->wrong = "ERR REQ does not take this command";
-    if (ask->wrong)
-        list->count = ask->first;
-    ask->count = list->count - ask->first;
+        if (word_is(name, word->name))
+            return word;
+    return NULL;
 }

@@ -30,6 +30,13 @@ int shard_of(struct bytes key)
                                       : client_slot(key) / SLOTS_A_SHARD;
 }
 
+struct bytes shard_map_key(void)
+{
+    static const uint8_t name[KV_MAX_KEY_BYTES + 1];
+
+    return bytes_of(name, sizeof name);
+}
+
 uint32_t shards_of(const struct kv_command *command)
 {
     uint32_t found = 0;
@@ -74,11 +81,25 @@ static size_t count_bytes(int shard)
     return bytes;
 }
 
+bool shard_ignores_limit;
+
+static bool is_within_bound(int shard, size_t more)
+{
+    return bound_bytes[shard] > 0 &&
+           bound_bytes[shard] + more <= SHARD_MAX_BYTES;
+}
+
+bool shard_would_fit(int shard, size_t more)
+{
+    return is_within_bound(shard, more) ||
+           count_bytes(shard) + 1 + more <= SHARD_MAX_BYTES;
+}
+
 bool shard_has_room(int shard, size_t more)
 {
-    if (bound_bytes[shard] == 0 || bound_bytes[shard] + more > SHARD_MAX_BYTES)
+    if (!is_within_bound(shard, more))
         bound_bytes[shard] = count_bytes(shard) + 1;
-    if (bound_bytes[shard] + more > SHARD_MAX_BYTES)
+    if (!is_within_bound(shard, more))
         return false;
     bound_bytes[shard] += more;
     return true;
@@ -100,7 +121,8 @@ void shard_count_locks(int shard)
 
 static bool has_room(const struct shard_part *part)
 {
-    return part->shard < 0 || KV_IS_READ(part->op) || part->op == KV_DEL ||
+    return shard_ignores_limit || part->shard < 0 || KV_IS_READ(part->op) ||
+           part->op == KV_DEL ||
            shard_has_room(part->shard, PAIR_HEAD_BYTES + part->bytes.len);
 }
 
@@ -188,22 +210,31 @@ void put_shard_said(struct buf *out, enum shard_said said)
     put_u8(out, (uint8_t)said);
 }
 
+bool shard_read_step(struct bytes entry, struct shard_step *step)
+{
+    struct wire_in in = wire_in(entry);
+
+    if (get_u8(&in) != STEP_FORMAT)
+        return false;
+    get_u64(&in);
+    step->act = (enum shard_act)get_u8(&in);
+    step->shard = get_u8(&in);
+    step->number = get_u64(&in);
+    step->contents = get_rest(&in);
+    return !in.bad && step->shard < SHARDS && step->act >= SHARD_FREEZE &&
+           step->act <= SHARD_DELETE;
+}
+
 bool get_shard_step(struct bytes entry, struct shard_step *step)
 {
     struct wire_in in = wire_in(entry);
 
     if (get_u8(&in) != STEP_FORMAT)
         return false;
-    uint64_t stamp_ms = get_u64(&in);
-    step->act = (enum shard_act)get_u8(&in);
-    step->shard = get_u8(&in);
-    step->number = get_u64(&in);
-    step->contents = get_rest(&in);
-    if (in.bad || step->shard >= SHARDS || step->act < SHARD_FREEZE ||
-        step->act > SHARD_DELETE)
+    if (!shard_read_step(entry, step))
         node_fatal("the log holds an invalid step of a shard move; it may have "
                    "been written by a newer kit");
-    pairs_advance(stamp_ms);
+    pairs_advance(get_u64(&in));
     return true;
 }
 

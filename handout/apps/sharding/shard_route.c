@@ -14,7 +14,8 @@
 #include "shard.h"
 #include "sharding_app.h"
 
-#define CROSSSLOT "CROSSSLOT Keys in request don't hash to the same slot"
+#define PADDING_BYTES 18 /* a pair counts 24 bytes, and a KV_SET at least 6 */
+#define CROSSSLOT     "CROSSSLOT Keys in request don't hash to the same slot"
 
 static int own_group(void)
 {
@@ -37,17 +38,33 @@ static const struct config_node *contact_of(int group)
     return leader;
 }
 
+/* The position of a request's last key. */
+static int last_key(const struct kv_ask *ask)
+{
+    int last = ask->word->keys[1];
+
+    return last < 0 || last >= ask->argc ? ask->argc - 1 : last;
+}
+
 /* The shards of all keys of a request, a bit for each. */
 static uint32_t shards_named(const struct kv_ask *ask)
 {
     const int *keys = ask->word->keys;
-    int last = keys[1] < 0 ? ask->argc - 1 : keys[1];
     uint32_t found = 0;
 
-    for (int i = keys[0]; i > 0 && i <= last && i < ask->argc; i += keys[2])
+    for (int i = keys[0]; i > 0 && i <= last_key(ask); i += keys[2])
         if (ask->argv[i].len <= KV_MAX_KEY_BYTES)
             found |= 1u << shard_of(ask->argv[i]);
     return found;
+}
+
+static bool names_map(const struct kv_ask *ask)
+{
+    for (int i = ask->word->keys[0]; i > 0 && i <= last_key(ask);
+         i += ask->word->keys[2])
+        if (bytes_equal(ask->argv[i], shard_map_key()))
+            return true;
+    return false;
 }
 
 /* What cannot be done as one: its parts might be done by halves, unless there
@@ -59,10 +76,26 @@ static const char *refuse(const struct kv_ask *ask)
 
     if (ask->word->op == KV_OPEN && ask->argc < 2)
         return "ERR each session belongs to one shard; use SESSION key";
+    if (names_map(ask))
+        return KV_KEY_TOO_LONG;
     if (has_many &&
         (ask->await_alone || (ask->count > 1 && !kv_below.await_together)))
         return CROSSSLOT;
     return NULL;
+}
+
+/* A shard finds space for a KV_CHECK and the commands that depend on it all at once.
+ * This one always holds, because no client can write so long a key. Its value pads
+ * the encoded commands to the size that their pairs have in the shard. */
+static void add_guard(struct kv_ask *ask, struct kv_list *list, int count)
+{
+    static const uint8_t name[KV_MAX_KEY_BYTES + 1] = "guard";
+    static const struct bytes key = {name, sizeof name};
+    static uint8_t padding[PADDING_BYTES * RESP_MAX_ARGS];
+    struct kv_command *guard = kv_add(ask, list, KV_CHECK, &key, 1);
+
+    guard->amount = count;
+    guard->value = bytes_of(padding, PADDING_BYTES * (size_t)count);
 }
 
 static void put_elsewhere(const struct kv_ask *ask, struct buf *out)
@@ -123,6 +156,7 @@ void shard_route_start(void)
 {
     kv_below.await = await_own_shards;
     kv_below.refuse = refuse;
+    kv_below.add_guard = add_guard;
     kv_below.put_elsewhere = put_elsewhere;
     client_ranges = ranges;
 }

@@ -21,14 +21,22 @@ bool get_txn_entry(struct bytes entry, struct txn_entry *step);
 struct txn_request {
     struct txn_entry step; /* what lab code sees */
     int lane;              /* or NO_LANE */
-    bool may_wait;   /* in the leader's queue (txn_queue.h); not in the log */
-    uint64_t age_us; /* if so: the time since the transaction started */
+    bool may_wait;     /* in the leader's queue (txn_queue.h); not in the log */
+    uint64_t age_us;   /* if so: the time since the transaction started */
+    bool is_overdraft; /* set by the leader that proposes it (txn_room.h) */
 };
 
 /* txn_entry.c: get_txn_request returns false unless the bytes are a valid step.
  * It changes no state. */
 void put_txn_request(struct buf *out, const struct txn_request *request);
 bool get_txn_request(struct bytes entry, struct txn_request *request);
+
+/* The most bytes of commands in one Prepare, which is one entry. */
+#define MAX_PREPARE_BYTES (MAX_COMMAND_BYTES - 32)
+
+/* txn_entry.c: whether a step that a client has put together may be proposed. Its
+ * commands must be within the limits, and name only keys of its shard. */
+bool txn_step_is_valid(const struct txn_entry *step);
 
 /* In place of a vote: an older request waits for one of the keys. await_shard
  * resends the Prepare, so lab code never sees this. */

@@ -4,16 +4,20 @@
  *     format u8 (4) | stamp_ms u64 | act u8 | shard u8 | counter u64 | writer u64 |
  *         Prepare: home u8, commands      End: commits u8      Forget: nothing
  *         Prepare in a lane: home u8, lane u16, commands
+ *     The act of a Prepare has the bit OVERDRAFT if it is one (txn_room.h).
  *
  * stamp_ms is the entry's time, and stands where a command's entry has it:
  * whoever proposes the entry for another node puts its own there (shard_ask.c).
  * Until then it is 0, or MAY_WAIT plus the transaction's age in microseconds.
  */
+#include "kv_ask.h"
+#include "kv_entry.h"
 #include "node.h"
 #include "txn_app.h"
 
 #define TXN_FORMAT      4
 #define PREPARE_IN_LANE 4 /* an act */
+#define OVERDRAFT       8 /* a bit of the act */
 #define MAY_WAIT        (UINT64_C(1) << 63)
 
 int stamp_compare(struct stamp a, struct stamp b)
@@ -84,7 +88,8 @@ void put_txn_request(struct buf *out, const struct txn_request *request)
 
     put_u8(out, TXN_FORMAT);
     put_u64(out, request->may_wait ? MAY_WAIT | request->age_us : 0);
-    put_u8(out, has_lane ? PREPARE_IN_LANE : (uint8_t)step->act);
+    put_u8(out, (has_lane ? PREPARE_IN_LANE : (uint8_t)step->act) |
+                    (request->is_overdraft ? OVERDRAFT : 0));
     put_u8(out, (uint8_t)step->shard);
     put_stamp(out, step->stamp);
     if (step->act == TXN_PREPARE) {
@@ -112,7 +117,9 @@ bool get_txn_request(struct bytes entry, struct txn_request *request)
         return false;
     uint64_t time = get_u64(&in);
     int act = get_u8(&in);
-    *request = (struct txn_request){.lane = NO_LANE};
+    *request = (struct txn_request){.lane = NO_LANE,
+                                    .is_overdraft = act & OVERDRAFT};
+    act &= ~OVERDRAFT;
     step->act = act == PREPARE_IN_LANE ? TXN_PREPARE : (enum txn_act)act;
     step->shard = get_u8(&in);
     step->stamp = get_stamp(&in);
@@ -128,7 +135,29 @@ bool get_txn_request(struct bytes entry, struct txn_request *request)
         step->commits = get_bool(&in);
     return wire_end(&in) == OK && step->shard < SHARDS && step->home < SHARDS &&
            act >= TXN_PREPARE && act <= PREPARE_IN_LANE &&
-           request->lane < MAX_LANES;
+           request->lane < MAX_LANES &&
+           (!request->is_overdraft || step->act == TXN_PREPARE);
+}
+
+bool txn_step_is_valid(const struct txn_entry *step)
+{
+    struct wire_in in = wire_in(step->commands);
+    int64_t dependent = 0; /* commands that a KV_CHECK still needs */
+    size_t ignored;
+
+    while (in.left > 0) {
+        struct kv_command command = get_kv_command(&in);
+        if (in.bad || !kv_is_well_formed(&command) || command.session != 0 ||
+            kv_check_limits(&command, 1, &ignored) ||
+            shards_of(&command) != 1u << step->shard)
+            return false;
+        dependent -= dependent > 0;
+        if (command.op == KV_CHECK && command.amount > dependent)
+            dependent = command.amount;
+    }
+    /* Coordinators must be able to choose a higher counter. */
+    return dependent == 0 && step->commands.len <= MAX_PREPARE_BYTES &&
+           step->stamp.counter <= INT64_MAX;
 }
 
 bool get_txn_entry(struct bytes entry, struct txn_entry *step)

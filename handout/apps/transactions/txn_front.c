@@ -9,6 +9,7 @@
 
 #include "app.h"
 #include "kv_ask.h"
+#include "kv_entry.h"
 #include "node.h"
 #include "raft.h"
 #include "shard.h"
@@ -16,6 +17,7 @@
 #include "txn_app.h"
 #include "txn_claims.h"
 #include "txn_queue.h"
+#include "txn_room.h"
 
 /* ---- Waiting for locks --------------------------------------------------- */
 
@@ -42,6 +44,18 @@ static uint32_t take(const struct kv_command commands[], uint32_t count,
     return taken;
 }
 
+/* The command that a lock has stopped: the first one, or, if that is a KV_CHECK,
+ * perhaps one that depends on it. */
+static const struct kv_command *find_blocked(const struct kv_command commands[])
+{
+    int64_t last = commands[0].op == KV_CHECK ? commands[0].amount : 0;
+
+    for (int64_t i = 0; i <= last; i++)
+        if (txn_command_blocker(&commands[i]))
+            return &commands[i];
+    return &commands[0];
+}
+
 /* Waits until a command that met a lock has its turn, or the leadership ends. */
 static int await_command_turn(const struct kv_command *command,
                               struct place *place, struct waiting *waiting)
@@ -50,7 +64,7 @@ static int await_command_turn(const struct kv_command *command,
 
     while (outcome == OK && raft.role == LEADER) {
         bool is_first = txn_queue_renew(place);
-        const struct lock *lock = lock_of(command);
+        const struct lock *lock = txn_command_blocker(command);
         if (is_first && !lock)
             break;
         outcome = is_first ? await_lock(waiting, lock)
@@ -80,12 +94,14 @@ static enum proposed await_unlocked(const struct kv_command commands[],
             txn_queue_leave(place);
             place = NULL;
         }
-        if (done == count || proposed != PROPOSED_OK ||
-            shards_of(&commands[done]) == 0)
+        if (done == count || proposed != PROPOSED_OK)
+            break;
+        const struct kv_command *blocked = find_blocked(commands + done);
+        if (shards_of(blocked) == 0)
             continue;
         if (!place)
-            place = txn_queue_join(&commands[done]);
-        if (await_command_turn(&commands[done], place, &waiting) != OK)
+            place = txn_queue_join(blocked);
+        if (await_command_turn(blocked, place, &waiting) != OK)
             proposed = PROPOSED_CANCELLED;
     }
     txn_queue_leave(place);
@@ -122,6 +138,30 @@ static void check_answers(struct bytes answers, uint32_t count)
             (unsigned)count);
 }
 
+/* Whether each shard's commands fit in one Prepare. No node would accept a larger
+ * one, and the coordinator would resend it forever. */
+static bool fits_prepares(const struct kv_command commands[], uint32_t count)
+{
+    size_t shard_bytes[SHARDS] = {0};
+    struct buf encoded = {0};
+    bool fits = true;
+
+    for (uint32_t i = 0; i < count && fits; i++) {
+        uint32_t named = shards_of(&commands[i]);
+        if (named == 0 || !kv_is_encodable(&commands[i])) {
+            fits = false;
+            break;
+        }
+        size_t *total = &shard_bytes[__builtin_ctz(named)];
+        buf_clear(&encoded);
+        put_kv_command(&encoded, &commands[i]);
+        *total += encoded.len;
+        fits = *total <= MAX_PREPARE_BYTES;
+    }
+    buf_free(&encoded);
+    return fits;
+}
+
 /* kv_ask.h */
 static enum proposed await_together(const struct kv_command commands[],
                                     uint32_t count, struct buf *answers,
@@ -136,8 +176,13 @@ static enum proposed await_together(const struct kv_command commands[],
         if (all[i].op == KV_CHECK) /* all others hang on it here */
             all[i].amount = 0;
     }
-    await_app_begun();
-    enum transacted transacted = await_claimed_transaction(all, count, answers);
+    if (!fits_prepares(all, count)) {
+        free(all);
+        return PROPOSED_TOO_LARGE;
+    }
+    enum transacted transacted =
+        await_app_begun() == OK ? await_claimed_transaction(all, count, answers)
+                                : TRANSACTED_LOST;
     free(all);
     if (transacted == TRANSACTED_OK)
         check_answers(buf_span(answers), count);
@@ -145,8 +190,18 @@ static enum proposed await_together(const struct kv_command commands[],
     return transacted == TRANSACTED_LOST ? PROPOSED_LOST : PROPOSED_OK;
 }
 
+static bool is_valid_entry(struct bytes entry)
+{
+    struct txn_request request;
+
+    return get_txn_request(entry, &request) ? txn_step_is_valid(&request.step)
+                                            : shard_entry_is_valid(entry);
+}
+
 void txn_front_start(void)
 {
+    shard_accepts_entry = is_valid_entry;
+    kv_below.add_guard = NULL; /* a transaction is atomic */
     kv_below.await = await_unlocked;
     kv_below.await_together = await_together;
     kv_below.count_together = count_together;

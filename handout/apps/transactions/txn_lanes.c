@@ -14,6 +14,7 @@
 #include "co.h"
 #include "retry.h"
 #include "sharding_app.h"
+#include "txn_room.h"
 
 #define METHOD_LANES       98
 #define PROBE_MS           1000 /* the timeout of one call */
@@ -59,8 +60,15 @@ void txn_lane_end_vote(const struct txn_request *prepare, enum vote vote)
     first_prepare = (struct stamp){0};
 }
 
+/* In a table, this lane is followed by the lock of the shard's overdraft. */
+#define OVERDRAFT_LANE UINT16_MAX
+
 void txn_lanes_put(int shard, struct buf *out)
 {
+    if (txn_overdraft(shard)) {
+        put_u16(out, OVERDRAFT_LANE);
+        put_lock(out, txn_overdraft(shard));
+    }
     for (int node = 0; node < MAX_NODES; node++)
         for (int i = 0; voted[shard][node] && i < LANES_PER_NODE; i++)
             if (voted[shard][node][i].counter > 0) {
@@ -77,8 +85,14 @@ bool txn_lanes_get(int shard, struct bytes table)
         free(voted[shard][node]);
         voted[shard][node] = NULL;
     }
+    txn_overdraft_set(shard, NULL);
     while (in.left > 0 && !in.bad) {
         int lane = get_u16(&in);
+        if (lane == OVERDRAFT_LANE) {
+            struct lock lock = get_lock(&in);
+            txn_overdraft_set(shard, &lock);
+            continue;
+        }
         if (lane >= MAX_LANES)
             return false;
         *highest_voted(shard, lane) = get_stamp(&in);

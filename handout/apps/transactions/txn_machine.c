@@ -10,40 +10,14 @@
  * Those behind it are not executed either: a client's commands take effect in
  * their order.
  */
-#include "kv_ask.h"
 #include "shard.h"
 #include "sharding_app.h"
 #include "txn_app.h"
 #include "txn_lanes.h"
 #include "txn_queue.h"
-
-#define KEY_BYTES 40 /* of a key that is kept, beside the key and its value */
+#include "txn_room.h"
 
 /* ---- Steps of transactions ----------------------------------------------- */
-
-/*
- * What a Prepare may add to its shard beside its values: what its keys were,
- * and the answers, which are kept, too. All of it has to travel with the shard.
- */
-static size_t kept_bytes(struct bytes commands)
-{
-    struct wire_in in = wire_in(commands);
-    size_t written = 0;
-    size_t kept = 0;
-
-    while (in.left > 0 && !in.bad) {
-        struct kv_command command = get_kv_command(&in);
-        written += command.value.len;
-        for (uint32_t i = 0; i < command.key_count; i++) {
-            const struct pair *pair = pair_find(command.keys[i]);
-            size_t len = pair ? pair->value.len : 0;
-            kept += len + command.keys[i].len + KEY_BYTES;
-            if (KV_IS_READ(command.op))
-                kept += len + written;
-        }
-    }
-    return kept;
-}
 
 static void vote_on(const struct txn_request *request, struct buf *answer)
 {
@@ -51,14 +25,7 @@ static void vote_on(const struct txn_request *request, struct buf *answer)
     size_t vote_at = answer->len;
 
     txn_lane_begin_vote(request);
-    if (shard_has_room(step->shard, kept_bytes(step->commands))) {
-        kv_keeps_answers = true;
-        txn_prepare(step, answer);
-        kv_keeps_answers = false;
-    } else {
-        put_vote(answer, VOTE_REFUSED);
-        put_kv_answer(answer, &(struct kv_answer){.kind = KV_SHARD_FULL});
-    }
+    txn_room_prepare(request, answer);
     struct wire_in in = wire_in(bytes_after(buf_span(answer), vote_at));
     enum vote vote = get_vote(&in);
     txn_lane_end_vote(request, vote);
@@ -70,6 +37,7 @@ static void end(const struct txn_entry *step, struct buf *answer)
     bool has_committed = txn_end(step->shard, step->stamp, step->commits);
 
     put_u8(answer, has_committed);
+    txn_room_end(step);
     txn_status_note_end(step, has_committed);
     txn_queue_wake(step->shard);
 }
@@ -110,7 +78,7 @@ static uint32_t count_free(struct wire_in *in, uint32_t count)
         struct wire_in look = wire_in(part.bytes);
         while (look.left > 0 && !look.bad) {
             struct kv_command command = get_kv_command(&look);
-            if (lock_of(&command))
+            if (txn_command_blocker(&command))
                 return free;
         }
         free += part.count;
@@ -155,7 +123,7 @@ static void await_apply(uint64_t index, struct bytes entry, struct buf *result)
     }
     if (get_txn_entry(entry, &request.step) && get_txn_request(entry, &request))
         take_step(&request, result);
-    else if (entry.len > 0)
+    else if (entry.len > 0 && !txn_room_defers(entry, result))
         apply_commands(index, entry, result);
 }
 

@@ -15,6 +15,7 @@
 #include "raft.h"
 #include "shard.h"
 #include "sharding_app.h"
+#include "txn_room.h"
 
 #define HOLD_MS  200 /* leaves most of a call's timeout for the proposal */
 #define POLL_MS  5   /* places expire and shards leave without a wake-up */
@@ -197,35 +198,16 @@ static struct place *place_of(const struct txn_request *request)
     return place;
 }
 
-static const struct lock *first_lock(struct bytes commands)
-{
-    struct wire_in in = wire_in(commands);
-    const struct lock *lock = NULL;
-
-    while (in.left > 0 && !in.bad && !lock) {
-        struct kv_command command = get_kv_command(&in);
-        lock = in.bad ? NULL : lock_of(&command);
-    }
-    return lock;
-}
-
 static bool serves(int shard)
 {
     return raft.role == LEADER && shards[shard].phase == SHARD_SERVING;
-}
-
-static bool is_prepared(const struct txn_entry *step)
-{
-    const struct lock *lock = first_lock(step->commands);
-
-    return lock && stamp_compare(lock->stamp, step->stamp) == 0;
 }
 
 static bool must_wait(const struct place *place, const struct txn_entry *step)
 {
     return serves(step->shard) &&
            (count_ahead(place, 1) > 0 ||
-            (first_lock(step->commands) && !is_prepared(step)));
+            (txn_first_lock(step) && !txn_is_prepared(step)));
 }
 
 /* A held call counts against serve_max, and the holder's End must still be
@@ -270,9 +252,8 @@ static enum proposed await_turn(const struct place *place,
 static void put_wait(const struct place *place, const struct txn_entry *step,
                      struct buf *answer)
 {
-    const struct lock *lock = count_ahead(place, 1) == 0
-                                  ? first_lock(step->commands)
-                                  : NULL;
+    const struct lock *lock = count_ahead(place, 1) == 0 ? txn_first_lock(step)
+                                                         : NULL;
 
     put_u8(answer, true); /* the shard is here */
     put_u8(answer, lock ? VOTE_LOCKED : VOTE_QUEUED);
@@ -288,10 +269,10 @@ static enum proposed await_queued_entry(struct bytes entry, struct buf *answer)
 
     if (!get_txn_request(entry, &request) || !request.may_wait ||
         !serves(step->shard))
-        return await_shard_entry(entry, answer);
+        return await_txn_room_entry(entry, answer);
     struct place *place = place_of(&request);
     place->expires_us = UINT64_MAX;
-    bool is_repeated = is_prepared(step);
+    bool is_repeated = txn_is_prepared(step);
     enum proposed proposed = is_repeated ? PROPOSED_OK
                                          : await_turn(place, step);
     if (proposed == PROPOSED_OK && !is_repeated && must_wait(place, step)) {
@@ -303,7 +284,7 @@ static enum proposed await_queued_entry(struct bytes entry, struct buf *answer)
             place->started_us = INT64_MIN;
             list_add(queues[step->shard].places.next, &place->link);
         }
-        proposed = await_shard_entry(entry, answer);
+        proposed = await_txn_room_entry(entry, answer);
     }
     bool has_voted = proposed == PROPOSED_OK && answer->len >= 2 &&
                      answer->data[1] != VOTE_LOCKED &&

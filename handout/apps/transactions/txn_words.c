@@ -25,7 +25,6 @@
 #include "kv_ask.h"
 #include "sharding_app.h"
 #include "txn_app.h"
-#include "txn_claims.h"
 #include "txn_lanes.h"
 
 #define FIRST_WORD 6 /* of a Prepare's commands */
@@ -51,11 +50,20 @@ static bool await_step(struct client_request *request,
                        const struct txn_entry *step, int lane,
                        struct buf *answer)
 {
+    if (!txn_step_is_valid(step)) {
+        resp_error(
+            request->reply,
+            "ERR a step needs a counter below 2^63, and at most %d bytes "
+            "of commands on keys of its own shard",
+            MAX_PREPARE_BYTES);
+        return false;
+    }
     int outcome = await_txn_request(
         &(struct txn_request){.step = *step, .lane = lane}, answer);
 
     if (outcome != OK)
-        resp_error(request->reply, "LOST the node is shutting down");
+        resp_error(request->reply,
+                   "LOST the step may or may not have been taken");
     return outcome == OK;
 }
 
@@ -87,8 +95,7 @@ static bool read_lane(struct client_request *request, int *lane)
 /* Reads the commands between semicolons. Returns how many there are; 0: one of
  * them is none, and an error has been written. */
 static int read_commands(struct client_request *request, int first,
-                         struct client_command words[], struct kv_ask asks[],
-                         struct kv_list *list)
+                         struct kv_ask asks[], struct kv_list *list)
 {
     int count = 0;
 
@@ -98,14 +105,12 @@ static int read_commands(struct client_request *request, int first,
         one.argc = 0;
         while (at < request->argc && !word_is(request->argv[at++], ";"))
             one.argc++;
-        words[count] = (struct client_command){0};
-        for (const struct kv_word *it = kv_words; it->name; it++)
-            if (one.argc > 0 && word_is(one.argv[0], it->name))
-                words[count].data = it;
-        one.command = &words[count];
-        if (words[count].data)
-            kv_ask_read(&asks[count], &one, list);
-        if (!words[count].data || asks[count].wrong) {
+        const struct kv_word *word = one.argc > 0 ? kv_find_word(one.argv[0])
+                                                  : NULL;
+        if (word)
+            kv_ask_read_as(&asks[count], &one, word, list);
+        if (!word || asks[count].wrong ||
+            !kv_fits_transaction(&asks[count], list)) {
             resp_error(request->reply, "ERR not a valid command of the store");
             return 0;
         }
@@ -155,7 +160,6 @@ static void put_votes(struct client_request *request,
 static void prepare(struct client_request *request)
 {
     size_t most = (size_t)request->argc;
-    struct client_command *words = calloc(most, sizeof *words);
     struct kv_ask *asks = calloc(most, sizeof *asks);
     struct txn_entry step = {.act = TXN_PREPARE};
     struct kv_list list = {0};
@@ -164,13 +168,13 @@ static void prepare(struct client_request *request)
     uint64_t home = 0;
     int lane;
 
-    if (!words || !asks)
+    if (!asks)
         node_fatal("out of memory for a request");
     if (word_to_uint(request->argv[5], &home) != OK || home >= SHARDS) {
         resp_error(request->reply, "ERR the home must be a shard from 0 to 15");
     } else if (read_step(request, &step) && read_lane(request, &lane)) {
         int first = lane == NO_LANE ? FIRST_WORD : FIRST_WORD + 2;
-        int count = read_commands(request, first, words, asks, &list);
+        int count = read_commands(request, first, asks, &list);
         for (uint32_t i = 0; i < list.count; i++)
             put_kv_command(&commands, &list.all[i]);
         step.home = (int)home;
@@ -182,7 +186,6 @@ static void prepare(struct client_request *request)
     buf_free(&commands);
     free(list.all);
     free(asks);
-    free(words);
 }
 
 /* ---- END, FORGET --------------------------------------------------------- */
@@ -215,38 +218,56 @@ static void forget(struct client_request *request)
 
 /* ---- TRANSFER ------------------------------------------------------------ */
 
+#define TRANSFER_USAGE "ERR TXN TRANSFER amount from to [WITHIN ms]"
+
+static const char *read_transfer(struct kv_ask *ask, struct kv_list *list)
+{
+    int64_t amount;
+
+    if (word_to_int(ask->argv[2], &amount) != OK || amount < 0)
+        return TRANSFER_USAGE;
+    kv_add(ask, list, KV_INCRBY, &ask->argv[3], 1)->amount = -amount;
+    kv_add(ask, list, KV_INCRBY, &ask->argv[4], 1)->amount = amount;
+    return NULL;
+}
+
+static void put_balances(const struct kv_ask *ask, struct bytes answers)
+{
+    struct buf *out = ask->request->reply;
+    struct wire_in in = wire_in(answers);
+    struct kv_answer first = get_kv_answer(&in);
+
+    if (kv_reply_error(ask, &first, out))
+        return;
+    resp_array(out, 2);
+    resp_int(out, first.number);
+    resp_int(out, get_kv_answer(&in).number);
+}
+
 static void transfer(struct client_request *request)
 {
-    struct kv_command both[] = {
-        {.op = KV_INCRBY, .keys = &request->argv[3], .key_count = 1},
-        {.op = KV_INCRBY, .keys = &request->argv[4], .key_count = 1}};
-    struct kv_ask ask = {.request = request};
-    struct buf *out = request->reply;
+    static const struct kv_word word = {
+        .name = "txn", .keys = {3, 4, 1}, .read = read_transfer};
+    struct kv_list list = {0};
     struct buf answers = {0};
     struct cancel scope;
+    struct kv_ask ask;
+    bool is_refused;
 
-    if (open_within(request, 5, &scope) != 5 ||
-        word_to_int(request->argv[2], &both[1].amount) != OK ||
-        both[1].amount < 0 || request->argv[3].len > KV_MAX_KEY_BYTES ||
-        request->argv[4].len > KV_MAX_KEY_BYTES) {
-        resp_error(out, "ERR TXN TRANSFER amount from to [WITHIN ms]");
-        cancel_close(&scope);
-        return;
-    }
-    both[0].amount = -both[1].amount;
-    await_app_begun();
-    enum transacted transacted = await_claimed_transaction(both, 2, &answers);
+    kv_ask_read_as(&ask, request, &word, &list);
+    if (open_within(request, 5, &scope) != 5)
+        ask.wrong = TRANSFER_USAGE;
+    if (ask.wrong)
+        kv_reply_wrong(&ask, request->reply);
+    else if (kv_below.await_together(list.all, list.count, &answers,
+                                     &is_refused) == PROPOSED_OK)
+        put_balances(&ask, buf_span(&answers));
+    else
+        resp_error(request->reply,
+                   "LOST the transfer may or may not have taken effect");
     cancel_close(&scope);
-    struct wire_in in = wire_in(buf_span(&answers));
-    struct kv_answer first = get_kv_answer(&in);
-    if (transacted == TRANSACTED_LOST) {
-        resp_error(out, "LOST the transfer may or may not have taken effect");
-    } else if (!kv_reply_error(&ask, &first, out)) {
-        resp_array(out, 2);
-        resp_int(out, first.number);
-        resp_int(out, get_kv_answer(&in).number);
-    }
     buf_free(&answers);
+    free(list.all);
 }
 
 static const struct client_part parts[] = {
@@ -256,6 +277,9 @@ static const struct client_part parts[] = {
 
 void txn_words_start(void)
 {
-    client_add(&(struct client_command){
-        .name = "TXN", .min_argc = 2, .parts = parts, .fn = client_run_part});
+    client_add(&(struct client_command){.name = "TXN",
+                                        .min_argc = 2,
+                                        .is_abandonable = true,
+                                        .parts = parts,
+                                        .fn = client_run_part});
 }
