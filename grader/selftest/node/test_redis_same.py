@@ -11,87 +11,19 @@ import os
 import pathlib
 import random
 import shutil
-import socket
-import subprocess
 import tempfile
 import time
 import unittest
 
 from cluster_bench import Cluster, ask
 from conclave.common import ports
-from kv_systems import wait_for
+from redis_oracle import Connection, redis, same
 from redis_words import (
     BROKEN, Commands, as_array, as_line)
 from sim_world import real_node
 
-LIMIT_S = 600
 COUNT = int(os.environ.get("COMMANDS", 1500))
 SEEDS = (int(os.environ["SEED"]),) if "SEED" in os.environ else (1, 2)
-OURS_SAYS = {   # docs/running.md names these
-    b"ERR increment or decrement would overflow":
-        b"ERR value is not an integer or out of range",
-}
-LONGEST_S = 2 ** 61 // 1000   # ours; that is 73 million years
-TIMES = (b"ttl", b"pttl", b"expiretime", b"pexpiretime")
-
-
-class Connection:
-    """A client that keeps of each reply what kind it has."""
-
-    def __init__(self, port):
-        self.port = port
-        self.open()
-
-    def open(self):
-        self.socket = socket.create_connection((ports.HOST, self.port), LIMIT_S)
-        self.replies = self.socket.makefile("rb")
-
-    def close(self):
-        self.replies.close()
-        self.socket.close()
-
-    def reply(self):
-        """(kind, what it holds)."""
-        line = self.replies.readline()
-        if not line:
-            return "closed", None
-        kind, rest = line[:1].decode(), line[1:-2]
-        if kind in "$=" and rest != b"-1":
-            return kind, self.replies.read(int(rest) + 2)[:-2]
-        if kind in "*~%" and rest != b"-1":
-            count = int(rest) * (2 if kind == "%" else 1)
-            return kind, [self.reply() for _ in range(count)]
-        return kind, int(rest) if kind == ":" else rest
-
-
-def plain(words, reply):
-    """A reply without what is each store's own affair."""
-    name, (kind, value) = words[0].lower(), reply
-    if name == b"keys" and kind == "*":
-        return kind, sorted(value)
-    if name == b"scan" and kind == "*":
-        return kind, [value[0], sorted(value[1][1])]
-    if name in (b"randomkey", b"object") and kind == "$":
-        return kind, value is None
-    if name == b"hello" and kind in "*%":
-        return kind, value[4:6]
-    if kind == "-":
-        return kind, OURS_SAYS.get(value, value)
-    return reply
-
-
-def same(words, ours, theirs, elapsed_s):
-    """Whether two replies to a command say the same. What is left of a key's time
-    may differ by as much as the test has taken."""
-    ours, theirs = plain(words, ours), plain(words, theirs)
-    if words[0].lower() == b"dbsize" and theirs[0] == ":":
-        return ours[1] <= theirs[1]   # it counts some whose time is over
-    if words[0].lower() in TIMES and ours[0] == theirs[0] == ":" \
-            and min(ours[1], theirs[1]) > 0:
-        unit = 1000 if words[0].lower()[:1] == b"p" else 1
-        return abs(ours[1] - theirs[1]) <= (elapsed_s + 1) * unit \
-            or min(ours[1], theirs[1]) > LONGEST_S * unit
-    return ours == theirs
 
 
 class Pair:
@@ -163,20 +95,6 @@ def differences(seed, count, known, *addresses):
                 (words, as_line(words, rng) if rng.random() < 0.1
                  else as_array(words)) for words in batch])
             count -= len(batch)
-
-
-@contextlib.contextmanager
-def redis(where, port):
-    """A real one that keeps nothing and has one database, as the store has."""
-    server = subprocess.Popen(
-        ["redis-server", "--bind", ports.HOST, "--port", str(port), "--save", "",
-         "--databases", "1", "--dir", str(where)], stdout=subprocess.DEVNULL)
-    try:
-        wait_for(server, port)
-        yield
-    finally:
-        server.kill()
-        server.wait()
 
 
 @contextlib.contextmanager
