@@ -165,6 +165,8 @@ class Generator:
             words += self._arguments(kind)
         if command.positions[1] < 0 and rng.random() < 0.15 * self.risk:
             words += self._many(command, len(words))
+        if command.name == (b"shard", b"install") and not words[-1]:
+            words[-1] = b"x"   # empty contents are valid, and clear the shard
         return Request(command, _without_short_ttl(words), shape)
 
     def learn(self, request, is_accepted):
