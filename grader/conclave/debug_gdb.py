@@ -37,7 +37,7 @@ _HOW = """\
   co list            list the coroutines of all nodes and what they wait for
   co 2, co 2 3       show node 2's backtraces; select its coroutine 3
   break FUNCTION     set a breakpoint in every node
-  happen             run this one event
+  happen             run this event; repeat it to run the next one
   continue           run to your breakpoint or to the end of the test
   bt, print, quit    work as usual"""
 
@@ -143,12 +143,42 @@ end
 set auto-solib-add on
 sharedlibrary
 source {helper}
-define happen
-  frame function host_upcall
-  finish
-end
-document happen
-Run the event before which the simulation is stopped.
+python
+class Happen(gdb.Command):
+    \"""Run the event before which the simulation is stopped, or else the next.\"""
+
+    def __init__(self):
+        super().__init__("happen", gdb.COMMAND_RUNNING)
+
+    def frames(self):
+        found, frame = {{}}, gdb.newest_frame()
+        while frame is not None:
+            found.setdefault(frame.name(), frame)
+            frame = frame.older()
+        return found
+
+    def invoke(self, argument, from_tty):
+        if not gdb.selected_inferior().pid or "world_free" in self.frames():
+            raise gdb.GdbError("The test has ended; no event is left.")
+        before = self.frames()
+        if "host_upcall" not in before:
+            stop = gdb.Breakpoint("host_upcall", internal=True)
+            stop.silent = True
+            try:
+                gdb.execute("continue")
+            finally:
+                has_arrived = stop.hit_count > 0
+                stop.delete()
+            if not has_arrived:
+                return
+            host = gdb.newest_frame().read_var("host")
+            print(f"{{int(host['world']['now_us']) / 1e6:.6f}} s of virtual time, "
+                  f"node {{int(host['id'])}}: the next event")
+            if "main" not in before:  # A coroutine's event has just ended.
+                return
+        gdb.execute("frame function host_upcall")
+        gdb.execute("finish")
+Happen()
 end
 tbreak world_free
 python
