@@ -12,6 +12,7 @@ PREPARE, END, FORGET = 1, 2, 3
 NAMES = {PREPARE: "Prepare", END: "End", FORGET: "Forget"}
 _FORMAT = 4
 _PREPARE_IN_LANE = 4    # an act
+_OVERDRAFT = 8          # a bit of a Prepare's act
 _YES, _REFUSED, _LOCKED, _OLD, _QUEUED = range(5)
 
 
@@ -30,7 +31,7 @@ def step_of(entry: bytes) -> Optional[Step]:
     if reader.number("u8") != _FORMAT:
         return None
     reader.number("u64")  # its time
-    act, shard = reader.number("u8"), reader.number("u8")
+    act, shard = reader.number("u8") & ~_OVERDRAFT, reader.number("u8")
     stamp = reader.number("u64"), reader.number("u64")
     rest = reader.value("rest")
     if act == _PREPARE_IN_LANE:
