@@ -45,7 +45,8 @@ static const struct rule elections[] = {
      "a node does not start an election while it is hearing from the leader",
      FIGURE_2 "Followers, and section 5.2",
      "Every request from the current leader must reset the election timer, "
-     "whether or not it is accepted, and before any wait."},
+     "whether or not it is accepted, and before any wait. The timeout must be "
+     "at least node_config()->election_min_ms, not a fixed number."},
     {"stands",
      "a node starts an election if it does not hear from the current leader "
      "for the maximum election timeout",

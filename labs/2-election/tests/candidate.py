@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, Set
 
-from conclave import Frame, Method, test
+from conclave import Frame, Method
 
+from .causes import test
 from .words import (ALL, BRISK, CALM, CANDIDATES, DURABLE, FOLLOWERS,
                     LEADER_OF, OF_FIVE, PATIENT, RESTLESS, SAFETY, SOON_S,
                     Seat, VOTE_2, campaigns, check_vote, heartbeats,

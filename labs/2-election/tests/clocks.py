@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Dict, List, Tuple
 
-from conclave import Method, exploration, test
+from conclave import Method, exploration
 
+from .causes import test
 from .words import (BRISK, DURABLE, FOLLOWERS, SAFETY, SPLIT, TIMING,
                     agree, others, requests, term_of)
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from conclave import Method, test
+from conclave import Method
 
+from .causes import test
 from .words import (ALL, BRISK, LOG_CHECK, PROGRESS, SAFETY, SOON_S,
                     agree, campaigns, check_none_rose, heartbeats,
                     others, requests, rounds_of_campaigns, term_of,

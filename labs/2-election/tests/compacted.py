@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from conclave import test
-
+from .causes import test
 from .voter import LOG
 from .words import LOG_CHECK, PATIENT, SOON_S, check_vote, sit, term_of
 

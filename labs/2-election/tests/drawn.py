@@ -9,8 +9,9 @@ from __future__ import annotations
 from math import inf
 from typing import Any, Dict, List, Optional, Tuple
 
-from conclave import Frame, Method, test
+from conclave import Frame, Method
 
+from .causes import test
 from .words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,
                     OF_FIVE, SOON_S, SPLIT, VOTE_1, VOTE_2, Seat,
                     check_vote, requests, sit, term_of)
@@ -219,7 +220,7 @@ class Model:
                               f"{at_ms - self.since_ms:.0f} ms",
                      hint="Restart the timer with a full timeout whenever you "
                           "hear from the current leader, grant a vote, or "
-                          "start an election."
+                          "start an election. Read its range from node_config()."
                           if at_ms < self.from_ms else
                           "Do not restart the timer when you refuse a vote or "
                           "lose an election. A new term restarts it only on a "

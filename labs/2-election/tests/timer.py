@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import Dict, List
 
-from conclave import Method, test
+from conclave import Method
 
+from .causes import test
 from .words import (BRISK, FOLLOWERS, LOG_CHECK, OF_FIVE, RESTLESS, SPLIT,
                     TIMING, campaigns, check_campaigns_justified, requests,
                     rounds_of_campaigns, sit, term_of)

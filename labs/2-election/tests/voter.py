@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Sequence, Tuple
 
-from conclave import Method, test
+from conclave import Method
 
+from .causes import test
 from .words import (ALL, CALM, DURABLE, LOG_CHECK, VOTE_1, VOTE_2,
                     Seat, check_vote, sit)
 
@@ -275,6 +276,9 @@ async def term_survives_crash(c):
                "the candidate's log is outdated", LOG_CHECK)
     await c.restart(1)
     two, three = await sit(c, 2, 3)
+    if c.proxy.name == "sim" and c.kit_at_least("1.5"):
+        # An early election shows here. Later it would look like a missing sync.
+        await c.sleep(2000)
     check_vote(c, await three.ask_vote(8, 2, 1), False, 9,
                "node 1 replied with term 9 before the crash", DURABLE,
                hint="Sync the store before a refusal too, because the refusal "

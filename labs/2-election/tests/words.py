@@ -176,7 +176,8 @@ def check_campaigns_justified(c: Any) -> None:
                              "ms",
                     rule=FOLLOWERS + " 2",
                     hint="Restart the timer with a full new timeout whenever "
-                         "you hear from the current leader or grant a vote.")
+                         "you hear from the current leader or grant a vote. "
+                         "Read its range from node_config().")
         elif frame.type == "REPLY" and (frame.msg.get("success")
                                         or frame.msg.get("granted")):
             cause = sent.get((frame.stream, frame.call_id, frame.to))
