@@ -15,18 +15,18 @@ CHUNKS = 3
 
 
 # In the simulator only: a machine's disk does not fail on demand.
-@test("An undone rename is noticed between snapshots of the same size", part="B",
-      points=1, peers=[2, 3], config=CALM, worlds=("sim",), rule=ANY_STEP,
-      needs="install_in_chunks", about="durable")
+@test("An undone rename is noticed between snapshots of the same size",
+      part="B", points=1, peers=[2, 3], config=CALM, worlds=("sim",),
+      rule=ANY_STEP, needs="install_in_chunks", about="durable")
 async def equal_snapshots(c: Any) -> None:
-    """All snapshots have the same size and term, and differ only in their index.
-    While one is installed, the log's sync of the directory fails at each step
-    in turn. Then the power fails."""
+    """All snapshots have the same size and term, and differ only in their
+    index. While one is installed, the log's sync of the directory fails at
+    each step in turn. Then the power fails."""
     lead = await begin(c, filled_state(1, 2000))
     for sync_us in 0, 1000 * STEP_MS:
         for after_ms in BESIDE_MS:
-            with c.hint("After you sync the directory, read the snapshot's header "
-                        "back and compare its index."):
+            with c.hint("After you sync the directory, read the snapshot's "
+                        "header back and compare its index."):
                 await beside_the_log(lead, after_ms, sync_us, True)
 
 
@@ -42,14 +42,14 @@ async def failed_restore(lead: Leader, fault: Fault) -> None:
 
 
 # In the simulator only: a machine's disk does not fail on demand.
-@test("A node does not continue with a partly restored state", part="B", points=1,
-      peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
+@test("A node does not continue with a partly restored state", part="B",
+      points=1, peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), needs="install_in_chunks", about="restore-failed",
       rule="handout/raft/machine.h, await_machine_restore")
 async def restore_fails(c: Any) -> str:
-    """The state has several pieces. The follower installs it, or starts from it,
-    and the n-th disk operation fails, for every n. Then the next leader sends
-    entries instead of the snapshot, and a client sends SNAPSHOT."""
+    """The state has several pieces. The follower installs it, or starts from
+    it, and the n-th disk operation fails, for every n. Then the next leader
+    sends entries instead of the snapshot, and a client sends SNAPSHOT."""
     lead = await begin(c, pieces_state(5))
     lead.has_no_ops = True
     installs = await count_of(lead, "operations", lead.finish(

@@ -13,7 +13,7 @@
 #include "log_stories.h"
 #include "play.h"
 
-/* apply|snap|restore N INDEX ENTRY */
+/* apply|snap|restore|partial N INDEX ENTRY */
 static void act(struct play *play, char **word, int count)
 {
     struct body bytes = bytes_of(word[3]);
@@ -21,6 +21,7 @@ static void act(struct play *play, char **word, int count)
     judge_act(play->judge, &(struct act){
                                .kind = word[0][0] == 'a'   ? ACT_APPLY
                                        : word[0][0] == 's' ? ACT_SNAPSHOT
+                                       : word[0][0] == 'p' ? ACT_PARTIAL
                                                            : ACT_RESTORE,
                                .time_us = play->now_us,
                                .node = node_of(word[1]),
@@ -127,6 +128,7 @@ static const struct {
     {"beat", append}, {"install", install}, {"yes", reply},
     {"no", reply},    {"got", reply},       {"fail", reply},
     {"apply", act},   {"snap", act},        {"restore", act},
+    {"partial", act},
 };
 
 static void step(struct play *play, char **word, int count)

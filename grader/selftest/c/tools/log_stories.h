@@ -177,6 +177,8 @@ static const struct story log_stories[] = {
     {"snapshot-equal", 2, "snapshot-equal: two snapshots at one index differ",
      ONE_ENTRY "append 1 2 1 1 1 1; deliver; apply 1 1 1=a; apply 2 1 1=a; "
                "snap 1 1 1=s; snap 2 1 1=t"},
+    {"restore-failed", 1, "restore-failed: a partly restored state is used",
+     ONE_ENTRY "partial 1 1 1=s"},
     {"snapshot-equal", 3,
      "snapshot-equal: the restored snapshot differs from the original",
      ONE_ENTRY "apply 1 1 1=a; snap 1 1 1=s; install 1 3 1 1 1 1; deliver; "

@@ -1,0 +1,53 @@
+"""The edge cases of the randomized tests (grader/sim/explore/edges.h), and the
+shrinking of initial terms. The seeded bugs lone-leader-reads-at-once and
+term-of-32-bits show that these cases find bugs."""
+
+import re
+import subprocess
+import tempfile
+import unittest
+
+from sim_world import ROOT, reference
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
+class Edges(unittest.TestCase):
+    def simulate(self, command, *words):
+        sim, code = reference(lab="kv")
+        return subprocess.run([sim, command, code, "plan=store", *words],
+                              stdout=subprocess.PIPE, text=True).stdout
+
+    def test_older_kits_keep_their_clusters_and_clients(self):
+        for edges, sizes in (0, "35"), (1, "12345"):
+            text = self.simulate("explore", "nodes=0", "seeds=64", "show=1",
+                                 f"edges={edges}")
+            self.assertEqual(set(re.findall(r" nodes=(\d)", text)), set(sizes))
+            self.assertEqual(" readers " in text, bool(edges))
+            stops = re.findall(r"^(\d+) clients 0 ", text, re.MULTILINE)
+            self.assertEqual(set(stops) != {"6000000"}, bool(edges))
+
+    def test_the_reference_passes_with_every_size(self):
+        for nodes in 1, 2, 4:
+            self.assertIn("explored seeds=8 failed=0", self.simulate(
+                "explore", f"nodes={nodes}", "seeds=8"))
+
+    def test_readers_do_not_write(self):
+        text = self.with_schedule("tell", "0 start *\n0 readers 2 10\n",
+                                  "1000000 mend\n")
+        asked = re.findall(r"^Q \d{1,6} \d+ \d (\w+)", text, re.MULTILINE)
+        self.assertEqual(set(asked), {"GET", "GETM", "MGET"})
+
+    def test_shrinking_drops_a_large_term_that_the_failure_does_not_need(self):
+        schedule = "0 start *\n0 logs 1\n0 terms 4294967290\n9 nonsense\n"
+        shown = self.with_schedule("explore", schedule, words=["show=1"])
+        self.assertIn("log=429496729", shown)
+        text = self.with_schedule("shrink", schedule)
+        self.assertIn("# config node 1 ", text)
+        self.assertNotRegex(text, "log=|4294967")
+
+    def with_schedule(self, command, *lines, words=()):
+        with tempfile.NamedTemporaryFile("w") as file:
+            file.write("".join(lines))
+            file.flush()
+            return self.simulate(command, "nodes=3", "seeds=1", *words,
+                                 f"schedule={file.name}")
