@@ -16,8 +16,6 @@ from .mutants import Mutant
 CONTEXT_LINES = 12  # of code before the change, and after it
 MAX_PER_FUNCTION = 2
 KEYS_FILE = pathlib.Path(__file__).with_name("keys.txt")
-# Failures that show only that something is stuck. Tests record no such fact.
-_STUCK = re.compile(r"no progress|did not (reply|connect)|sent nothing")
 
 
 @dataclass(frozen=True)
@@ -44,7 +42,7 @@ def read_keys() -> List[Key]:
 def explains(result: TestResult) -> bool:
     """Whether a failure is more than a crash, a hang or a failed start."""
     return result.status == FAILED and not result.at_start and \
-        not _STUCK.search(result.observed)
+        not result.verdict.waited
 
 
 @dataclass
