@@ -52,7 +52,9 @@ class Term:
             f"{name},{NAMES.index(name) + 41}\n"
             for name in self.facts.students))
         for name in self.facts.labs:
-            self.submit(name, rng.choice(self.facts.students))
+            for student in rng.sample(self.facts.students, 2):
+                self.submit(name, student)
+        self.pair("", rng.choice(self.facts.students))
 
     def run(self):
         rng, facts = self.rng, self.facts
@@ -61,8 +63,8 @@ class Term:
             student = rng.choice(facts.students)
             action = rng.choice((
                 *[self.submit] * 5, self.regrade, self.extend, self.extend,
-                self.pair, self.enter_points, self.override, self.override,
-                self.excuse, self.withdraw))
+                self.pair, self.enter_points, self.enter_points,
+                self.override, self.override, self.excuse, self.withdraw))
             self.log.append(f"{action.__name__} {name} {student}")
             before = copy.deepcopy(facts)
             action(name, student)
@@ -114,7 +116,7 @@ class Term:
                  and model.column_of(other) == model.column_of(file)}
         points[file] = {who: rng.choice((0, 5, 10))
                         for who in self.facts.students
-                        if who not in taken and rng.random() < 0.85}
+                        if who not in taken and rng.random() < 0.75}
 
     def override(self, name, student):
         lab, rng = self.facts.labs[name], self.rng
