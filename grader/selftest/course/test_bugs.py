@@ -218,9 +218,10 @@ class Planted(unittest.TestCase):
                 # One in a stage below takes all others along.
                 self.assertEqual(planted, {stage} if stage == stages[bug.stage]
                                  else set(stages.values()))
-                changed = [path.name for path in (into / stage).iterdir()
-                           if path.read_text() != (
-                               ROOT / "solution" / stage / path.name
-                           ).read_text()]
+                # A correct variant may also add and remove files.
+                new, old = ({(path.name, path.read_text())
+                             for path in (top / stage).glob("*.[ch]")}
+                            for top in (into, ROOT / "solution"))
+                changed = {name for name, _ in new ^ old}
                 self.assertEqual(sorted(changed), sorted(
                     pathlib.PurePath(one.path).name for one in bug.changes))
