@@ -1,0 +1,30 @@
+"""Each student-written statement of these labs' solutions is run by a public
+test of its own lab, or has a reason in solution/unreached.md."""
+
+import io
+import unittest
+
+from conclave.bugs import coverage
+from conclave.reports.report import Report
+from paths import ROOT
+
+SLOW = "solution/", "labs/", "grader/sim/", "grader/conclave/bugs/"
+LABS = "6", "7", "8", "9", "10", "11"
+
+
+def run(*arguments):
+    output = io.StringIO()
+    status = coverage.run(ROOT, coverage._parse(arguments), Report(output))
+    return status, output.getvalue()
+
+
+class Coverage(unittest.TestCase):
+    def test_no_statement_is_unreached_without_a_reason(self):
+        status, text = run("--quick", *LABS)
+        self.assertEqual(status, 0, text)
+
+    def test_one_test_leaves_statements_unreached(self):
+        status, text = run("register/stores")
+        self.assertEqual(status, 1, text)
+        self.assertRegex(text, r"coordinator.c:\d+ await_register_set: ")
+        self.assertNotIn("await_local_write", text)
