@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Callable, Collection, Iterable, List, Optional, Tuple
 
+from ..common.patience import POLL_S
 from .commands import Command, Words, short
 from .failed_run import END, FailedRun
 from .history import Event, History, Subject, history_of
 
-_JUST_NOW_US = 2000  # a check follows the reply that it is about this soon
+# A check follows the reply that it is about this soon, even if it polls.
+_JUST_NOW_US = round(2 * POLL_S * 1e6)
 _MAX_KEYS = 3        # of a subject
 _MAX_TEXT = 60       # characters of a command; half as many of its reply
 

@@ -60,11 +60,16 @@ def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
     by_hand = {one: step[:3] for one in run.commands
                for step in [_by_hand(one)] if step and step.stamp in stamps}
     names, known = _names(run, steps), set(by_hand.values())
+    latest: Dict[str, Event] = {}  # retries share a line
+    for one, step in steps:
+        if step.stamp in stamps and (
+                step[:3] not in known or one.call and step.act != PREPARE):
+            event = sharding.event_of(one, step_text(step, names[step.stamp]))
+            count = latest[event.text].count if event.text in latest else 0
+            latest[event.text] = replace(event, count=count + 1)
     return [*(replace(event, text=f"the test, at {event.text}")
               for event in command_events(run, by_hand.__contains__)),
-            *(sharding.event_of(one, step_text(step, names[step.stamp]))
-              for one, step in steps if step.stamp in stamps
-              and (step[:3] not in known or one.call and step.act != PREPARE))]
+            *latest.values()]
 
 
 def _on_keys(run: FailedRun, steps: Taken, keys: Set[bytes]) -> List[Stamp]:
