@@ -33,7 +33,7 @@ Row = Dict[str, str]
 
 
 def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
-          _: str = "", extra: Optional[Mapping[str, Mapping[int, str]]] = None
+          extra: Optional[Mapping[str, Mapping[int, str]]] = None
           ) -> List[str]:
     """The lines of the table; `given` has the terms of the initial logs.
 
