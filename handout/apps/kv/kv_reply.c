@@ -98,6 +98,11 @@ void kv_reply(const struct kv_ask *ask, struct wire_in *answers,
     struct wire_in look = *answers;
     bool has_failed = false;
 
+    /* Most requests have one answer, whose first byte shows that it succeeded. */
+    if (ask->count == 1 && answers->left > 0 && answers->at[0] <= KV_VALUE) {
+        ask->word->reply(ask, answers, out);
+        return;
+    }
     /* Any command may fail, such as the write of a GETSET in a full shard. */
     for (uint64_t left = ask->count; left > 0 && !look.bad; left--) {
         struct kv_answer answer = get_kv_answer(&look);
