@@ -20,7 +20,7 @@ from conclave.submissions.build import build_word
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ENV = {**os.environ, "MAKEFLAGS": "", "COLUMNS": "100", "NO_COLOR": "1",
        "CONCLAVE_COURSE": "", "CONCLAVE_MEMORY_CHECKS": "0",
-       "CONCLAVE_SUSPECTS": "0", "CONCLAVE_REUSE": "0"}
+       "CONCLAVE_SUSPECTS": "0", "CONCLAVE_REUSE": "0", "CONCLAVE_STEPS": "0"}
 TEST = "election/vote_survives_crash"
 PROVIDED = """\
     raft.current_term = term;
@@ -32,9 +32,6 @@ BUGGY = """\
         store_set_vote(term, voted_for);
     raft.current_term = term;
     raft.voted_for = voted_for;
-"""
-LOG_LINE = """\
-    LOG("vote", "wanted %d, stored %d", voted_for, store_voted_for());
 """
 
 
@@ -66,11 +63,6 @@ def _report() -> List[str]:
                       if line.startswith(f"FAILED {TEST}")):]
 
 
-def _log() -> List[str]:
-    return [line.strip() for line in grade(BUGGY + LOG_LINE, "--replay",
-                                           f"{TEST}:1") if "wanted" in line]
-
-
 def _pass() -> List[str]:
     """The lab's row of the score table, without the time that it took."""
     return [row[0] for line in grade(PROVIDED, TEST)
@@ -79,7 +71,7 @@ def _pass() -> List[str]:
 
 def step(name: str, _: str) -> str:
     """The text of the generated block `example NAME`."""
-    if name in ("bug", "logging"):
-        return f"```c\n{BUGGY if name == 'bug' else LOG_LINE}```\n"
-    lines = {"report": _report, "log": _log, "pass": _pass}[name]()
+    if name == "bug":
+        return f"```c\n{BUGGY}```\n"
+    lines = {"report": _report, "pass": _pass}[name]()
     return "```text\n" + "\n".join(lines) + "\n```\n"
