@@ -1,8 +1,9 @@
-"""Adds the step debugger to the page of the failure that ends a local report, or
-of a replayed test.
+"""Adds the step debugger to the page of the failure that ends a local report,
+or of a replayed test.
 
 This runs after the report is printed and the results are written, so neither
-depends on it or waits for it. If the run cannot be recorded, the page says why.
+depends on it or waits for it. If the run cannot be recorded, the page says
+why.
 """
 
 from __future__ import annotations
@@ -41,7 +42,8 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
         report: Report) -> None:
     """Rewrites at most one page."""
     chosen = _chosen(order, grade)
-    if chosen is None or order.official or grade.interrupted or not is_enabled():
+    if chosen is None or order.official or grade.interrupted \
+            or not is_enabled():
         return
     lab, test = chosen
     trial = next((one for one in trials if one.world == SIM and one.scripts
@@ -60,14 +62,17 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
         except (NotRecorded, GraderError) as error:
             data["unrecorded"] = str(error)
         except BadDwarf as error:
-            data["unrecorded"] = f"the debug information cannot be read ({error})"
+            data["unrecorded"] = \
+                f"the debug information cannot be read ({error})"
         except Unavailable as error:
-            data["unrecorded"] = f"the compiler could not add the probes ({error})"
+            data["unrecorded"] = \
+                f"the compiler could not add the probes ({error})"
         replace_file(page, timeline.render(data))
     report.clear()
 
 
-def _chosen(order: Order, grade: Grade) -> Optional[Tuple[LabResult, TestResult]]:
+def _chosen(order: Order,
+            grade: Grade) -> Optional[Tuple[LabResult, TestResult]]:
     if not order.replay:
         return suspects.reported(grade)
     return next(((lab, test) for lab in grade.labs for run in lab.runs
@@ -78,19 +83,24 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
             trial: Trial, page: Dict[str, Any]) -> Dict[str, Any]:
     recipe = builder.recipes.get((lab.name, test.stack))
     if test.verdict.looped:
-        raise NotRecorded("an endless loop exceeds the recorder's limit on work")
+        raise NotRecorded(
+            "an endless loop exceeds the recorder's limit on work")
     if recipe is None:
         raise NotRecorded("the test runs none of your C code")
     arguments, trace_hash = _arguments(test, trial)
     stages = _stages(order, lab, test, recipe)
-    node = MemcheckBuild(builder, recipe, trial.proxy).make_covered(stages, "steps")
+    node = MemcheckBuild(builder, recipe, trial.proxy).make_covered(stages,
+                                                                    "steps")
     program = Program(node, builder.root, _sources(builder, recipe, stages))
     simulator = command_line(trial.proxy, "replay", trial.codes, False)[:-2]
     wrong, until_ms = page["wrong"], order.record_until_ms
     data = steps.record(steps.Request(
-        Replay(simulator, [*arguments, f"rule={test.broken}"]), trial.binary, node, program,
-        trace_hash, wrong["end_us"] if wrong else page["end_us"], test.verdict.waited,
-        wrong and wrong["focus"], None if until_ms is None else round(until_ms * 1000),
+        Replay(simulator, [*arguments, f"rule={test.broken}"]), trial.binary,
+        node, program,
+        trace_hash, wrong["end_us"] if wrong else page["end_us"],
+        test.verdict.waited,
+        wrong and wrong["focus"], None if until_ms is None
+        else round(until_ms * 1000),
         [(time_us, node) for time_us, node, _ in page["history"]]))
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
@@ -100,7 +110,8 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
 
 
 def _arguments(test: TestResult, trial: Trial) -> Tuple[List[str], str]:
-    """For `sim replay`, and the trace hash of the whole run if it was saved."""
+    """For `sim replay`, and the trace hash of the whole run if it was
+    saved."""
     assert trial.scripts is not None
     saved = sim_script.path_of(trial.scripts, test.name, test.stack, test.seed)
     if trial.spec.kind == EXPLORATION:
@@ -116,20 +127,25 @@ def _name(folder: str) -> str:
     return folder.partition("-")[2]
 
 
-def _stages(order: Order, lab: LabResult, test: TestResult, recipe: Recipe) -> List[str]:
-    """The submission's labs that get probes: the graded one, and those that were
-    asked for or that the report points to."""
+def _stages(order: Order, lab: LabResult, test: TestResult,
+            recipe: Recipe) -> List[str]:
+    """The submission's labs that get probes: the graded one, and those that
+    were asked for or that the report points to."""
     text = "\n".join([test.location, *test.diagnosis, *test.suspects])
     return [folder.name for folder in recipe.copies
-            if folder.name == lab.folder or _name(folder.name) in order.record_labs
-            or f"{folder.name}/" in text or suspects.passes_on_reference(lab, test)]
+            if folder.name == lab.folder
+            or _name(folder.name) in order.record_labs
+            or f"{folder.name}/" in text
+            or suspects.passes_on_reference(lab, test)]
 
 
-def _sources(builder: Builder, recipe: Recipe, stages: Sequence[str]) -> List[Source]:
+def _sources(builder: Builder, recipe: Recipe,
+             stages: Sequence[str]) -> List[Source]:
     """Only files that were submitted, and compiled as they are."""
     return [Source(folder / name, short_path(pathlib.Path(origin, name)),
                    content.decode(errors="replace"))
-            for folder, compiled in recipe.copies.items() if folder.name in stages
+            for folder, compiled in recipe.copies.items()
+            if folder.name in stages
             for origin, files in [builder.sources[folder.name]]
             for name, content in sorted(files.items())
             if name.endswith((".c", ".h")) and compiled.get(name) == content]

@@ -8,7 +8,8 @@ from typing import (Any, Callable, Dict, Iterator, List, NamedTuple, Optional,
                     Tuple)
 
 # Tags
-ARRAY, ENUM, PARAMETER, BLOCK, MEMBER, POINTER = 0x01, 0x04, 0x05, 0x0b, 0x0d, 0x0f
+ARRAY, ENUM, PARAMETER, BLOCK, MEMBER, POINTER = 0x01, 0x04, 0x05, 0x0b, \
+    0x0d, 0x0f
 STRUCT, TYPEDEF, UNION, BASE, CONST = 0x13, 0x16, 0x17, 0x24, 0x26
 FUNCTION, VARIABLE, VOLATILE, RESTRICT, ATOMIC = 0x2e, 0x34, 0x35, 0x37, 0x47
 
@@ -20,9 +21,12 @@ _ATTRIBUTES = {
     0x6b: "bit_offset", 0x72: "strings", 0x73: "addresses"}
 
 # Forms
-_WIDTHS = {0x01: 8, 0x05: 2, 0x06: 4, 0x07: 8, 0x0b: 1, 0x0c: 1, 0x0e: 4, 0x10: 4,
-           0x11: 1, 0x12: 2, 0x13: 4, 0x14: 8, 0x17: 4, 0x19: 0, 0x1e: 16, 0x1f: 4,
-           0x20: 8, 0x25: 1, 0x26: 2, 0x27: 3, 0x28: 4, 0x29: 1, 0x2a: 2, 0x2b: 3,
+_WIDTHS = {0x01: 8, 0x05: 2, 0x06: 4, 0x07: 8, 0x0b: 1, 0x0c: 1, 0x0e: 4,
+           0x10: 4,
+           0x11: 1, 0x12: 2, 0x13: 4, 0x14: 8, 0x17: 4, 0x19: 0, 0x1e: 16,
+           0x1f: 4,
+           0x20: 8, 0x25: 1, 0x26: 2, 0x27: 3, 0x28: 4, 0x29: 1, 0x2a: 2,
+           0x2b: 3,
            0x2c: 4}
 _BLOCKS = {0x03: 2, 0x04: 4, 0x0a: 1, 0x09: 0, 0x18: 0}  # width of the length
 _NUMBERS = (0x0d, 0x0f, 0x15, 0x1a, 0x1b, 0x22, 0x23)
@@ -91,7 +95,8 @@ class Reader:
             self.at += 1
             value |= (byte & 127) << shift
             if byte < 128:
-                return value - (128 << shift) if is_signed and byte & 64 else value
+                return value - (128 << shift) if is_signed and byte & 64 \
+                    else value
         raise BadDwarf("a number is too long")
 
     def text(self) -> str:
@@ -110,7 +115,8 @@ class Image:
         self.machine: int = _checked(self._read_sections, data)
 
     def units(self, is_wanted: Callable[[str], bool]) -> List[Unit]:
-        """Reads the units whose source file is wanted, and skips the others."""
+        """Reads the units whose source file is wanted, and skips the
+        others."""
         found: List[Unit] = _checked(lambda: list(self._units(is_wanted)))
         return found
 
@@ -154,8 +160,10 @@ class Image:
                 die.file = files[die.file]
             if die.type is not None:
                 die.type = entries[die.type]
-            for name in ("name", "type", "file", "line") if declaration else ():
-                setattr(die, name, getattr(die, name) or getattr(declaration, name))
+            for name in ("name", "type", "file",
+                         "line") if declaration else ():
+                setattr(die, name, getattr(die, name)
+                        or getattr(declaration, name))
             location = die.location if isinstance(die.location, bytes) else b""
             if location[:1] == _OP_ADDR and len(location) == 9:
                 die.address = Reader(location, 1).fixed(8)
@@ -168,7 +176,8 @@ class Image:
         """Each entry of a unit, with its offset in the unit."""
         version = info.fixed(2)
         unread = self._abbreviations(struct.unpack(
-            "<2xI" if version >= 5 else "<Ix", info.take(6 if version >= 5 else 5))[0])
+            "<2xI" if version >= 5 else "<Ix",
+            info.take(6 if version >= 5 else 5))[0])
         known: Dict[int, _Abbreviation] = {}
         parents = [Die(0)]
         while info.at < end:
@@ -200,12 +209,14 @@ class Image:
             attributes = [
                 (_ATTRIBUTES.get(name, "other"), form,
                  reader.leb(True) if form == _IMPLICIT else 0)
-                for name, form in iter(lambda: (reader.leb(), reader.leb()), (0, 0))]
+                for name,
+                form in iter(lambda: (reader.leb(), reader.leb()), (0, 0))]
             yield code, (tag, bool(has_children), attributes)
 
     def _value(self, reader: Reader, form: int, implicit: int = 0) -> Any:
         if form in _STRING_SECTIONS:
-            return Reader(self.sections[_STRING_SECTIONS[form]], reader.fixed(4)).text()
+            return Reader(self.sections[_STRING_SECTIONS[form]],
+                          reader.fixed(4)).text()
         if form in _WIDTHS:
             return reader.fixed(_WIDTHS[form])
         if form in _BLOCKS:
@@ -218,11 +229,13 @@ class Image:
         raise BadDwarf(f"form {form:#x} is not supported")
 
     def _string(self, top: Die, index: int) -> str:
-        at = Reader(self.sections[".debug_str_offsets"], top.strings + 4 * index)
+        at = Reader(self.sections[".debug_str_offsets"], top.strings
+                    + 4 * index)
         return Reader(self.sections[".debug_str"], at.fixed(4)).text()
 
     def _address(self, top: Die, index: int) -> int:
-        return Reader(self.sections[".debug_addr"], top.addresses + 8 * index).fixed(8)
+        return Reader(self.sections[".debug_addr"], top.addresses
+                      + 8 * index).fixed(8)
 
     def _file_table(self, reader: Reader, version: int) -> List[str]:
         if version < 5:
@@ -233,9 +246,11 @@ class Image:
             return files
         tables = []
         for _ in "folders", "files":
-            forms = [(reader.leb(), reader.leb()) for _ in range(reader.fixed(1))]
+            forms = [(reader.leb(), reader.leb())
+                     for _ in range(reader.fixed(1))]
             count = reader.leb() if forms else 0
-            tables.append([{key: self._value(reader, form) for key, form in forms}
+            tables.append([{key: self._value(reader, form) for key,
+                            form in forms}
                            for _ in range(min(count, len(reader.data)))])
         return [_join(tables[0][one[2]][1], one[1]) for one in tables[1]]
 
@@ -289,6 +304,7 @@ def _checked(read: Callable[..., Any], *arguments: Any) -> Any:
     """Reports every consequence of damaged input in one way."""
     try:
         return read(*arguments)
-    except (LookupError, ValueError, TypeError, AttributeError, ArithmeticError,
+    except (LookupError, ValueError, TypeError, AttributeError,
+            ArithmeticError,
             RuntimeError, StopIteration, struct.error) as error:
         raise BadDwarf(f"it is incomplete or damaged: {error!r}") from error

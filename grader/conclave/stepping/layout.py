@@ -1,4 +1,5 @@
-"""Splits a C type into the scalars that the debugger shows, and formats them."""
+"""Splits a C type into the scalars that the debugger shows, and formats
+them."""
 
 from __future__ import annotations
 
@@ -12,10 +13,12 @@ from . import dwarf
 from .dwarf import Die
 
 # The fields of these types of the kit mean nothing to a student.
-_HIDDEN = {"cancel", "cancel_watch", "cond", "event", "list", "map", "map_node",
+_HIDDEN = {"cancel", "cancel_watch", "cond", "event", "list", "map",
+           "map_node",
            "timer", "wire_in"}
 _ONLY_LENGTH = {"buf", "bytes"}
-_QUALIFIERS = (dwarf.TYPEDEF, dwarf.CONST, dwarf.VOLATILE, dwarf.RESTRICT, dwarf.ATOMIC)
+_QUALIFIERS = (dwarf.TYPEDEF, dwarf.CONST, dwarf.VOLATILE, dwarf.RESTRICT,
+               dwarf.ATOMIC)
 _BOOLEAN, _FLOAT, _SIGNED, _CHAR = 2, 4, 5, 6  # encodings
 MAX_ELEMENTS = 64  # a longer array is a table or a buffer, and is not listed
 
@@ -43,12 +46,14 @@ class Scalar(NamedTuple):
                 not end and size_of(kind) > self.size)
         if kind.tag == dwarf.ENUM:
             return next((str(one.name) for one in kind.children
-                         if (one.value - value) % (1 << bits) == 0), str(value))
+                         if (one.value - value) % (1 << bits) == 0),
+                        str(value))
         if kind.encoding == _BOOLEAN and value < 2:
             return "true" if value else "false"
         if kind.encoding == _FLOAT and self.size in (4, 8):
             return format(struct.unpack("<f" if self.size == 4 else "<d",
-                                        value.to_bytes(self.size, "little"))[0], "g")
+                                        value.to_bytes(self.size,
+                                                       "little"))[0], "g")
         if kind.encoding in (_SIGNED, _CHAR):
             return str(value - (value >> bits - 1 << bits))
         return "UINT64_MAX" if value == (1 << 64) - 1 else str(value)
@@ -71,7 +76,8 @@ def is_constant(kind: Optional[Die]) -> bool:
 def _lengths(array: Die) -> List[int]:
     """Of each dimension; 0 if it is flexible or variable."""
     return [one.count if isinstance(one.count, int) else
-            one.last + 1 if isinstance(one.last, int) else 0 for one in array.children]
+            one.last + 1 if isinstance(one.last, int) else 0
+            for one in array.children]
 
 
 @functools.lru_cache(maxsize=None)
@@ -91,10 +97,13 @@ def scalars(kind: Optional[Die]) -> Tuple[Scalar, ...]:
 
 
 @functools.lru_cache(maxsize=None)
-def scalars_within(kind: Optional[Die], offset: int, size: int) -> Tuple[Scalar, ...]:
+def scalars_within(kind: Optional[Die], offset: int,
+                   size: int) -> Tuple[Scalar, ...]:
     """Those that lie entirely in some bytes of a variable."""
-    return tuple(one for one in _within(kind, "", 0, offset, offset + size, math.inf)
-                 if offset <= one.offset and one.offset + one.size <= offset + size)
+    return tuple(one for one in _within(kind, "", 0, offset, offset + size,
+                                        math.inf)
+                 if offset <= one.offset and one.offset + one.size <= offset
+                 + size)
 
 
 def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
@@ -104,7 +113,8 @@ def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
     if kind is None or at >= high or at + size <= low or size == 0:
         return
     if kind.tag == dwarf.ARRAY:
-        yield from _elements(kind, _lengths(kind), path, at, low, high, longest)
+        yield from _elements(kind, _lengths(kind), path, at, low, high,
+                             longest)
     elif kind.tag not in (dwarf.STRUCT, dwarf.UNION):
         if size <= 8:
             yield Scalar(path, at, size, kind)
@@ -117,7 +127,8 @@ def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
             if member.bits:
                 yield _bit_field(member, name, at)
             else:
-                yield from _within(member.type, name, at + (member.offset or 0),
+                yield from _within(member.type, name, at
+                                   + (member.offset or 0),
                                    low, high, longest)
 
 
@@ -139,6 +150,8 @@ def _elements(array: Die, lengths: List[int], path: str, at: int, low: int,
 def _bit_field(member: Die, path: str, at: int) -> Scalar:
     first = member.bit_offset
     if first is None:  # DWARF 4 counts from the most significant bit
-        first = 8 * (member.offset + member.size) - member.old_bit_offset - member.bits
-    return Scalar(path, at + first // 8, min(8, (first % 8 + member.bits + 7) // 8),
+        first = 8 * (member.offset
+                     + member.size) - member.old_bit_offset - member.bits
+    return Scalar(path, at + first // 8,
+                  min(8, (first % 8 + member.bits + 7) // 8),
                   bare(member.type) or member, first % 8, member.bits)

@@ -17,7 +17,8 @@ class Jump(NamedTuple):
 
 
 class Frame(NamedTuple):
-    """Distances from a function's frame pointer; None if they are not known."""
+    """Distances from a function's frame pointer; None if they are not
+    known."""
 
     call_frame: Optional[int]     # to the caller's stack pointer
     stack_pointer: Optional[int]  # to its own
@@ -41,14 +42,18 @@ class X86:
     def calls(self, target: int, low: int, high: int) -> List[int]:
         """The addresses in a range at which a function is called."""
         starts = (low + one.start()
-                  for one in re.finditer(b"\xe8", self._bytes(low, high - low)))
-        return [at for at in starts if at + 5 + self._number(at + 1, 4) == target]
+                  for one in re.finditer(b"\xe8",
+                                         self._bytes(low, high - low)))
+        return [at for at in starts if at + 5
+                + self._number(at + 1, 4) == target]
 
     def skip(self, at: int) -> Optional[int]:
-        """Where the code continues, if this is a nop or an unconditional jump."""
+        """Where the code continues, if this is a nop or an unconditional
+        jump."""
         code = self._bytes(at, 1)
         width = {b"\x90": 0, b"\xeb": 1, b"\xe9": 4}.get(code)
-        return None if width is None else at + 1 + width + self._number(at + 1, width)
+        return None if width is None else at + 1 + width + self._number(at + 1,
+                                                                        width)
 
     def jumps_before(self, at: int) -> List[Jump]:
         """What the previous instruction may be. Instructions differ in length,
@@ -88,7 +93,8 @@ class Arm(X86):
         word = self._word(at - 4)
         if word >> 26 == 0x05:
             return [Jump(at - 4 + 4 * _signed(word, 26), False)]
-        if word >> 24 == 0x54 or word >> 25 & 0x3f == 0x1a:  # b.cond, cbz, cbnz
+        # b.cond, cbz, cbnz
+        if word >> 24 == 0x54 or word >> 25 & 0x3f == 0x1a:
             return [Jump(at - 4 + 4 * _signed(word >> 5, 19), True)]
         if word >> 25 & 0x3f == 0x1b:  # tbz, tbnz
             return [Jump(at - 4 + 4 * _signed(word >> 5, 14), True)]
@@ -101,7 +107,8 @@ class Arm(X86):
             immediate = (word >> 10 & 0xfff) << 12 * (word >> 22 & 1)
             if word >> 26 == 0x25:  # bl
                 break
-            if word & 0xffc003e0 in (0xa98003e0, 0x6d8003e0):  # stp ..., [sp, -N]!
+            # stp ..., [sp, -N]!
+            if word & 0xffc003e0 in (0xa98003e0, 0x6d8003e0):
                 depth -= 8 * _signed(word >> 15, 7)
             elif word & 0xfbe00fe0 == 0xf8000fe0:  # str ..., [sp, -N]!
                 depth -= _signed(word >> 12, 9)
@@ -117,7 +124,8 @@ class Arm(X86):
                 depth += constants[word >> 16 & 31]
             elif word >> 24 == 0x54:  # a loop that probes a large frame
                 return Frame(frame_depth, None)
-        return Frame(frame_depth, None if frame_depth is None else frame_depth - depth)
+        return Frame(frame_depth, None if frame_depth is None
+                     else frame_depth - depth)
 
 
 def _signed(word: int, bits: int) -> int:

@@ -1,5 +1,5 @@
-"""Runs the recorder and reads its file; grader/sim/commands/recorder.h describes
-both of its files."""
+"""Runs the recorder and reads its file; grader/sim/commands/recorder.h
+describes both of its files."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from ..processes.sandbox import OPEN
 from ..worlds.sim_process import launch
 from .program import Program
 
-LIMIT_S = 20.0  # of CPU time, for code that the recorder's own limits do not count
+# of CPU time, for code that the recorder's own limits do not count
+LIMIT_S = 20.0
 _FILE_BYTES = 256 << 20
 _RECORD = struct.Struct("<cBhIQQQII")
 _BLOCK_STEPS = struct.Struct("<II")
@@ -55,7 +56,8 @@ class Found(NamedTuple):
         if self.wrong:
             return self.wrong, "wrong"
         # If the test continued after an exit, it permits that exit.
-        if self.fatal and (self.fatal == self.last or self.fatal_us == over_us):
+        if self.fatal and (self.fatal == self.last
+                           or self.fatal_us == over_us):
             return self.fatal, "wrong"
         if self.answer and self.answer_us == over_us and not has_waited:
             return self.answer, "answer"
@@ -77,7 +79,8 @@ class Step(NamedTuple):
 class Recording:
     """One run of the recorder."""
 
-    def __init__(self, path: pathlib.Path, program: Optional[Program], found: Found):
+    def __init__(self, path: pathlib.Path, program: Optional[Program],
+                 found: Found):
         self.found = found
         functions = program.functions if program else []
         self._low = functions[0].low if functions else 0
@@ -85,13 +88,16 @@ class Recording:
         with path.open("rb") as file:
             count, gave_up = _RECORD.unpack(file.read(_RECORD.size))[4:6]
             if gave_up:
-                raise NotRecorded("the run exceeds the recorder's limit on work or memory")
+                raise NotRecorded(
+                    "the run exceeds the recorder's limit on work or memory")
             self._blocks = file.read(code_bytes * _BLOCK_STEPS.size)
             self._data = file.read(count * _RECORD.size)
         self._starts = [one.start() * _RECORD.size
-                        for one in re.finditer(b"S", self._data[::_RECORD.size])]
+                        for one in re.finditer(b"S",
+                                               self._data[::_RECORD.size])]
         self.steps = [
-            Step(number, node, time_us, cause, peer - (peer >> 31 << 32), probes,
+            Step(number, node, time_us, cause, peer - (peer >> 31 << 32),
+                 probes,
                  (trace_hash, has_ended))
             for number, at in enumerate(self._starts, 1)
             for _, cause, node, _, time_us, trace_hash, probes, has_ended, peer
@@ -100,7 +106,8 @@ class Recording:
 
     def records(self, step: int) -> Iterator[Record]:
         return _RECORD.iter_unpack(
-            self._data[self._starts[step - 1] + _RECORD.size:self._starts[step]])
+            self._data[self._starts[step - 1]
+                       + _RECORD.size:self._starts[step]])
 
     def block_steps(self, pc: int) -> Tuple[int, int]:
         """When a block last ran up to the mark, and first ran after it."""
@@ -125,7 +132,8 @@ class Replay:
         """Only the steps, of a node without probes. NotRecorded."""
         return self._run(node, None, [])
 
-    def probed(self, node: pathlib.Path, program: Program, details: Mapping[int, int],
+    def probed(self, node: pathlib.Path, program: Program,
+               details: Mapping[int, int],
                mark: int, last: int, asks_raft: bool) -> Recording:
         """`details` maps a step to the probes to skip in it. NotRecorded."""
         return self._run(node, program, [
@@ -137,24 +145,29 @@ class Replay:
         with tempfile.TemporaryDirectory(prefix="cv-steps-") as folder:
             watch, record, output = (pathlib.Path(folder, name)
                                      for name in ("watch", "record", "output"))
-            watch.write_text("".join(f"{kind} {a} {b}\n" for kind, a, b in watched))
+            watch.write_text("".join(f"{kind} {a} {b}\n" for kind, a,
+                                     b in watched))
             with output.open("w") as file:
                 child: subprocess.Popen[Any] = launch(
                     subprocess.Popen,
                     [*self.simulator, "replay", str(node), *self.arguments,
-                     f"watch={watch}", f"record={record}"], [], OPEN, False, _FILE_BYTES,
-                    stdout=file, env=process.environment({}), start_new_session=True)
+                     f"watch={watch}", f"record={record}"], [], OPEN, False,
+                    _FILE_BYTES,
+                    stdout=file, env=process.environment({}),
+                    start_new_session=True)
             failure = reaper.wait(child, LIMIT_S, lambda: None)
             found = Found.parse(output.read_text(errors="replace"))
             if failure or found is None:
-                raise NotRecorded(f"the recorder did not finish ({failure or 'no result'})")
+                raise NotRecorded(
+                    f"the recorder did not finish ({failure or 'no result'})")
             return Recording(record, program, found)
 
 
 def _watched(program: Program) -> Iterator[Tuple[str, int, int]]:
     for function in program.functions:
         yield "f", function.low, function.high
-        words = {local.offset + one.offset + end & ~7 for local in function.locals
+        words = {local.offset + one.offset + end & ~7
+                 for local in function.locals
                  for one in local.scalars for end in (0, one.size - 1)}
         yield from (("l", word, 8) for word in sorted(words))
     for static, scalar in program.variables:

@@ -1,8 +1,9 @@
 """Records a run, and makes the data that reports/page/steps.js reads.
 
-The run is repeated three times. The graded node gives the steps and their trace
-hashes. The node with probes then counts the work of each step, and finally
-records the steps that window.py chooses. Both must reproduce the hashes.
+The run is repeated three times. The graded node gives the steps and their
+trace hashes. The node with probes then counts the work of each step, and
+finally records the steps that window.py chooses. Both must reproduce the
+hashes.
 """
 
 from __future__ import annotations
@@ -20,9 +21,10 @@ from .program import Program
 from .recording import NotRecorded, Record, Recording, Replay, Step
 from .trail import Trail, Value
 
-MAX_BYTES = 620_000  # of the data as JSON; the rest of 1 MB is for the timeline
-_DIFFERS = ("the run with probes had another trace hash than the graded run; look for "
-            "uninitialized memory, or for code that depends on addresses")
+# of the data as JSON; the rest of 1 MB is for the timeline
+MAX_BYTES = 620_000
+_DIFFERS = ("the run with probes had another trace hash than the graded run; "
+            "look for uninitialized memory or a dependence on addresses")
 
 Row = List[Any]
 Event = Tuple[int, Optional[int]]  # a time, and a node if one is known
@@ -39,7 +41,8 @@ class Request:
     trace_hash: str         # of the whole graded run, if it is known
     end_us: int             # of the test
     has_waited: bool = False       # the test timed out
-    focus: Optional[Event] = None  # where to open if no step did anything wrong
+    # where to open if no step did anything wrong
+    focus: Optional[Event] = None
     until_us: Optional[int] = None  # where to open in any case
     linked: Sequence[Event] = ()
 
@@ -48,26 +51,30 @@ def record(request: Request) -> Dict[str, Any]:
     """NotRecorded."""
     graded = request.replay.plain(request.graded)
     if request.trace_hash not in ("", graded.found.hash):
-        raise NotRecorded("a replay had another trace hash than the graded run, so the "
-                          "code is not deterministic")
+        raise NotRecorded("a replay had another trace hash than the graded "
+                          "run, so the code is not deterministic")
     times = [one.time_us for one in graded.steps]
     focus, why = _focus(request, graded, times)
     if focus == 0:
         raise NotRecorded("no node had started by that time")
     last = max(focus, bisect.bisect_right(times, request.end_us))
 
-    def run(details: Dict[int, int], mark: int, end: int, asks_raft: bool) -> Recording:
-        return request.replay.probed(request.probed, request.program, details, mark, end,
-                                     asks_raft)
+    def run(details: Dict[int, int], mark: int, end: int,
+            asks_raft: bool) -> Recording:
+        return request.replay.probed(request.probed, request.program, details,
+                                     mark, end, asks_raft)
 
-    # A faulty store may crash, or change the run, when it is asked for its log.
+    # A faulty store may crash, or change the run, when it is asked for its
+    # log.
     for asks_raft in True, False:
         survey = run({focus: 0}, focus, last, asks_raft)
         if not survey.repeats(graded, last):
             continue
-        linked = [_step_at(graded, times, one) for one in reversed(request.linked)]
+        linked = [_step_at(graded, times, one)
+                  for one in reversed(request.linked)]
         for share in 1, 0.5, 0.2, 0.05:
-            choice = window.choose(survey, request.program, focus, linked, share)
+            choice = window.choose(survey, request.program, focus, linked,
+                                   share)
             end = max(choice.details)
             detailed = run(choice.details, choice.first - 1, end, asks_raft)
             if not detailed.repeats(graded, end):
@@ -76,7 +83,8 @@ def record(request: Request) -> Dict[str, Any]:
             if len(json.dumps(data, separators=(",", ":"))) <= MAX_BYTES:
                 return {**data, "open": focus, "why": why}
         else:
-            raise NotRecorded("the source files and their values exceed the page's 1 MB")
+            raise NotRecorded(
+                "the source files and their values exceed the page's 1 MB")
     raise NotRecorded(_DIFFERS)
 
 
@@ -84,17 +92,24 @@ def _step_at(run: Recording, times: Sequence[int], event: Event) -> int:
     """The node's last step up to that time, or 0."""
     time_us, node = event
     earlier = run.steps[:bisect.bisect_right(times, time_us)]
-    return next((one.number for one in reversed(earlier) if one.node == node), len(earlier))
+    return next((one.number for one in reversed(earlier) if one.node == node),
+                len(earlier))
 
 
-def _focus(request: Request, run: Recording, times: Sequence[int]) -> Tuple[int, str]:
+def _focus(request: Request, run: Recording,
+           times: Sequence[int]) -> Tuple[int, str]:
     if request.until_us is not None:
-        return _step_at(run, times, (min(request.until_us, request.end_us), None)), "asked"
+        return _step_at(run, times,
+                        (min(request.until_us, request.end_us), None)), "asked"
     last = _step_at(run, times, (request.end_us, None))
     step, why = run.found.decisive(request.end_us, request.has_waited)
-    if why == "wrong" and run.steps[step - 1].time_us <= request.end_us:
-        if request.focus is None or times[step - 1] == request.focus[0] \
-                or not run.steps[step - 1].outcome[1]:
+    if why == "wrong" and times[step - 1] <= request.end_us:
+        has_ended = step == run.found.fatal \
+            or not run.steps[step - 1].outcome[1]
+        is_focus = request.focus is not None \
+            and times[step - 1] == request.focus[0]
+        # A randomized test names its last step, whatever check has failed.
+        if has_ended or is_focus or step != run.found.last:
             return step, why
     if request.has_waited:
         return last, "waits"
@@ -116,9 +131,11 @@ class _Table:
 class _Encoder:
     """page/steps.js describes the rows."""
 
-    def __init__(self, program: Program, survey: Recording, detailed: Recording):
+    def __init__(self, program: Program, survey: Recording,
+                 detailed: Recording):
         self._program, self._survey, self._detailed = program, survey, detailed
-        self._places, self._values, self._variables = _Table(None), _Table(), _Table()
+        self._places, self._values, self._variables = _Table(None), _Table(), \
+            _Table()
         self._named: Set[int] = set()  # steps that some row refers to
 
     def data(self, choice: window.Choice) -> Dict[str, Any]:
@@ -130,45 +147,56 @@ class _Encoder:
         return {
             "files": files, "steps": steps, "count": len(every),
             "window": [choice.first, choice.last],
-            "functions": [[one.name, one.file, one.line, program.last_line(one)]
+            "functions": [[one.name, one.file, one.line,
+                           program.last_line(one)]
                           for one in program.functions],
-            "places": list(self._places.rows), "values": list(self._values.rows),
+            "places": list(self._places.rows),
+            "values": list(self._values.rows),
             "variables": list(self._variables.rows),
-            "times": {number: [every[number - 1].time_us, every[number - 1].node]
-                      for number in sorted(self._named - {0} - set(choice.details))}}
+            "times": {number: [every[number - 1].time_us,
+                               every[number - 1].node]
+                      for number in sorted(
+                          self._named - {0} - set(choice.details))}}
 
     def _ran(self, file: int) -> Dict[int, List[int]]:
-        """For each line that has code, some steps in which it ran: the last before
-        the window, and those on both sides of the opening step."""
+        """For each line that has code, some steps in which it ran: the last
+        before the window, and those on both sides of the opening step."""
         lines: Dict[int, Tuple[int, int, int]] = {}
         for function in self._program.functions:
-            blocks = self._program.block_lines(function) if function.file == file else {}
+            blocks = self._program.block_lines(function) \
+                if function.file == file else {}
             for pc, numbers in blocks.items():
                 before, _ = self._detailed.block_steps(pc)
                 last, following = self._survey.block_steps(pc)
                 for line in numbers + [function.line] * (pc == min(blocks)):
                     old = lines.get(line, (0, 0, 0))
                     lines[line] = (max(old[0], before), max(old[1], last),
-                                   min(old[2] or following, following or old[2]))
+                                   min(old[2] or following, following
+                                       or old[2]))
         self._named.update(*lines.values())
-        return {line: sorted(set(steps) - {0}) for line, steps in lines.items()}
+        return {line: sorted(set(steps) - {0}) for line,
+                steps in lines.items()}
 
     def _place(self, pc: int) -> int:
         function = self._program.function_at(pc) if pc else None
-        return self._places(function and (function.number, self._program.line_at(pc)))
+        return self._places(function
+                            and (function.number, self._program.line_at(pc)))
 
     def _writer(self, step: int, pc: int, caller: int) -> Tuple[int, int, int]:
         self._named.add(step)
         return step, self._place(pc), self._place(caller)
 
     def _value(self, value: Value) -> int:
-        more = self._writer(*value.writer) if value.writer[0] else [value.old] * bool(value.old)
+        more = self._writer(*value.writer) if value.writer[0] \
+            else [value.old] * bool(value.old)
         return self._values((value.kind, value.name, value.text, *more))
 
     def _step(self, step: Step, skipped: int) -> Dict[str, Any]:
         row: Dict[str, Any] = {
-            "n": step.number, "node": step.node, "time": step.time_us, "cause": step.cause,
-            "peer": step.peer, "skipped": skipped, "crashed": not step.outcome[1],
+            "n": step.number, "node": step.node, "time": step.time_us,
+            "cause": step.cause,
+            "peer": step.peer, "skipped": skipped,
+            "crashed": not step.outcome[1],
             "frames": [], "sent": [], "acts": [], "after": []}
         trail, text = Trail(self._program), b""
         for record in self._detailed.records(step.number):
@@ -177,9 +205,11 @@ class _Encoder:
                 text += struct.pack("<QQQ", *record[4:7])[:record[1]]
                 continue
             if kind in b"FBHRWCEUPT":
-                trail.take(record, text.decode(errors="replace") if text else "")
+                trail.take(record, text.decode(errors="replace") if text
+                           else "")
             elif kind in b"nrvw@":
-                self._state(row["after"], record, text.decode(errors="replace"))
+                self._state(row["after"], record,
+                            text.decode(errors="replace"))
             else:
                 _add_event(row, record, text)
             text = b""
@@ -187,10 +217,13 @@ class _Encoder:
         self._named.update(one.previous for one in trail.turns)
         row.update(
             turns=trail.turns,
-            calls=[[one.function.number, one.parent, one.turn, int(one.is_resumed),
-                    *(self._value(Value("l", *local)) for local in one.locals.items())]
+            calls=[[one.function.number, one.parent, one.turn,
+                    int(one.is_resumed),
+                    *(self._value(Value("l", *local))
+                      for local in one.locals.items())]
                    for one in trail.calls],
-            visits=[[one.call, one.line, *map(self._value, one.values.values())]
+            visits=[[one.call, one.line,
+                     *map(self._value, one.values.values())]
                     for one in trail.visits])
         return {key: value for key, value in row.items()
                 if value or key in ("node", "time", "cause", "peer")}
@@ -201,17 +234,21 @@ class _Encoder:
             changes.append(["node", node, a, b])
         elif kind == b"v":
             static, scalar = self._program.variables[a]
-            number = self._variables((static.name + scalar.path, scalar.text(0), a))
-            changes.append(["set", node, number, scalar.text(b), *self._writer(c, d, e)])
+            number = \
+                self._variables((static.name + scalar.path, scalar.text(0), a))
+            changes.append(["set", node, number, scalar.text(b),
+                            *self._writer(c, d, e)])
         elif kind == b"w":
             self._named.add(b)
             changes.append(["waits", node, pc, a, text, b])
         elif kind == b"@":
             changes[-1].append(self._place(pc))
         elif (raft := self_reported(text)) is not None:
-            changes.append(["raft", node, raft.role, str(raft.term), raft.vote, raft.commit,
+            changes.append(["raft", node, raft.role, str(raft.term), raft.vote,
+                            raft.commit,
                             raft.applied, raft.base,
-                            [[one.first, one.last, str(one.term)] for one in raft.log]])
+                            [[one.first, one.last, str(one.term)]
+                             for one in raft.log]])
 
 
 def _add_event(row: Dict[str, Any], record: Record, text: bytes) -> None:
@@ -234,12 +271,15 @@ def _add_event(row: Dict[str, Any], record: Record, text: bytes) -> None:
         row["acts"].append(_ACTS[what].format(a))
 
 
-_ACTS = {b"apply": "applies entry {}", b"snapshot": "takes a snapshot up to entry {}",
-         b"restore": "restores a snapshot up to entry {}", b"fatal": "calls node_fatal"}
+_ACTS = {b"apply": "applies entry {}",
+         b"snapshot": "takes a snapshot up to entry {}",
+         b"restore": "restores a snapshot up to entry {}",
+         b"fatal": "calls node_fatal"}
 
 
 def _readable(data: bytes) -> str:
     """Without RESP's lengths and line ends."""
     words = [one for one in data.split(b"\r\n")
              if not (one[:1] in b"*$" and one[1:].isdigit())]
-    return "".join(chr(one) if 32 <= one < 127 else "·" for one in b" ".join(words)).strip()
+    return "".join(chr(one) if 32 <= one < 127 else "·"
+                   for one in b" ".join(words)).strip()

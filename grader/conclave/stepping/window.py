@@ -1,9 +1,9 @@
 """Chooses the steps that are recorded in detail, by counted work.
 
 They are a window of consecutive steps around the step at which the page opens,
-and some earlier steps that its questions lead to: the last turn of each waiting
-coroutine, the last execution of each basic block, and the last write of each
-variable.
+and some earlier steps that its questions lead to: the last turn of each
+waiting coroutine, the last execution of each basic block, and the last write
+of each variable.
 """
 
 from __future__ import annotations
@@ -29,12 +29,14 @@ def skipped(step: Step) -> int:
     return max(0, step.probes - MAX_STEP_PROBES)
 
 
-def choose(survey: Recording, program: Program, focus: int, linked: Iterable[int],
+def choose(survey: Recording, program: Program, focus: int,
+           linked: Iterable[int],
            share: float) -> Choice:
-    """`survey` has the step `focus` in detail, and as its mark. `linked` are steps
-    that the page has links to. `share` scales all limits."""
+    """`survey` has the step `focus` in detail, and as its mark. `linked` are
+    steps that the page has links to. `share` scales all limits."""
     steps = survey.steps
-    before = list(_affordable(steps[focus - 1::-1], share)) or [steps[focus - 1]]
+    before = list(_affordable(steps[focus - 1::-1], share)) \
+        or [steps[focus - 1]]
     after = list(_affordable(steps[focus:], share * _LATER_SHARE))
     details = {one.number: skipped(one) for one in before + after}
     probes, count = _EARLIER_PROBES * share, _EARLIER_STEPS * share
@@ -53,7 +55,8 @@ def _affordable(steps: Sequence[Step], share: float) -> Iterator[Step]:
     for step in steps[:int(_WINDOW_STEPS * share)]:
         probes += step.probes - skipped(step)
         with_code += step.probes > 0
-        if probes > _WINDOW_PROBES * share or with_code > _WINDOW_CODE_STEPS * share:
+        if probes > _WINDOW_PROBES * share \
+                or with_code > _WINDOW_CODE_STEPS * share:
             return
         yield step
 
@@ -61,12 +64,14 @@ def _affordable(steps: Sequence[Step], share: float) -> Iterator[Step]:
 def _leads(survey: Recording, program: Program, focus: int) -> Iterator[int]:
     """The most useful steps come first."""
     records = list(survey.records(focus))
-    blocks = [[survey.block_steps(at + program.call_bytes)[0] for at in one.blocks]
-              for one in program.functions]
+    blocks = [[survey.block_steps(at + program.call_bytes)[0]
+               for at in one.blocks] for one in program.functions]
     for numbers in (
-            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"R" and pc},
+            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"R"
+             and pc},
             {one[0] for one in blocks if one},
             {b for kind, _, _, _, _, b, _, _, _ in records if kind in b"wT"},
             {number for one in blocks for number in one},
-            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"v" and pc}):
+            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"v"
+             and pc}):
         yield from sorted(numbers, reverse=True)

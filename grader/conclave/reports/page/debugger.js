@@ -221,6 +221,9 @@ function goToOpening() {
   const name = { wrong: "the first wrong event", answer: "the answer that failed the test",
     event: "the event that the failure is about", asked: "the time that you asked for",
   }[RUN.why] || "the end of the test";
+  if (cursor.at >= 0 && turnOf(step, step.visits[cursor.at])[2])
+    byId("answer").replaceChildren("Click a blue value, a line number, or ",
+      link("this coroutine's previous turn", () => followTurn(-1)), ".");
   byId("answer").prepend(step === open ? `This is ${name}. `
     : `This is your last code before ${name} (step ${open.n}). `);
 }
