@@ -48,6 +48,13 @@ class BadDwarf(Exception):
 class Die:
     """A debugging information entry. An attribute that it lacks is None."""
 
+    # The attributes that Image resolves; _ATTRIBUTES has the others.
+    name: Any
+    type: Any
+    file: Any
+    low: Any
+    address: Any
+
     def __init__(self, tag: int):
         self.tag = tag
         self.children: List[Die] = []

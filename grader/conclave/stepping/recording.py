@@ -24,7 +24,7 @@ _RECORD = struct.Struct("<cBhIQQQII")
 _BLOCK_STEPS = struct.Struct("<II")
 
 # kind, size, node, pc, a, b, c, d, e
-Record = Tuple[bytes, int, int, int, int, int, int, int, int]
+Record = Tuple[Any, ...]
 
 
 class NotRecorded(Exception):
