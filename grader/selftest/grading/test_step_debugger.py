@@ -1,0 +1,274 @@
+"""The timeline page as a step debugger: what it records, what it must never
+contain, and its questions in a browser."""
+
+import json
+import pathlib
+import random
+import re
+import tempfile
+import unittest
+from unittest import mock
+
+import recorded
+from browser import Browser
+from conclave.engine import stepping
+from conclave.reports import timeline
+from conclave.stepping import dwarf
+from conclave.submissions.build import build_word
+from paths import ROOT
+from recorded import TEST, line_of
+
+SLOW = ("grader/sim/", "grader/conclave/stepping/",
+        "grader/conclave/engine/", "grader/conclave/reports/")
+
+
+def setUpModule():
+    global WORK, FOLDER, OUTPUT, PAGE, DATA, RUN
+    directory = tempfile.TemporaryDirectory()
+    unittest.addModuleCleanup(directory.cleanup)
+    WORK = pathlib.Path(directory.name)
+    FOLDER = recorded.submission("page")
+    OUTPUT, PAGE, DATA = recorded.grade(FOLDER, WORK / "first", "--only", TEST)
+    assert DATA and "debugger" in DATA, (OUTPUT, DATA
+                                         and DATA.get("unrecorded"))
+    RUN = DATA["debugger"]
+
+
+def values_at(text):
+    line = line_of(RUN, text)
+    return [value for step in RUN["steps"] for visit in step.get("visits", ())
+            if visit[1] == line for value in recorded.values(RUN, visit)]
+
+
+class Recording(unittest.TestCase):
+    def test_values_of_every_kind_are_named(self):
+        for text, value in (
+                ("stats.small = value", ("w", "stats.small", "-4")),
+                ("stats.ratio =", ("w", "stats.ratio", "0.5")),
+                ("stats.grid[1][2] =", ("w", "stats.grid[1][2]", "-400")),
+                ("memcpy(stats.label", ("w", "stats.label", '"<img/>!"')),
+                ("sum += notes", ("r", "notes[1].vote", "2")),
+                ("sum += notes", ("l", "sum", "2")),
+                ("raft.role = role", ("w", "raft.role", "FOLLOWER"))):
+            self.assertIn(value, [one[:3] for one in values_at(text)])
+
+    def test_a_writer_survives_realloc(self):
+        writers = {RUN["places"][one[4]][1]
+                   for one in values_at("sum += notes")
+                   if one[1].endswith(".vote")}
+        self.assertEqual(writers, {line_of(RUN, "notes[note_count++]")})
+
+    def test_a_line_that_never_ran_has_no_steps(self):
+        ran = RUN["files"][0]["ran"]
+        self.assertEqual(ran[str(line_of(RUN, "never runs"))], [])
+        self.assertTrue(ran[str(line_of(RUN, "stats.odd ="))])
+
+    def test_an_option_moves_the_window(self):
+        step = next(one for one in RUN["steps"] if one.get("sent"))
+        _, _, data = recorded.grade(FOLDER, WORK / "earlier", "--replay",
+                                    f"{TEST}:1:reference", "--record-until",
+                                    str(step["time"] / 1000))
+        self.assertEqual((data["debugger"]["open"], data["debugger"]["why"]),
+                         (step["n"], "asked"))
+
+    def test_a_passing_test_is_recorded_only_in_a_replay(self):
+        name = "election/one_vote_a_term"
+        output, page, data = recorded.grade(FOLDER, WORK / "replayed",
+                                            "--replay",
+                                            f"{name}:1:reference")
+        self.assertEqual(data["test"]["status"], "passed")
+        self.assertTrue(data["debugger"]["steps"])
+        self.assertIn(page.name, output.splitlines()[-1])
+        self.assertIsNone(recorded.grade(FOLDER, WORK / "passed", "--only",
+                                         name)[1])
+
+    def test_a_large_page_loses_the_events_farthest_from_its_steps(self):
+        frames = [[n, 10**7 + n, *DATA["frames"][0][2:]]
+                  for n in range(1000, 9000)]
+        text = timeline.render({**DATA, "frames": DATA["frames"] + frames})
+        self.assertLessEqual(len(text.encode()), 1_000_000)
+        kept = timeline.data_of(text)
+        self.assertEqual(kept["frames"][:len(DATA["frames"])], DATA["frames"])
+        self.assertEqual(len(kept["frames"]) + kept["left_out"]["frames"],
+                         len(DATA["frames"]) + len(frames))
+
+    def test_damaged_debug_information_raises_only_bad_dwarf(self):
+        node = max((ROOT / build_word()).glob(
+            "*/submissions/*/*.steps/memcheck-election.so"),
+                   key=lambda path: path.stat().st_mtime).read_bytes()
+        chance, refused = random.Random(1), 0
+        for _ in range(30):
+            image = dwarf.Image(node)
+            name = \
+                chance.choice([".debug_info", ".debug_abbrev", ".debug_line"])
+            data = bytearray(image.sections[name])
+            for _ in range(len(data) // 400):
+                data[chance.randrange(len(data))] = chance.randrange(256)
+            image.sections[name] = bytes(data)
+            try:
+                image.units(lambda unit: unit.endswith("/election.c"))
+            except dwarf.BadDwarf:
+                refused += 1
+        self.assertGreater(refused, 0)
+
+
+class Safety(unittest.TestCase):
+    def test_the_page_has_nothing_of_the_reference_solution(self):
+        self.assertEqual([pathlib.Path(one["path"]).name
+                          for one in RUN["files"]],
+                         ["election.c"])
+        known = set(re.findall(r"\w+", RUN["files"][0]["text"] + "".join(
+            path.read_text()
+            for pattern in ("handout/*/*.h", "labs/[12]-*/*.h")
+            for path in ROOT.glob(pattern))))
+        private = set(re.findall(r"\b[a-z]+_\w+", "".join(
+            path.read_text()
+            for path in ROOT.glob("solution/1-rpc/*.c")))) - known
+        self.assertGreater(len(private), 20)
+        shown = json.dumps([RUN[name] for name in ("functions", "values",
+                                                   "variables", "steps")])
+        self.assertEqual(private & set(re.findall(r"\w+", shown)), set())
+
+    def check_fallback(self, name, statement, reason):
+        """The statement runs only in the build with probes, which is not
+        optimized."""
+        folder = recorded.submission("page", recorded.SAMPLES.replace(
+            "    return sum;",
+            f"#ifndef __OPTIMIZE__\n{statement}\n#endif\n    return sum;"))
+        self.addCleanup(recorded.submission, "page")
+        output, _, data = recorded.grade(folder, WORK / name, "--only", TEST,
+                                         FLAVOUR="release")
+        self.assertIn(reason, data["unrecorded"])
+        self.assertNotIn("debugger", data)
+        self.assertEqual((data["test"]["observed"], data["frames"]),
+                         (DATA["test"]["observed"], DATA["frames"]))
+        self.assertIn("Score: 0/4", output)
+
+    def test_another_trace_hash_leaves_the_timeline(self):
+        self.check_fallback("hash", "store_set_vote(term, vote);",
+                            "trace hash")
+
+    def test_a_limit_leaves_the_timeline(self):
+        self.check_fallback("limit", "for (;;) memset(malloc(4096), 1, 4096);",
+                            "limit")
+
+    def test_a_compiler_without_probes_leaves_the_timeline(self):
+        self.check_fallback("probes", "#error no probes",
+                            "could not add the probes")
+
+    def test_official_grading_and_hidden_tests_record_nothing(self):
+        def is_recorded(official, hidden):
+            test = mock.Mock(hidden=hidden, passed=False, world="sim",
+                             stack="own")
+            trial = mock.Mock(world="sim", stack="own", html=WORK)
+            test.name = trial.name = "election/secret"
+            (WORK / "election-secret-sim.html").write_text(PAGE.read_text())
+            with mock.patch.object(stepping, "_chosen",
+                                   return_value=(None, test)), \
+                    mock.patch.object(stepping, "_record",
+                                      return_value=RUN) as record, \
+                    mock.patch.dict("os.environ", CONCLAVE_STEPS="1"):
+                stepping.add(mock.Mock(official=official),
+                             mock.Mock(interrupted=False),
+                             None, [trial], mock.Mock())
+            return record.called
+
+        self.assertEqual([is_recorded(*one)
+                          for one in ((0, 0), (1, 0), (0, 1))],
+                         [True, False, False])
+
+
+class Page(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = Browser(1280, 720)
+        cls.addClassCleanup(cls.browser.close)
+        cls.browser.open(PAGE.as_uri())
+
+    def setUp(self):
+        self.browser.run("goToOpening()")
+
+    def tearDown(self):
+        self.assertIsNone(
+            self.browser.run("document.documentElement.dataset.error"))
+
+    def press(self, *keys):
+        for key in keys:
+            self.browser.do("Input.dispatchKeyEvent", type="keyDown", key=key,
+                            text="\r" * (key == "Enter"))
+
+    def text(self, selector):
+        return self.browser.run(
+            f"document.querySelector({selector!r}).textContent")
+
+    def cursor(self):
+        return tuple(self.browser.run("[cursor.step.n, cursor.line]"))
+
+    def click_line(self, text):
+        self.browser.click(f'.line[data-line="{line_of(RUN, text)}"] .number')
+
+    def test_keys_step_backwards_and_forwards(self):
+        steps = [one["n"] for one in RUN["steps"] if "visits" in one]
+        self.browser.run(f"go(STEP_OF.get({steps[2]}))")
+        for key, wanted in ("ArrowUp", 1), ("ArrowDown", 2), \
+                ("ArrowDown", 3), ("Backspace", 2):
+            self.press(key)
+            self.assertEqual(self.cursor()[0], steps[wanted])
+        self.press("?")
+        self.assertIn("previous or next step",
+                      self.browser.run("legend.innerText"))
+        self.press("?")
+
+    def test_a_frame_leads_to_its_step_and_its_coroutine_to_the_reply(self):
+        self.browser.run("select(FRAMES.findLast((one) => "
+                         "one.method === 'RequestVote' "
+                         "&& one.type === 'REQUEST' && one.to === 1), true)")
+        self.assertIn("RequestVote", self.text("#cause"))
+        self.assertIn("follower · t5 · voted 2", self.text("#cluster"))
+        self.press("1")
+        self.assertIn("raft.voted_for-1 → 2", self.text("#variables"))
+        asked = self.cursor()[0]
+        self.press(".")
+        self.assertIn("the disk completes", self.text("#cause"))
+        self.assertIn("granted", self.text("#cause"))
+        self.press(",")
+        self.assertEqual(self.cursor()[0], asked)
+        self.assertIn("waits", self.text(".here"))
+        self.press("2")
+        self.assertIn("in await_vote()", self.text("#coroutines"))
+
+    def test_who_set_this_names_the_line_and_the_setter_s_caller(self):
+        self.click_line("stats.grid[1][2] =")
+        self.press("v", "Enter")
+        self.assertEqual(self.cursor()[1], line_of(RUN, "stats.small = value"))
+        caller = line_of(RUN, "set_small(-3")
+        self.assertIn(f"called from election.c:{caller} in remember()",
+                      self.text("#answer"))
+        self.browser.click("#answer .link")
+        self.assertEqual(self.cursor()[1], caller)
+
+    def test_when_did_this_run(self):
+        self.click_line("never runs")
+        self.assertIn("never ran", self.text("#answer"))
+        self.click_line("sum += notes")
+        step, line = self.cursor()
+        self.assertEqual(line, line_of(RUN, "sum += notes"))
+        self.assertEqual(step, max(one["n"] for one in RUN["steps"]
+                                   if line in (visit[
+                                       1] for visit in one.get("visits", ()))))
+        self.press(">")
+        self.assertIn("no later", self.text("#answer"))
+
+    def test_source_and_values_stay_text(self):
+        self.click_line("memcpy(stats.label")
+        self.press("1")
+        self.assertIn(recorded.HOSTILE, self.text("#source"))
+        self.assertIn('"<img/>!"', self.text("#variables"))
+        self.assertEqual(self.browser.run("document.images.length"), 0)
+
+    def test_it_fits_the_window(self):
+        self.assertEqual(self.browser.run(
+            "[document.documentElement.scrollWidth, "
+            "document.documentElement.scrollHeight]"),
+            [1280, 720])
+        self.assertGreater(self.browser.run("source.clientHeight"), 300)

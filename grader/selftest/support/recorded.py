@@ -1,0 +1,97 @@
+"""A small submission for the step debugger's tests: lab 2 with the worked
+example's bug, and with code that uses many kinds of variable."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+from conclave.reports import timeline
+from conclave.submissions.build import build_word
+from manual import example
+from paths import ROOT
+
+TEST = example.TEST
+HOSTILE = "</script><img src=x onerror=document.title='hacked'>"
+SAMPLES = """\
+/* %s */
+static struct {
+    unsigned odd : 1;
+    int small : 5;
+    double ratio;
+    char label[8];
+    int16_t grid[2][3];
+} stats;
+static struct note { uint64_t term; int vote; } *notes;
+static size_t note_count;
+
+static void set_small(int value)
+{
+    stats.small = value;
+}
+
+static int remember(uint64_t term, int vote)
+{
+    struct note fresh = {term, vote};
+    int sum = 0;
+
+    notes = realloc(notes, (note_count + 1) * sizeof(*notes));
+    notes[note_count++] = fresh;
+    for (size_t i = 0; i < note_count; i++) {
+        if (notes[i].vote < 0)
+            continue;
+        sum += notes[i].vote;
+    }
+    if (sum < 0)
+        stats.grid[0][0] = 1; /* never runs */
+    stats.odd = note_count %% 2;
+    set_small(-3 - (int)(note_count %% 8));
+    stats.ratio = (double)sum / 4;
+    stats.grid[1][2] = (int16_t)(stats.small * 100);
+    memcpy(stats.label, "<img/>!", 8);
+    return sum;
+}
+
+""" % HOSTILE
+_SETTER = "/* Writes currentTerm and votedFor"
+
+
+def submission(name, samples=SAMPLES):
+    """A directory with lab 2 only, so lab 1 is the reference solution's."""
+    folder = ROOT / build_word() / "recorded" / name
+    shutil.copytree(ROOT / "solution" / "2-election", folder / "2-election",
+                    dirs_exist_ok=True)
+    file = folder / "2-election" / "election.c"
+    text = file.read_text()
+    assert example.PROVIDED in text and _SETTER in text
+    text = text.replace(example.PROVIDED, example.BUGGY
+                        + "    remember(term, voted_for);\n")
+    file.write_text(text.replace(_SETTER, "#include <string.h>\n" + samples
+                                 + _SETTER))
+    return folder
+
+
+def grade(folder, pages, *arguments, **variables):
+    """Returns the output, and the path and data of the only page, if there is
+    one."""
+    done = subprocess.run(
+        [sys.executable, "grader/grade", "election", "--submission",
+         str(folder), "--world",
+         "sim", "--html", str(pages), *arguments], cwd=ROOT, text=True,
+        env={**os.environ, "CONCLAVE_STEPS": "1", "CONCLAVE_COURSE": "",
+             **variables},
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    page = next(pathlib.Path(pages).glob("election-*.html"), None)
+    return done.stdout, page, page and timeline.data_of(page.read_text())
+
+
+def line_of(data, text):
+    """The number of the line of election.c that contains some text."""
+    source, = (one["text"] for one in data["files"]
+               if one["path"].endswith("election.c"))
+    return source[:source.index(text)].count("\n") + 1
+
+
+def values(data, visit):
+    return [tuple(data["values"][number]) for number in visit[2:]]
