@@ -5,6 +5,7 @@ Where a browser is installed, it draws pages there and asks how many frames it
 drew; where none is, that part is skipped and says so.
 """
 
+import dataclasses
 import asyncio
 import html
 import json
@@ -134,8 +135,12 @@ class Pages(unittest.TestCase):
         (violation,) = scene.record.violations
         self.assertEqual((wrong["time"], wrong["node"], wrong["is_event"]),
                          (violation.time_us, violation.node, True))
-        frame = scene.record.frames[wrong["frame"] - 1]
-        self.assertEqual((frame.n, frame.frm), (wrong["frame"], 2))
+        self.assertIsNone(wrong["frame"], "its last frame came earlier")
+        frame = [one for one in scene.record.frames if one.frm == 2][-1]
+        scene.record.violations[0] = dataclasses.replace(
+            violation, time_us=frame.time_us)
+        wrong = embedded(timeline.page(scene, result()))["wrong"]
+        self.assertEqual(wrong["frame"], frame.n)
         passed = timeline.page(scene, result(status="passed"))
         self.assertIsNone(embedded(passed)["wrong"])
 
