@@ -131,6 +131,8 @@ def state(run: FailedRun) -> Optional[Table]:
                and one.call.result.get("answer", b"")[:2] > _VOTES_YES}
     refused |= {step[1:3] for one in run.commands
                 for step in [_by_hand(one)] if step and one.error}
+    ended = {step[1:3] for one, step in steps if step.act == END and one.call
+             and one.call.result.get("answer", b"")[:1] == _VOTES_YES[:1]}
     is_open: Dict[Tuple[int, Stamp], bool] = {}
     for _, act in run.applied():
         step = step_of(act.head) if len(act.head) >= 27 else None
@@ -139,7 +141,7 @@ def state(run: FailedRun) -> Optional[Table]:
                 is_open.get(step[1:3], True)
     held = [f"{names.get(stamp, '?')} in shard {shard}"
             for (shard, stamp), value in is_open.items()
-            if value and (shard, stamp) not in refused]
+            if value and (shard, stamp) not in refused | ended]
     return replace(table, note="prepared, and no End applied: " + (
         ", ".join(held[-4:]) or "none") + ", ..." * (len(held) > 4))
 

@@ -14,6 +14,9 @@ from typing import Any, Callable, Optional, Tuple
 import conclave
 from conclave import Failure, Method
 
+# Before this time, no plausible fixed timeout has expired, and a STATUS request
+# would only add a step to the report.
+SHORTEST_FIXED_MS = 50
 TIMER_TEST = "heartbeats_keep_quiet"
 RULE = ("labs/2-election/README.md, Task 4: the election timeout lies between "
         "election_min_ms and election_max_ms")
@@ -34,7 +37,7 @@ async def _early_election(c: Any) -> Optional[Tuple[int, str]]:
                                f"after {frame.time_us // 1000} ms")
     # On a slow disk, a candidate may never get as far as sending a request.
     for node in c.nodes:
-        if c.now_ms() < limit_ms and c.alive(node):
+        if SHORTEST_FIXED_MS <= c.now_ms() < limit_ms and c.alive(node):
             with contextlib.suppress(Failure), c.story.quiet():
                 if (await c.status(node)).get("role") == "candidate":
                     return node, f"it was a candidate at {c.now_ms():.0f} ms"
