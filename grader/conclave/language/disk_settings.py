@@ -23,9 +23,10 @@ def setting_text(word: str) -> str:
             else f"the next crash tears the last write after {value} bytes"
     if name == "names":
         kept = [str(bit + 1) for bit in range(8) if int(value) >> bit & 1]
-        return "a crash keeps changes of file names only in order" if not kept \
-            else ("of every eight unsynced changes of file names, a crash keeps "
-                  f"only #{', #'.join(kept)}")
+        if not kept:
+            return "a crash keeps changes of file names only in order"
+        return ("of every eight unsynced changes of file names, a crash keeps "
+                f"only #{', #'.join(kept)}")
     if name == "slow":
         return "no sync is slow" if float(first) == 0 \
             else f"{float(first):.0%} of syncs take up to {second} ms more"

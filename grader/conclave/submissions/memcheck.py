@@ -48,8 +48,8 @@ class MemcheckBuild:
 
     def make_covered(self, stages: Sequence[str], kind: str = "coverage"
                      ) -> pathlib.Path:
-        """The node for `sim cover`, or with "steps" for the recorder, with probes
-        in the code of these labs ("2-election"). Unavailable."""
+        """The node for `sim cover`, or with "steps" for the recorder, with
+        probes in the code of these labs ("2-election"). Unavailable."""
         plain = self.recipe.out
         out = plain.with_name(f"{plain.name}.{kind}")
         target = f"memcheck-{self.recipe.lab}"

@@ -171,12 +171,12 @@ class Platforms(unittest.TestCase):
                 sum(test["score"] for test in found["tests"])]
 
     def gradescope(self, view):
-        """docs/specs.md: the top-level score overrides the tests' sum."""
+        """Its specification: the top-level score overrides the tests' sum."""
         found = json.loads(gradescope.render(view))
         return [found["score"], sum(test["score"] for test in found["tests"])]
 
     def prairielearn(self, view):
-        """pl-external-grader-results.py: a percentage, and the tests' sum."""
+        """Its results element shows a percentage, and the tests' sum."""
         found = json.loads(prairielearn.render(view))
         tests = found.get("tests", ())
         most = sum(test["max_points"] for test in tests)

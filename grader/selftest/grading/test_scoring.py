@@ -102,7 +102,8 @@ class Rule(unittest.TestCase):
 
         for is_new in True, False:
             trial = mock.Mock(**{"spec.kit_at_least.return_value": is_new,
-                                 "spec.own_labs": False, "spec.lacks_own_run": ""})
+                                 "spec.own_labs": False,
+                                 "spec.lacks_own_run": ""})
             with mock.patch.object(workers, "_run", run):
                 self.assertEqual(workers.run(trial).own, is_new)
         with mock.patch.object(workers, "_run", lambda _: result("a", 1)):

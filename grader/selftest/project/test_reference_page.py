@@ -32,7 +32,8 @@ def used():
         yield path.name, words & {*FUNCTION.findall(header),
                                   *TYPE.findall(header)}
     # The assignments describe the labs' own functions and types.
-    for path in (*ROOT.glob("labs/*/*.h"), *ROOT.glob("handout/[acn]*/**/*.h")):
+    for path in (*ROOT.glob("labs/*/*.h"),
+                 *ROOT.glob("handout/[acn]*/**/*.h")):
         yield path.name, (words - own) & set(FUNCTION.findall(code([path])))
 
 

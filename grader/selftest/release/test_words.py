@@ -31,7 +31,8 @@ class Words(unittest.TestCase):
             for line in lines:
                 who, _, word = line.rpartition(" ") if line[:6] != "config" \
                     else line.partition(" ")
-                cls.promised.setdefault(who, {}).setdefault(word, []).append(kit)
+                cls.promised.setdefault(who, {}).setdefault(word, []).append(
+                    kit)
 
     def gone(self, who, there):
         return {word: kits for word, kits in self.promised[who].items()

@@ -14,8 +14,8 @@ from typing import Any, Callable, Optional, Tuple
 import conclave
 from conclave import Failure, Method
 
-# Before this time, no plausible fixed timeout has expired, and a STATUS request
-# would only add a step to the report.
+# Before this time, no plausible fixed timeout has expired, and a STATUS
+# request would only add a step to the report.
 SHORTEST_FIXED_MS = 50
 TIMER_TEST = "heartbeats_keep_quiet"
 RULE = ("labs/2-election/README.md, Task 4: the election timeout lies between "

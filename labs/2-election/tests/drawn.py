@@ -220,7 +220,8 @@ class Model:
                               f"{at_ms - self.since_ms:.0f} ms",
                      hint="Restart the timer with a full timeout whenever you "
                           "hear from the current leader, grant a vote, or "
-                          "start an election. Read its range from node_config()."
+                          "start an election. Read its range from "
+                          "node_config()."
                           if at_ms < self.from_ms else
                           "Do not restart the timer when you refuse a vote or "
                           "lose an election. A new term restarts it only on a "
