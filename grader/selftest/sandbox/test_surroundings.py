@@ -13,6 +13,7 @@ import unittest
 from unittest import mock
 
 from conclave.common import failure, surroundings
+from conclave.course import results
 from conclave.engine import verdict
 from conclave.processes import (sandbox, sandbox_probe,
                                 sandbox_why)
@@ -169,7 +170,8 @@ class Errors(unittest.TestCase):
             "3 |  puts(\"No space left on device\")", 1))
 
     def test_what_lacked_is_no_students_mistake(self):
-        result = mock.Mock()
+        result = results.TestResult("rpc/echo", "", "A", "", results.OWN, 1, 1,
+                                    "")
         error = failure.GraderError("the simulator ended")
         error.__cause__ = surroundings.refused("", 80 + errno.ENOMEM)
         verdict.judge(mock.Mock(), result, error)

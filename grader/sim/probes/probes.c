@@ -5,9 +5,9 @@
  * and wraps (--wrap) what those do not report. Each function passes its own frame
  * pointer on, so none may end in a tail call.
  */
-#include "../../handout/runtime/co.h"
-#include "commands/recorder.h"
-#include "world/memory.h"
+#include "../../../handout/runtime/co.h"
+#include "../commands/recorder.h"
+#include "../world/memory.h"
 
 #define FRAME __builtin_frame_address(0)
 
