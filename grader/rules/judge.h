@@ -55,8 +55,8 @@ void judge_free(struct judge *judge);
  * and term or entry. */
 bool judge_found(struct judge *judge, struct violation *violation);
 
-/* Whether there was a leader, but no leader has sent an entry of its own term.
- * This violates no rule, but it explains why nothing is committed. */
+/* Whether the latest leader has sent no entry of its own term. This violates no
+ * rule, but it explains why nothing is committed. */
 bool judge_lacks_no_op(const struct judge *judge);
 
 /* ---- The cluster -------------------------------------------------------- */
