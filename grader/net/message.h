@@ -64,7 +64,7 @@ struct message_entry {
     uint64_t term;       /* its term */
     const uint8_t *data; /* its bytes */
     uint32_t len;        /* how many */
-    uint32_t voters;     /* whom it gives votes: a bit an id; 0: it does not say */
+    uint32_t voters; /* whom it gives votes: a bit an id; 0: it does not say */
 };
 
 struct append_answer {

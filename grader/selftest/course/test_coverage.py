@@ -1,4 +1,4 @@
-"""Each student-written statement of these labs' solutions is run by a public
+"""Each student-written statement of the reference solution is run by a public
 test of its own lab, or has a reason in solution/unreached.md."""
 
 import io
@@ -9,7 +9,6 @@ from conclave.reports.report import Report
 from paths import ROOT
 
 SLOW = "solution/", "labs/", "grader/sim/", "grader/conclave/bugs/"
-LABS = "6", "7", "8", "9", "10", "11"
 
 
 def run(*arguments):
@@ -20,7 +19,7 @@ def run(*arguments):
 
 class Coverage(unittest.TestCase):
     def test_no_statement_is_unreached_without_a_reason(self):
-        status, text = run("--quick", *LABS)
+        status, text = run("--quick")
         self.assertEqual(status, 0, text)
 
     def test_one_test_leaves_statements_unreached(self):

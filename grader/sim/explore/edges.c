@@ -27,6 +27,15 @@ int edges_nodes(uint64_t seed)
     return sizes[seed % 16];
 }
 
+int edges_shrink(enum trial_kind kind, uint64_t seed, int nodes)
+{
+    bool has_primary = kind == TRIAL_FAILOVER || kind == TRIAL_ACTIVE;
+
+    if (edges_nodes(seed) == 1 && (has_primary || trial_has_shards(kind)))
+        return nodes < EDGES_LEAST_LAYOUT ? nodes : EDGES_LEAST_LAYOUT;
+    return nodes;
+}
+
 /* Removes the commands that the schedule itself would send during a phase. */
 static void silence(const struct strike *s)
 {

@@ -26,7 +26,8 @@ int plan_nodes(const struct plan *plan, uint64_t seed)
     if (trial_has_peers(plan->kind))
         return seed % 2 == 1 ? 5 : 3 + (int)(seed / 2 % 2);
     if (plan->nodes != 0)
-        return plan->nodes;
+        return plan->has_edges ? edges_shrink(plan->kind, seed, plan->nodes)
+                               : plan->nodes;
     if (plan->kind == TRIAL_ELECTION)
         return MIN_NODES_DRAWN +
                (int)(seed % (MAX_NODES_DRAWN - MIN_NODES_DRAWN + 1));

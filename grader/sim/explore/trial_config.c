@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "edges.h"
 #include "peers.h"
 #include "trial_run.h"
 
@@ -132,7 +133,11 @@ uint64_t trial_author(const struct trial *trial, int id)
 
 int trial_group(const struct trial *trial, int id)
 {
-    return trial_has_shards(trial->kind) ? 1 + (id - 1) / GROUP_NODES : 1;
+    bool is_shrunk = trial->has_edges && trial->nodes == EDGES_LEAST_LAYOUT;
+
+    if (!trial_has_shards(trial->kind))
+        return 1;
+    return is_shrunk ? id : 1 + (id - 1) / GROUP_NODES;
 }
 
 /* Its words in the configuration. */

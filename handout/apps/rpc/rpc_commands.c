@@ -3,6 +3,7 @@
  *
  *     RPC.CALL peer method body [TIMEOUT ms] [WITHIN ms] [NAME name]
  *                               [ATTEMPT ms] [SESSION name]
+ *                               [BEGIN CANCELLED|EXPIRED|DUE]
  *     RPC.MANY peer method body count [TIMEOUT ms] [WINDOW n]
  *     RPC.CANCEL name       gives up the calls of that name: how many
  *     RPC.PENDING           calls that wait
@@ -12,7 +13,8 @@
  *
  * WITHIN opens a cancel scope with a deadline around the call. ATTEMPT makes
  * it await_call_retry; SESSION makes it count once, the calls of one session
- * going one at a time. RPC.MANY answers with outcomes and how often each was.
+ * going one at a time. BEGIN starts the call under a token that has fired, or
+ * whose deadline is now. RPC.MANY answers with outcomes and how often each was.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -94,6 +96,12 @@ void app_scope_open(struct call_scope *scope,
     cancel_open(&scope->token);
     if (options->within_ms > 0)
         cancel_after(&scope->token, (uint32_t)options->within_ms);
+    if (word_is(options->begin, "CANCELLED"))
+        cancel_fire(&scope->token, CANCELLED);
+    if (word_is(options->begin, "EXPIRED"))
+        cancel_fire(&scope->token, TIMED_OUT);
+    if (word_is(options->begin, "DUE"))
+        cancel_after(&scope->token, 0);
     scope->name = options->name;
     list_add(&named_calls, &scope->link);
 }

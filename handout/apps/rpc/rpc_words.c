@@ -67,6 +67,10 @@ static bool take_option(struct client_request *request, int place,
         options->name = request->argv[place + 1];
         return true;
     }
+    if (word_is(name, "BEGIN")) {
+        options->begin = request->argv[place + 1];
+        return true;
+    }
     if (word_is(name, "AGREE")) {
         options->agree = request->argv[place + 1];
         options->is_picky = true;

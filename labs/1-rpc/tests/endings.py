@@ -7,6 +7,7 @@ when the test ends it, and the pace of PINGs is measured.
 from __future__ import annotations
 
 import asyncio
+import itertools
 from dataclasses import dataclass
 from typing import Any, List, Optional
 
@@ -42,6 +43,12 @@ ENDINGS = {
     "whose stream receives garbage": ("RPC_UNREACHABLE", ()),
     "whose stream is closed after an unanswered PING": ("RPC_UNREACHABLE", ()),
 }
+# The state of the token when a call starts: its description, and the outcome.
+BEGINNINGS = {
+    "CANCELLED": ("after its token was cancelled", "RPC_CANCELLED"),
+    "EXPIRED": ("after its token's deadline", "RPC_TIMEOUT"),
+    "DUE": ("exactly at its token's deadline", "RPC_TIMEOUT"),
+}
 ERRORS = {"RPC_FAILED": FAILED, "RPC_NO_METHOD": NO_METHOD,
           "RPC_REFUSED": REFUSED}
 
@@ -52,7 +59,7 @@ class Call:
 
     name: str       # its body, its session, and what RPC.CANCEL calls it
     order: Order    # the command that made it
-    request: Frame  # its latest request
+    request: Any    # the frame of its latest request, if it sent one
 
 
 async def start_call(c: Any, seat: Seat, kind: str, options: Any = (),
@@ -245,6 +252,21 @@ async def join_late(c: Any, seat: Seat) -> None:
                       "the list of members again after the reply arrives.")
 
 
+async def start_too_late(c: Any, kind: str, state: str) -> None:
+    """Starts a call that has no time left. Node 2 does not reply."""
+    when, wanted = BEGINNINGS[state]
+    before, behind = KINDS[kind]
+    order = await begin(c, 1, *before, "late", *behind,
+                        *["late"] * ("SESSION" in behind), "BEGIN", state)
+    seen = await outcome_of(Call("late", order, None), kind)
+    c.check(seen == wanted, observed=seen,
+            expected=f"{kind} that starts {when} returns {wanted}",
+            hint="A token can fire before a call starts. Every wait under "
+                 "that token then ends at once, with the token's reason.")
+    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
+                 "number of pending calls")
+
+
 async def fill_stream(c: Any) -> None:
     """More is written to a stream than it holds (MAX_STREAM_QUEUE_BYTES)."""
     await c.link(1, 2, clog=1)
@@ -271,8 +293,9 @@ async def every_ending(c):
     """The test makes plain calls, calls with retries, calls in a session and
     group calls. For each kind, one call fails, one is cancelled, one times out
     and one loses its stream. Each time, a second call of the same kind is in
-    flight. A session must remain usable afterwards. Finally, a body is too
-    large, and a stream's queue fills up."""
+    flight. A session must remain usable afterwards. Finally, calls start
+    after their token has fired, a body is too large, and a stream's queue
+    fills up."""
     [seat] = await around(c, 1, 2)
     await join_late(c, seat)
     retrying = [kind for kind in KINDS if KINDS[kind][1]]
@@ -281,6 +304,12 @@ async def every_ending(c):
              if kind not in retrying or ending != "that is refused"]
     for kind, ending in c.rng.sample(cases, len(cases)):
         await end_call(c, seat, kind, ending, kind == retried[ending])
+    if c.kit_at_least("1.5"):
+        for kind, state in itertools.product(KINDS, BEGINNINGS):
+            await start_too_late(c, kind, state)
+        check_answer(c, await c.cmd(1, "RPC.PING", 9, SHORT_MS),
+                     "RPC_UNREACHABLE",
+                     "outcome of a PING to node 9, to which no stream is up")
     [reply] = await all_at_once(c, 1, [(
         "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
         "TIMEOUT", SHORT_MS)])

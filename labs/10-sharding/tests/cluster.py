@@ -101,10 +101,10 @@ async def leaders_fall(c):
              part="D", points=3, nodes=9, seeds=52, plan="shards",
              needs="many_clients", rule=MOVES)
 def swarm():
-    """Clients read and write in three groups of three nodes, and random nodes are
-    asked to move shards. The test injects crashes, pauses, partitions, and link and
-    disk faults. After the faults stop, clients must be served, and their history is
-    checked."""
+    """Clients read and write in three groups of one or three nodes, and random
+    nodes are asked to move shards. The test injects crashes, pauses,
+    partitions, and link and disk faults. After the faults stop, clients must be
+    served, and their history is checked."""
 
 
 @test("Redis Cluster clients can find every key", part="D", points=1,

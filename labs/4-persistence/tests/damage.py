@@ -273,7 +273,7 @@ async def flip_at_the_end(c):
 
 
 # In the simulated world only: a machine's disk does not fill up on demand.
-@test("A full disk loses no acknowledged entry", part="A", points=2, nodes=1,
+@test("A full disk loses no acknowledged entry", part="A", points=1, nodes=1,
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
       rule=FULL)
 async def full_disk(c):

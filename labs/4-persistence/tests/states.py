@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import struct
 from typing import Any
 
 from conclave import test
 
 from .leader import Leader, filled_state, pieces_state
+from .seat import sit_or_refused
 from .steps import (ANY_STEP, BESIDE_MS, STEP_MS, Fault, begin, beside_the_log,
                     count_of, failed_start, until_it_stalls, with_fault)
 from .words import CALM
@@ -41,6 +43,23 @@ async def failed_restore(lead: Leader, fault: Fault) -> None:
     await lead.restart()
 
 
+async def unreadable_state(lead: Leader) -> None:
+    """The state machine rejects the last piece. The node may exit, and may
+    then refuse to start; the rule restore-failed checks what else it does."""
+    state = lead.same_state + struct.pack("<I", 1) + b"?"
+    await lead.go_on()
+    it = lead.transfer(lead.top + 2, state, CHUNKS)
+    await with_fault(lead, {"op_us": 0}, until_it_stalls(lead, it))
+    lead.term += 1
+    await lead.go_on()
+    await lead.snapshot()
+    await lead.c.power_cut(1)
+    seats = await sit_or_refused(lead.c, 2, 3)
+    if seats:
+        lead.two, lead.three = seats
+        await lead.go_on()
+
+
 # In the simulator only: a machine's disk does not fail on demand.
 @test("A node does not continue with a partly restored state", part="B",
       points=1, peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
@@ -49,7 +68,8 @@ async def failed_restore(lead: Leader, fault: Fault) -> None:
 async def restore_fails(c: Any) -> str:
     """The state has several pieces. The follower installs it, or starts from
     it, and the n-th disk operation fails, for every n. Then the next leader
-    sends entries instead of the snapshot, and a client sends SNAPSHOT."""
+    sends entries instead of the snapshot, and a client sends SNAPSHOT.
+    Finally, the state machine cannot decode the last piece."""
     lead = await begin(c, pieces_state(5))
     lead.has_no_ops = True
     installs = await count_of(lead, "operations", lead.finish(
@@ -59,4 +79,5 @@ async def restore_fails(c: Any) -> str:
         await failed_restore(lead, {"error_at": (n, 1)})
     for n in range(1, starts + 1):
         await failed_start(lead, {"error_at": (n, 1)})
-    return f"{installs + starts} faults"
+    await unreadable_state(lead)
+    return f"{installs + starts + 1} faults"

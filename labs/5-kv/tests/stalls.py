@@ -191,6 +191,18 @@ class Stalls:
         for one, reply in zip(self.asks, replies):
             self._check_answer(one, reply)
 
+    async def check_cancelled(self) -> None:
+        """The kit ends the waits of a stalled leader (kv_store.c)."""
+        hint = ("Check the result of every await_ call. After a token has "
+                "fired, each wait under it returns at once.")
+        replies = await self._replies("once its wait is cancelled", hint)
+        for one, reply in zip(self.asks, replies):
+            self.c.check(
+                isinstance(reply, RespError), node=1, hint=hint,
+                expected=f"{one.text()} returns an error, because its wait "
+                         "was cancelled",
+                observed=f"node 1 returned {describe_reply(reply)}")
+
     def _check_answer(self, one: Ask, reply: Any) -> None:
         error = str(reply) if isinstance(reply, RespError) else ""
         self.c.check(

@@ -1,0 +1,62 @@
+"""Lab 3, part A: a follower whose disk is full. Lab 4 repeats the scenario."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from conclave import sit, test
+
+from .words import CALM, DURABLE
+
+TERM = 2
+ROUNDS = 6
+ENTRY_BYTES = 5000
+PLENTY = 1 << 30
+
+
+async def append_to_full_disk(c: Any) -> None:
+    """Each round fills the disk, and sends one entry and two heartbeats."""
+    two, _ = await sit(c, 2, 3)
+    await two.give(TERM, entries=[(TERM, b"first")])
+    for last in range(1, ROUNDS + 1):
+        entry = [(TERM, (b"entry %d" % (last + 1)).ljust(ENTRY_BYTES))]
+        await c.disk.set(1, room=0, op_us=3000)
+        c.note("node 1's disk is full")
+        c.may_give_up(1)
+        since = len(c.frames)
+        await two.send_append(TERM, last, TERM, entry)
+        for pause_ms in c.rng.randint(0, 2), c.rng.randint(0, 20):
+            await c.sleep(pause_ms)
+            await two.send_append(TERM, last + 1, TERM)
+        await c.sleep(200)
+        if last % 2 == 0:
+            await c.disk.set(1, full=PLENTY)
+            c.note("node 1's disk has free space again")
+            await c.sleep(4 * c.config["heartbeat_ms"])
+        await c.power_cut(1)
+        replies = [one for one in c.frames[since:] if one.type == "REPLY"
+                   and one.msg and one.msg.get("success")
+                   and one.msg["match_index"] > last]
+        await c.disk.set(1, full=PLENTY, op_us=0)
+        await c.start(1)
+        two, _ = await sit(c, 2, 3)
+        if replies:
+            c.check(await two.has(TERM, last + 1, TERM), node=1,
+                    expected=f"the log has entry {last + 1}, because node 1 "
+                             f"acknowledged it in frame {replies[0].n}",
+                    observed="the entry is missing after a power failure")
+        await two.give(TERM, last, TERM, entry)
+
+
+# In the simulator only: a machine's disk does not fill up on demand.
+@test("A follower with a full disk acknowledges only what it has stored",
+      part="A", points=1, peers=[2, 3], config=dict(CALM, min_room_mb=1),
+      worlds=("sim",), needs="stores_entries", behind="sync_fails",
+      rule=DURABLE, about="term-kept",
+      hint="await_store_sync can return DISK_FULL. The node may then exit, "
+           "reply with an error, or retry after a pause.")
+async def disk_fills(c: Any) -> None:
+    """The disk is full when an entry arrives, and heartbeats follow while the
+    write is in progress. In every second round, space becomes free. Then the
+    power fails."""
+    await append_to_full_disk(c)
