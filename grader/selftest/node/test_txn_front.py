@@ -43,6 +43,27 @@ async def read_behind_a_write(c):
             observed=f"{replies}")
 
 
+@test("Large reads are answered although a later read waits for a lock",
+      points=1, groups={1: [1, 2, 3]}, config={**CALM, "lock_ms": HOUR_MS})
+async def large_reads_before_a_lock(c):
+    """The second value does not fit into the first part of the answers."""
+    node, _ = await c.wait_for_leader()
+    large, locked = key_in(3, "large"), key_in(3, "locked")
+    await c.cmd(node, "SET", large, bytes(300_000))
+    await prepare(c, 3, 1, ["SET", locked, "never"], node=node)
+    client = await c.client(node)
+    await client.send(b"".join(b"GET %s\r\n" % key.encode()
+                               for key in (large, large, locked)))
+    await c.sleep(100)
+    await end(c, 3, 1, "ABORT", "ABORTED", node=node)
+    replies = [await client.reply() for _ in range(3)]
+    c.check(replies == [bytes(300_000)] * 2 + [None], expected="all values",
+            observed=repr([one[:20] for one in replies[:2]]))
+
+
 class Front(unittest.TestCase):
     def test_holds_in_the_simulated_world(self):
         holds(self, "transactions", read_behind_a_write, range(1, 6))
+
+    def test_large_reads(self):
+        holds(self, "transactions", large_reads_before_a_lock, [1])

@@ -247,6 +247,8 @@ class Generator:
         entry = bytearray(struct.pack("<BQIBBHH", 2, 0, 1, 16, 0, 1,
                                       len(ENTRY_KEY)) + ENTRY_KEY)
         entry[rng.choice((0, 1, 9, 13, 13, 14, 15, 17))] = rng.randrange(35)
+        if entry[0] == 3:  # a step of a move; act 1 would be a Freeze (NEVER)
+            entry[9] = 0
         return bytes(entry[:rng.choice((99, 99, rng.randrange(24)))])
 
 

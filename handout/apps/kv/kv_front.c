@@ -165,14 +165,17 @@ static int cut_entry(const struct kv_ask asks[], int count,
 
 /* ---- Replies ------------------------------------------------------------------ */
 
-/* Looks over the answers to an ask: whether a value was left out. *len becomes
- * the length of all values, those included. */
+/* Looks over the answers to an ask: whether a value was left out. If so, *len is
+ * the length of all values, those included. The answers may come from an earlier
+ * upcall, so kv_has_left_out cannot tell. */
 static bool is_whole(const struct kv_ask *ask, struct wire_in answers,
                      size_t *len)
 {
     bool is_whole = true;
     uint32_t left = ask->count;
 
+    if (left == 1 && answers.left > 0 && answers.at[0] <= KV_VALUE)
+        return true; /* the usual case */
     for (*len = 0; left > 0 && !answers.bad; left--) {
         struct kv_answer answer = get_kv_answer(&answers);
         left += answer.count;
@@ -197,8 +200,7 @@ static int reply(const struct kv_ask asks[], int count, bool is_read,
     for (int i = 0; i < count; i++) {
         if (asks[i].wrong) {
             kv_reply_wrong(&asks[i], out);
-        } else if (is_read && kv_has_left_out() &&
-                   !is_whole(&asks[i], in, &len)) {
+        } else if (is_read && !is_whole(&asks[i], in, &len)) {
             if (len <= MAX_CLIENT_ANSWER_BYTES)
                 return i;
             resp_error(
