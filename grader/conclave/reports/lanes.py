@@ -100,18 +100,28 @@ class Faults:
         name = words[0] if words else ""
         if name == "heal":
             self.now = {one: {} for one in self.links}
+        elif name == "mend":
+            self.obey(["link", "*", "*", "cut=0", "clog=0"])
         elif name == "partition":
-            side = {node: number for number, one in enumerate(words[1:], 1)
-                    for node in one.split(",")}
-            for a, b in self.links:
-                together = str(a) in side and side[str(a)] == side.get(str(b))
-                self._set((a, b), "cut", "0" if together else "1")
+            self._partition("", words[1:])
+        elif name in ("bridge", "star"):
+            self._partition(words[1], words[2:])
         elif name == "link" and len(words) > 3:
             for a, b in self.links:
                 if words[1] in ("*", str(a)) and words[2] in ("*", str(b)):
                     for word in words[3:]:
                         key, _, value = word.partition("=")
                         self._set((a, b), key, value)
+
+    def _partition(self, middle: str, sets: Sequence[str]) -> None:
+        """As part() in grader/sim/orders/orders_net.c."""
+        side = {node: number for number, one in enumerate(sets, 1)
+                for node in one.split(",")}
+        for link in self.links:
+            ends = [str(node) for node in link]
+            a, b = (side.get(node, side.get("rest")) for node in ends)
+            is_together = middle in ends or a is not None and a == b
+            self._set(link, "cut", "0" if is_together else "1")
 
     def _set(self, link: Link, key: str, value: str) -> None:
         if value.split(",")[0] in ("0", "0.0"):
@@ -176,7 +186,8 @@ def _batches(orders: Iterable[Order]) -> List[Tuple[int, List[List[str]]]]:
     batches: List[Tuple[int, List[List[str]]]] = []
     for time_us, text in orders:
         words = text.split()
-        if not words or words[0] not in ("link", "partition", "heal"):
+        if not words or words[0] not in (
+                "link", "partition", "bridge", "star", "mend", "heal"):
             continue
         last = batches[-1] if batches else None
         if last is not None and time_us - last[0] < _TOGETHER_US \

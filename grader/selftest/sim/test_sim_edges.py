@@ -7,6 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
+from conclave.observed.record import Record
+from conclave.reports import lanes
 from sim_world import ROOT, reference
 
 
@@ -44,6 +46,26 @@ class Edges(unittest.TestCase):
         text = self.with_schedule("shrink", schedule)
         self.assertIn("# config node 1 ", text)
         self.assertNotRegex(text, "log=|4294967")
+
+    def test_the_timeline_cuts_exactly_the_links_that_lose_frames(self):
+        cut_frames = 0
+        for seed in range(12):
+            record = Record(lambda violation: None)
+            for line in self.simulate("tell", f"seed={seed}").splitlines():
+                if line[:2] in ("F ", "D ", "L ", "M "):
+                    record.feed(line)
+            bands, _ = lanes.network(record.orders, range(1, 6), 1 << 60)
+            changes = {time_us for time_us, _ in record.orders}
+            for frame in record.frames:
+                is_drawn = any(
+                    band.fault == "cut" and (frame.frm, frame.to) in band.links
+                    and band.began_us <= frame.time_us < band.ended_us
+                    for band in bands)
+                if not any(abs(frame.time_us - one) < 2000 for one in changes):
+                    self.assertEqual(is_drawn, frame.lost == "cut",
+                                     (seed, frame))
+                cut_frames += is_drawn
+        self.assertGreater(cut_frames, 100)
 
     def with_schedule(self, command, *lines, words=()):
         with tempfile.NamedTemporaryFile("w") as file:
