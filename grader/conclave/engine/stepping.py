@@ -89,19 +89,18 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
         raise NotRecorded("the test runs none of your C code")
     arguments, trace_hash = _arguments(test, trial)
     stages = _stages(order, lab, test, recipe)
-    node = MemcheckBuild(builder, recipe, trial.proxy).make_covered(stages,
-                                                                    "steps")
+    build = MemcheckBuild(builder, recipe, trial.proxy)
+    node = build.make_covered(stages, "steps")
     program = Program(node, builder.root, _sources(builder, recipe, stages))
     simulator = command_line(trial.proxy, "replay", trial.codes, False)[:-2]
     wrong, until_ms = page["wrong"], order.record_until_ms
     data = steps.record(steps.Request(
-        Replay(simulator, [*arguments, f"rule={test.broken}"]), trial.binary,
-        node, program,
-        trace_hash, wrong["end_us"] if wrong else page["end_us"],
-        test.verdict.waited,
-        wrong and wrong["focus"], None if until_ms is None
-        else round(until_ms * 1000),
-        [(time_us, node) for time_us, node, _ in page["history"]]))
+        replay=Replay(simulator, [*arguments, f"rule={test.broken}"]),
+        graded=trial.binary, probed=node, program=program,
+        trace_hash=trace_hash, end_us=(wrong or page)["end_us"],
+        has_waited=test.verdict.waited, focus=wrong and wrong["focus"],
+        until_us=None if until_ms is None else round(until_ms * 1000),
+        linked=[(time_us, node) for time_us, node, _ in page["history"]]))
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
             "leads": [*test.diagnosis, *test.suspects, *test.disk],
@@ -110,8 +109,7 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
 
 
 def _arguments(test: TestResult, trial: Trial) -> Tuple[List[str], str]:
-    """For `sim replay`, and the trace hash of the whole run if it was
-    saved."""
+    """The arguments of `sim replay`, and the saved trace hash, if any."""
     assert trial.scripts is not None
     saved = sim_script.path_of(trial.scripts, test.name, test.stack, test.seed)
     if trial.spec.kind == EXPLORATION:

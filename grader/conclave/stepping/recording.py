@@ -17,8 +17,7 @@ from ..processes.sandbox import OPEN
 from ..worlds.sim_process import launch
 from .program import Program
 
-# of CPU time, for code that the recorder's own limits do not count
-LIMIT_S = 20.0
+LIMIT_S = 20.0  # of CPU time, for code that the recorder does not count
 _FILE_BYTES = 256 << 20
 _RECORD = struct.Struct("<cBhIQQQII")
 _BLOCK_STEPS = struct.Struct("<II")
@@ -92,22 +91,20 @@ class Recording:
                     "the run exceeds the recorder's limit on work or memory")
             self._blocks = file.read(code_bytes * _BLOCK_STEPS.size)
             self._data = file.read(count * _RECORD.size)
+        kinds = self._data[::_RECORD.size]
         self._starts = [one.start() * _RECORD.size
-                        for one in re.finditer(b"S",
-                                               self._data[::_RECORD.size])]
+                        for one in re.finditer(b"S", kinds)]
         self.steps = [
             Step(number, node, time_us, cause, peer - (peer >> 31 << 32),
-                 probes,
-                 (trace_hash, has_ended))
+                 probes, (trace_hash, has_ended))
             for number, at in enumerate(self._starts, 1)
             for _, cause, node, _, time_us, trace_hash, probes, has_ended, peer
             in [_RECORD.unpack_from(self._data, at)]]
         self._starts.append(len(self._data))
 
     def records(self, step: int) -> Iterator[Record]:
-        return _RECORD.iter_unpack(
-            self._data[self._starts[step - 1]
-                       + _RECORD.size:self._starts[step]])
+        start, end = self._starts[step - 1:step + 1]
+        return _RECORD.iter_unpack(self._data[start + _RECORD.size:end])
 
     def block_steps(self, pc: int) -> Tuple[int, int]:
         """When a block last ran up to the mark, and first ran after it."""
@@ -133,8 +130,8 @@ class Replay:
         return self._run(node, None, [])
 
     def probed(self, node: pathlib.Path, program: Program,
-               details: Mapping[int, int],
-               mark: int, last: int, asks_raft: bool) -> Recording:
+               details: Mapping[int, int], mark: int, last: int,
+               asks_raft: bool) -> Recording:
         """`details` maps a step to the probes to skip in it. NotRecorded."""
         return self._run(node, program, [
             *_watched(program), ("w", mark, last), ("r", int(asks_raft), 0),
@@ -145,15 +142,13 @@ class Replay:
         with tempfile.TemporaryDirectory(prefix="cv-steps-") as folder:
             watch, record, output = (pathlib.Path(folder, name)
                                      for name in ("watch", "record", "output"))
-            watch.write_text("".join(f"{kind} {a} {b}\n" for kind, a,
-                                     b in watched))
+            watch.write_text("".join("%s %d %d\n" % one for one in watched))
             with output.open("w") as file:
                 child: subprocess.Popen[Any] = launch(
                     subprocess.Popen,
                     [*self.simulator, "replay", str(node), *self.arguments,
                      f"watch={watch}", f"record={record}"], [], OPEN, False,
-                    _FILE_BYTES,
-                    stdout=file, env=process.environment({}),
+                    _FILE_BYTES, stdout=file, env=process.environment({}),
                     start_new_session=True)
             failure = reaper.wait(child, LIMIT_S, lambda: None)
             found = Found.parse(output.read_text(errors="replace"))

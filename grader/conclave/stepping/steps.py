@@ -13,7 +13,7 @@ import json
 import pathlib
 import struct
 from dataclasses import dataclass
-from typing import (Any, Dict, Hashable, List, Optional, Sequence, Set, Tuple)
+from typing import Any, Dict, Hashable, List, Optional, Sequence, Set, Tuple
 
 from ..observed.raft_state import self_reported
 from . import window
@@ -21,8 +21,7 @@ from .program import Program
 from .recording import NotRecorded, Record, Recording, Replay, Step
 from .trail import Trail, Value
 
-# of the data as JSON; the rest of 1 MB is for the timeline
-MAX_BYTES = 620_000
+MAX_BYTES = 620_000  # of JSON; the rest of 1 MB is for the timeline
 _DIFFERS = ("the run with probes had another trace hash than the graded run; "
             "look for uninitialized memory or a dependence on addresses")
 
@@ -40,9 +39,8 @@ class Request:
     program: Program
     trace_hash: str         # of the whole graded run, if it is known
     end_us: int             # of the test
-    has_waited: bool = False       # the test timed out
-    # where to open if no step did anything wrong
-    focus: Optional[Event] = None
+    has_waited: bool = False        # the test timed out
+    focus: Optional[Event] = None   # where to open if no step was wrong
     until_us: Optional[int] = None  # where to open in any case
     linked: Sequence[Event] = ()
 
@@ -58,22 +56,20 @@ def record(request: Request) -> Dict[str, Any]:
     if focus == 0:
         raise NotRecorded("no node had started by that time")
     last = max(focus, bisect.bisect_right(times, request.end_us))
+    links = [_step_at(graded, times, one) for one in request.linked]
 
     def run(details: Dict[int, int], mark: int, end: int,
             asks_raft: bool) -> Recording:
         return request.replay.probed(request.probed, request.program, details,
                                      mark, end, asks_raft)
 
-    # A faulty store may crash, or change the run, when it is asked for its
-    # log.
+    # Asking a faulty store for its log may crash it, or change the run.
     for asks_raft in True, False:
         survey = run({focus: 0}, focus, last, asks_raft)
         if not survey.repeats(graded, last):
             continue
-        linked = [_step_at(graded, times, one)
-                  for one in reversed(request.linked)]
         for share in 1, 0.5, 0.2, 0.05:
-            choice = window.choose(survey, request.program, focus, linked,
+            choice = window.choose(survey, request.program, focus, links[::-1],
                                    share)
             end = max(choice.details)
             detailed = run(choice.details, choice.first - 1, end, asks_raft)
@@ -81,7 +77,7 @@ def record(request: Request) -> Dict[str, Any]:
                 break
             data = _Encoder(request.program, survey, detailed).data(choice)
             if len(json.dumps(data, separators=(",", ":"))) <= MAX_BYTES:
-                return {**data, "open": focus, "why": why}
+                return {**data, "open": focus, "why": why, "links": links}
         else:
             raise NotRecorded(
                 "the source files and their values exceed the page's 1 MB")
@@ -134,8 +130,8 @@ class _Encoder:
     def __init__(self, program: Program, survey: Recording,
                  detailed: Recording):
         self._program, self._survey, self._detailed = program, survey, detailed
-        self._places, self._values, self._variables = _Table(None), _Table(), \
-            _Table()
+        self._places = _Table(None)
+        self._values, self._variables = _Table(), _Table()
         self._named: Set[int] = set()  # steps that some row refers to
 
     def data(self, choice: window.Choice) -> Dict[str, Any]:
@@ -170,12 +166,11 @@ class _Encoder:
                 last, following = self._survey.block_steps(pc)
                 for line in numbers + [function.line] * (pc == min(blocks)):
                     old = lines.get(line, (0, 0, 0))
-                    lines[line] = (max(old[0], before), max(old[1], last),
-                                   min(old[2] or following, following
-                                       or old[2]))
+                    first = min(old[2] or following, following or old[2])
+                    lines[line] = max(old[0], before), max(old[1], last), first
         self._named.update(*lines.values())
-        return {line: sorted(set(steps) - {0}) for line,
-                steps in lines.items()}
+        return {line: sorted(set(steps) - {0})
+                for line, steps in lines.items()}
 
     def _place(self, pc: int) -> int:
         function = self._program.function_at(pc) if pc else None
@@ -194,8 +189,7 @@ class _Encoder:
     def _step(self, step: Step, skipped: int) -> Dict[str, Any]:
         row: Dict[str, Any] = {
             "n": step.number, "node": step.node, "time": step.time_us,
-            "cause": step.cause,
-            "peer": step.peer, "skipped": skipped,
+            "cause": step.cause, "peer": step.peer, "skipped": skipped,
             "crashed": not step.outcome[1],
             "frames": [], "sent": [], "acts": [], "after": []}
         trail, text = Trail(self._program), b""
@@ -205,8 +199,7 @@ class _Encoder:
                 text += struct.pack("<QQQ", *record[4:7])[:record[1]]
                 continue
             if kind in b"FBHRWCEUPT":
-                trail.take(record, text.decode(errors="replace") if text
-                           else "")
+                trail.take(record, text.decode(errors="replace"))
             elif kind in b"nrvw@":
                 self._state(row["after"], record,
                             text.decode(errors="replace"))
@@ -234,8 +227,8 @@ class _Encoder:
             changes.append(["node", node, a, b])
         elif kind == b"v":
             static, scalar = self._program.variables[a]
-            number = \
-                self._variables((static.name + scalar.path, scalar.text(0), a))
+            name = static.name + scalar.path
+            number = self._variables((name, scalar.text(0), a))
             changes.append(["set", node, number, scalar.text(b),
                             *self._writer(c, d, e)])
         elif kind == b"w":
@@ -244,11 +237,9 @@ class _Encoder:
         elif kind == b"@":
             changes[-1].append(self._place(pc))
         elif (raft := self_reported(text)) is not None:
+            runs = [[one.first, one.last, str(one.term)] for one in raft.log]
             changes.append(["raft", node, raft.role, str(raft.term), raft.vote,
-                            raft.commit,
-                            raft.applied, raft.base,
-                            [[one.first, one.last, str(one.term)]
-                             for one in raft.log]])
+                            raft.commit, raft.applied, raft.base, runs])
 
 
 def _add_event(row: Dict[str, Any], record: Record, text: bytes) -> None:

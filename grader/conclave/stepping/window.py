@@ -8,7 +8,7 @@ of each variable.
 
 from __future__ import annotations
 
-from typing import Dict, Iterable, Iterator, NamedTuple, Sequence
+from typing import Dict, Iterable, Iterator, NamedTuple, Sequence, Set
 
 from .program import Program
 from .recording import Recording, Step
@@ -30,8 +30,7 @@ def skipped(step: Step) -> int:
 
 
 def choose(survey: Recording, program: Program, focus: int,
-           linked: Iterable[int],
-           share: float) -> Choice:
+           linked: Iterable[int], share: float) -> Choice:
     """`survey` has the step `focus` in detail, and as its mark. `linked` are
     steps that the page has links to. `share` scales all limits."""
     steps = survey.steps
@@ -66,12 +65,15 @@ def _leads(survey: Recording, program: Program, focus: int) -> Iterator[int]:
     records = list(survey.records(focus))
     blocks = [[survey.block_steps(at + program.call_bytes)[0]
                for at in one.blocks] for one in program.functions]
+
+    def last_writes(wanted: bytes) -> Set[int]:
+        return {step for kind, _, _, _, _, _, step, pc, _ in records
+                if kind == wanted and pc}
+
     for numbers in (
-            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"R"
-             and pc},
+            last_writes(b"R"),
             {one[0] for one in blocks if one},
             {b for kind, _, _, _, _, b, _, _, _ in records if kind in b"wT"},
             {number for one in blocks for number in one},
-            {c for kind, _, _, _, _, _, c, pc, _ in records if kind == b"v"
-             and pc}):
+            last_writes(b"v")):
         yield from sorted(numbers, reverse=True)

@@ -29,8 +29,7 @@ def setUpModule():
     WORK = pathlib.Path(directory.name)
     FOLDER = recorded.submission("page")
     OUTPUT, PAGE, DATA = recorded.grade(FOLDER, WORK / "first", "--only", TEST)
-    assert DATA and "debugger" in DATA, (OUTPUT, DATA
-                                         and DATA.get("unrecorded"))
+    assert DATA and "debugger" in DATA, (OUTPUT, DATA)
     RUN = DATA["debugger"]
 
 
@@ -178,15 +177,11 @@ class Safety(unittest.TestCase):
                          [True, False, False])
 
 
-class Page(unittest.TestCase):
+class InBrowser(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.browser = Browser(1280, 720)
         cls.addClassCleanup(cls.browser.close)
-        cls.browser.open(PAGE.as_uri())
-
-    def setUp(self):
-        self.browser.run("goToOpening()")
 
     def tearDown(self):
         self.assertIsNone(
@@ -203,6 +198,73 @@ class Page(unittest.TestCase):
 
     def cursor(self):
         return tuple(self.browser.run("[cursor.step.n, cursor.line]"))
+
+    def check_random_use(self):
+        self.assertIsNone(self.browser.run(f"{recorded.RANDOM_USE}(1, 200)"))
+
+
+class Openings(InBrowser):
+    """Failures of lab 3, from the page's opening to the faulty function."""
+
+    def open(self, bug, *tests):
+        _, page, data = recorded.grade(
+            recorded.with_bug(bug), WORK / bug,
+            *(f"--only={name}" for name in tests), lab="replication",
+            CONCLAVE_SUSPECTS="1")
+        self.browser.open(page.as_uri())
+        return data
+
+    def function(self):
+        return self.browser.run(
+            "functionOf(cursor.step, cursor.step.visits[cursor.at]).name")
+
+    def test_a_timeout_opens_at_the_wait_and_suspects_are_links(self):
+        self.open("applier-not-woken", "applies_committed", "stores_entries",
+                  "prev_compared", "conflict_hints")
+        self.assertRegex(self.text("#answer"), r'"applier" waits at .* read '
+                         r"raft.commit_index = 0 \(now 1\)")
+        self.browser.click("#answer .link:nth-of-type(2)")
+        self.assertEqual(self.function(), "set_commit")
+        self.press("Backspace", "3")
+        self.assertIn('"applier" waits', self.text("#answer"))
+        self.browser.click("#leads .link")
+        self.assertEqual(self.function(), "set_commit")
+        self.check_random_use()
+
+    def test_figure_8_has_logs_and_its_history_is_links(self):
+        data = self.open("old-term-counted", "figure8_swarm")
+        self.assertIn("first wrong event", self.text("#answer"))
+        self.assertIn("applies entry", self.text("#cause"))
+        self.assertGreater(self.browser.run(
+            "new Set([...document.querySelectorAll('#cluster .entry')]"
+            ".map((box) => box.style.getPropertyValue('--c'))).size"), 2)
+        self.browser.click("#leads .link")
+        self.assertEqual(
+            self.browser.run("[cursor.step.time, cursor.step.node]"),
+            data["history"][0][:2])
+        self.assertEqual(self.browser.run(
+            "RUN.links.filter((one) => STEP_OF.has(one)).length"),
+            len(data["history"]))
+        self.check_each_call_returns_once(data["debugger"])
+        self.check_random_use()
+
+    def check_each_call_returns_once(self, run):
+        """gcc gives the common exit of several returns the first one's line.
+        """
+        lines = [one["text"].split("\n") for one in run["files"]]
+        returns = [
+            (step["n"], call) for step in run["steps"]
+            for call, line in {tuple(one[:2])
+                               for one in step.get("visits", ())}
+            for file in [run["functions"][step["calls"][call][0]][1]]
+            if lines[file][line - 1].lstrip().startswith("return")]
+        self.assertGreater(len(returns), 100)
+        self.assertEqual(len(returns), len(set(returns)))
+
+
+class Page(InBrowser):
+    def setUp(self):
+        self.browser.open(PAGE.as_uri())
 
     def click_line(self, text):
         self.browser.click(f'.line[data-line="{line_of(RUN, text)}"] .number')
@@ -253,9 +315,9 @@ class Page(unittest.TestCase):
         self.click_line("sum += notes")
         step, line = self.cursor()
         self.assertEqual(line, line_of(RUN, "sum += notes"))
-        self.assertEqual(step, max(one["n"] for one in RUN["steps"]
-                                   if line in (visit[
-                                       1] for visit in one.get("visits", ()))))
+        self.assertEqual(step, max(
+            one["n"] for one in RUN["steps"]
+            for visit in one.get("visits", ()) if visit[1] == line))
         self.press(">")
         self.assertIn("no later", self.text("#answer"))
 

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 
+from conclave.bugs import planted
 from conclave.reports import timeline
 from conclave.submissions.build import build_word
 from manual import example
@@ -54,6 +55,28 @@ static int remember(uint64_t term, int vote)
 }
 
 """ % HOSTILE
+# Clicks and presses keys at random. Its value is the action after which the
+# page had an error or an invalid cursor, or else null.
+RANDOM_USE = """(async (seed, count) => {
+  const draw = (all) => all[(seed = seed * 16807 % 2147483647) % all.length];
+  const areas = ["#answer", "#cause", "#calls", "#source", "#stepper", "#tabs",
+                 "#panels"];
+  for (let done = 0; done < count; done++) {
+    const key = draw(Object.keys(DEBUGGER_KEYS)), kind = draw([0, 1, 1, 1, 2]);
+    const target = draw([...document.querySelectorAll(`${draw(areas)} button`)]
+      .filter((one) => one.offsetParent));
+    if (kind === 0)
+      document.body.dispatchEvent(
+        new KeyboardEvent("keydown", { key, bubbles: true }));
+    else if (kind === 1) target?.click();
+    else select(draw([...FRAMES, wrongEvent]) || null, true);
+    if (done % 25 === 0) await new Promise((next) => setTimeout(next));
+    const error = document.documentElement.dataset.error;
+    if (error || cursor.at >= cursor.step.visits.length)
+      return `${done}: ${[key, target?.textContent, "event"][kind]}: ${error}`;
+  }
+  return null;
+})"""
 _SETTER = "/* Writes currentTerm and votedFor"
 
 
@@ -72,17 +95,24 @@ def submission(name, samples=SAMPLES):
     return folder
 
 
-def grade(folder, pages, *arguments, **variables):
-    """Returns the output, and the path and data of the only page, if there is
-    one."""
+def with_bug(name):
+    """A directory with a seeded bug."""
+    folder = ROOT / build_word() / "recorded" / "planted"
+    patch, = ROOT.glob(f"solution/bugs/*/{name}.patch")
+    planted.plant(planted.load(patch), ROOT, folder)
+    return folder
+
+
+def grade(folder, pages, *arguments, lab="election", **variables):
+    """Returns the output, and the path and data of the only page, if any."""
     done = subprocess.run(
-        [sys.executable, "grader/grade", "election", "--submission",
-         str(folder), "--world",
-         "sim", "--html", str(pages), *arguments], cwd=ROOT, text=True,
+        [sys.executable, "grader/grade", lab, "--submission", str(folder),
+         "--world", "sim", "--html", str(pages), *arguments],
+        cwd=ROOT, text=True,
         env={**os.environ, "CONCLAVE_STEPS": "1", "CONCLAVE_COURSE": "",
              **variables},
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    page = next(pathlib.Path(pages).glob("election-*.html"), None)
+    page = next(pathlib.Path(pages).glob(f"{lab}-*.html"), None)
     return done.stdout, page, page and timeline.data_of(page.read_text())
 
 

@@ -24,7 +24,7 @@
 #define MAX_ARRIVALS    16 /* frames that are named as the cause of one step */
 #define DISK_NAMES      64 /* operations in flight that are named, per node */
 #define MAX_ACT_BYTES   96
-#define MAX_STATE_BYTES 512
+#define MAX_STATE_BYTES 768
 #define TEXT_BYTES      24 /* of one record */
 
 struct variable {

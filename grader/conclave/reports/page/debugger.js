@@ -6,7 +6,7 @@
 
 /* A step, a position in its visits (or -1), and the line that is shown. */
 let cursor = null;
-const visited = [];  /* earlier cursors */
+const visited = [];  /* earlier cursors, with their answers */
 let tab = "variables";
 let isFollowing = false; /* the chart's selection moves the cursor */
 const byId = (id) => document.getElementById(id);
@@ -37,7 +37,8 @@ const browse = (file, line) => move({ ...cursor, file, line });
 function move(next, isUndo = false) {
   const isNewStep = next.step !== cursor?.step;
   if (cursor && !isUndo && visited.at(-1)?.time !== window.event?.timeStamp)
-    visited.push({ ...cursor, time: window.event?.timeStamp });
+    visited.push({ cursor: { ...cursor }, time: window.event?.timeStamp,
+      answer: [...byId("answer").childNodes] });
   cursor = next;
   byId("undo").disabled = !visited.length;
   document.documentElement.dataset.step = cursor.step.n;
@@ -47,8 +48,8 @@ function move(next, isUndo = false) {
   showCause();
   showPanel();
   const { time, node } = cursor.step, top = laneY(PLACE.get(node));
-  if (time < view.from || time > view.to) setView(time - (view.to - view.from) * 0.7,
-    time + (view.to - view.from) * 0.3);
+  const span = view.to - view.from, from = Math.max(-span / 20, time - span * 0.7);
+  if (time < view.from || time > view.to) setView(from, from + span);
   if (top < scroll.scrollTop || top + view.laneH > scroll.scrollTop + scroll.clientHeight)
     scroll.scrollTop = top + view.laneH - scroll.clientHeight;
   if (isFollowing) selected = causesOf(cursor.step)[0] || null;
@@ -56,7 +57,10 @@ function move(next, isUndo = false) {
 }
 
 function undo() {
-  if (visited.length) move(visited.pop(), true);
+  const earlier = visited.pop();
+  if (!earlier) return;
+  move(earlier.cursor, true);
+  answer(...earlier.answer);
 }
 
 function stepBy(way, isOneNode = byId("one-node").checked) {
@@ -140,8 +144,7 @@ function paintRecordedSteps(ctx) {
   }
 }
 
-function goToTime(time, node, subject) {
-  const step = stepAt(time, node);
+function goToTime(time, node, subject, step = stepAt(time, node)) {
   if (step) go(step);
   else answer(`${subject} is at ${when(time)}.`, ...howToRecord(time));
 }
@@ -178,9 +181,7 @@ function showPanel(name = tab) {
 /* Goes to the last execution of a line up to the opening step. */
 function goToLead(file, line) {
   const step = STEP_OF.get(RUN.open);
-  move({ step, at: step.visits.length, file, line });
-  whenRan(file, line, -1, true);
-  cursor.at = Math.min(cursor.at, cursor.step.visits.length - 1);
+  whenRan(file, line, -1, true, { step, at: step.visits.length });
 }
 
 /* Text in which each FILE:LINE of the student's is a link. */
@@ -198,8 +199,9 @@ function showLeads() {
   byId("leads").append(
     ...section("Lines to look at", RUN.leads.map((text) =>
       make("p", "", ...withLinks(text)))),
-    ...section("History", DATA.history.map(([time, node, text]) => make("p", "",
-      link(when(time), () => goToTime(time, node, "This event")), `  ${text}`))),
+    ...section("History", DATA.history.map(([time, node, text], at) => make("p", "",
+      link(when(time), () => goToTime(time, node, "This event", STEP_OF.get(RUN.links[at]))),
+      `  ${text}`))),
     byId("why"));
 }
 

@@ -5,7 +5,6 @@
 "use strict";
 
 const LOG_ROOM = 5;        /* entries of each node */
-const TERM_COLOURS = ["side0", "side1", "side2", "side3", "m0", "m1", "m3"];
 const KEPT_CURVE = 4000;
 const strips = document.querySelector("#strips canvas");
 let curve = [];            /* {time, writes, took, median, slowest} */
@@ -31,16 +30,9 @@ function showLogs() {
       + `${(last - end).toLocaleString("en")} behind` : "empty"));
     for (let index = first; index < first + LOG_ROOM && end >= first; index++) {
       const entry = entries.find((one) => one[0] === index);
-      const box = make("span", !entry ? "none" : index <= commit ? "done" : "",
-        entry ? String(entry[1]) : "",
-        entry ? make("small", "", entry[2] || "no-op") : null);
-      if (entry) {
-        box.style.setProperty("--c",
-          `var(--${TERM_COLOURS[entry[1] % TERM_COLOURS.length]})`);
-        box.title = `entry ${index} of term ${entry[1]}: `
-          + `${entry[2] || "a leader's no-op"}`
-          + (index <= commit ? " (committed)" : " (not known to be committed)");
-      }
+      const box = entry ? entryBox(index, entry[1], index <= commit, String(entry[1]),
+        make("small", "", entry[2] || "no-op")) : make("span", "none");
+      if (entry) box.title += `: ${entry[2] || "a leader's no-op"}`;
       row.append(box);
     }
     parent.append(row);

@@ -123,13 +123,14 @@ function executions(file, line) {
   return found.sort((a, b) => a[0] - b[0] || a[1] - b[1]);
 }
 
-function whenRan(file, line, way, mayTurn = false) {
+/* The search starts at `from`, which may be just after a step's last visit. */
+function whenRan(file, line, way, mayTurn = false, from = cursor) {
   const all = executions(file, line), name = `${file.name}:${line}`;
-  const side = ([n, at]) => Math.sign(n - cursor.step.n || at - cursor.at);
-  const nearest = (to) => to < 0 ? all.findLast((one) => side(one) < 0)
-    : all.find((one) => side(one) > 0);
-  const found = nearest(way) || mayTurn && nearest(-way);
-  const more = () => [-1, 1].filter(nearest).flatMap((to) => [" ",
+  const side = ([n, at], start) => Math.sign(n - start.step.n || at - start.at);
+  const nearest = (to, start) => to < 0 ? all.findLast((one) => side(one, start) < 0)
+    : all.find((one) => side(one, start) > 0);
+  const found = nearest(way, from) || mayTurn && nearest(-way, from);
+  const more = () => [-1, 1].filter((to) => nearest(to, cursor)).flatMap((to) => [" ",
     link(to < 0 ? "‹ earlier" : "later ›", () => whenRan(file, line, to))]);
   if (!found) {
     browse(file, line);
@@ -138,8 +139,8 @@ function whenRan(file, line, way, mayTurn = false) {
       : `${name} did not run in the recorded steps.`, ...more());
     return;
   }
-  const isExact = Math.max(found[0], cursor.step.n) <= RUN.window[1]
-    && (side(found) < 0 ? cursor.step.n : Math.min(found[0], cursor.step.n)) >= RUN.window[0];
+  const isExact = Math.max(found[0], from.step.n) <= RUN.window[1]
+    && (side(found, from) < 0 ? from.step.n : Math.min(found[0], from.step.n)) >= RUN.window[0];
   const rest = goToLine(found[0], file, line, () => found[1] < 0 ? undefined : found[1]);
   answer(`${name} ran in ${stepText(found[0])}.`, ...rest,
     isExact ? "" : " It may also have run in unrecorded steps between.", ...more());

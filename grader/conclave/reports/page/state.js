@@ -15,14 +15,11 @@ const lastDigits = (number, most) => String(number).length > most
 function entryElement({ base, commit, applied, runs }, index) {
   const run = runs.find(([first, last]) => first <= index && index <= last);
   if (index > Math.max(base, ...runs.map((one) => one[1]))) return make("span", "entry");
-  const box = make("span", "entry", run ? lastDigits(run[2], 3) : index <= base ? "S" : "?");
-  if (run) colourByTerm(box, Number(run[2]));
-  box.classList.toggle("snapshot", !run);
-  box.classList.toggle("done", index <= Math.max(commit, base));
+  const box = run ? entryBox(index, run[2], index <= commit, lastDigits(run[2], 3))
+    : make("span", "entry done snapshot", index <= base ? "S" : "?");
+  if (!run) box.title = `entry ${index}` + (index <= base ? ", in the snapshot" : "");
   box.classList.toggle("applied", index <= applied);
-  box.title = `entry ${index}` + (run ? ` of term ${run[2]}` : "")
-    + (index <= base ? ", in the snapshot" : "") + (index <= commit ? ", committed" : "")
-    + (index <= applied ? ", applied" : "");
+  if (index <= applied) box.title += ", applied";
   return box;
 }
 

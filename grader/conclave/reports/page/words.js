@@ -19,10 +19,15 @@ function button(text, act) {
   return element;
 }
 
-/* A log entry's box has the same color in the demo and in the debugger. */
-function colourByTerm(box, term) {
+/* A log entry's box, in the demo and in the debugger: colored by term, and solid if
+ * the entry is committed. */
+function entryBox(index, term, isCommitted, ...content) {
   const colours = ["side0", "side1", "side2", "side3", "m0", "m1", "m3"];
-  box.style.setProperty("--c", `var(--${colours[term % colours.length]})`);
+  const box = make("span", isCommitted ? "entry done" : "entry", ...content);
+  box.style.setProperty("--c", `var(--${colours[BigInt(term) % BigInt(colours.length)]})`);
+  box.title = `entry ${index} of term ${term}, `
+    + (isCommitted ? "committed" : "not known to be committed");
+  return box;
 }
 
 /* ---- Words ------------------------------------------------------------- */
