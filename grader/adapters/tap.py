@@ -1,4 +1,5 @@
 """TAP 14: a subtest for each lab, a YAML block for each test that failed.
+Comments at the top give the lost points by cause.
 
 https://testanything.org/tap-version-14-specification.html
 """
@@ -14,7 +15,8 @@ from .common import View
 
 def render(view: View) -> str:
     labs = view.result["labs"]
-    lines = ["TAP version 14", f"1..{len(labs)}"]
+    lines = ["TAP version 14", f"1..{len(labs)}", *(
+        f"# | {line}".rstrip() for line in common.opening(view).splitlines())]
     for number, lab in enumerate(labs, 1):
         lines.append(f"# Subtest: {escape(lab['name'])}")
         lines.append(f"    1..{len(lab['tests'])}")

@@ -13,7 +13,7 @@ from .sources import Place, Sources
 
 MAX_REQUESTS = 2
 MAX_LOOPS = 2
-MIN_WAIT_MS = 100  # a younger request is probably just in flight
+MIN_WAIT_MS = 500  # a younger request is probably just in flight
 STUCK_MS = 1000    # the same, if the test did not wait for it
 
 _LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")

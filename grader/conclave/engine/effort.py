@@ -6,9 +6,10 @@ from ..course.verdicts import Evidence
 from ..observed.disk_events import DiskHistory, Error, Sync
 from ..observed.record import Moment, Record
 
+# By the first word of a command or a note.
 _FAULTS = {"partition": "network", "link": "network", "bridge": "network",
            "star": "network", "reset": "network", "kill": "crash",
-           "pause": "pause"}  # by the first word of a command or a note
+           "crash": "crash", "pause": "pause"}
 
 
 def measure(evidence: Evidence, record: Record, until: Moment) -> None:

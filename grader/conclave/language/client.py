@@ -6,12 +6,13 @@ import asyncio
 import itertools
 from collections import deque
 from typing import TYPE_CHECKING, Any, Awaitable, Deque, Dict, List, \
-    Optional, Type, TypeVar
+    Optional, Sequence, Tuple, Type, TypeVar
 
 from ..common.failure import CRASHED, Failure
 from ..common.patience import COMMAND_LIMIT_S, POLL_S, Patience, within
 from ..common.resp import (BadReply, Connection, RespError, Word,
                            encode_command)
+from ..observed.commands import pipelined
 from .node import GAVE_UP
 
 if TYPE_CHECKING:
@@ -73,10 +74,15 @@ class Client:
 
     async def send(self, data: bytes) -> None:
         """Sends bytes as they are."""
-        await self._send(f"({len(data)} bytes)", data)
+        await self._send(f"({len(data)} bytes)", data, [
+            (describe(words), encode_command(*words))
+            for words in pipelined(data)])
 
-    async def _send(self, text: str, data: bytes) -> None:
-        self._asked.append(self._node.is_asked(text, data, self._number))
+    async def _send(self, text: str, data: bytes,
+                    parts: Sequence[Tuple[str, bytes]] = ()) -> None:
+        """The record gets the commands of a pipeline one by one."""
+        self._asked.extend(self._node.is_asked(*one, self._number)
+                           for one in parts or [(text, data)])
         self._cpu_s = self._process.cpu_s()
         await self._guard(self._connection.send(data), COMMAND_LIMIT_S)
 

@@ -17,6 +17,7 @@ _FIRST_KEY = _READS | set(b"SET SETNX SETEX GETSET GETDEL APPEND CAS INCR "
                           b"INCRBY DECR DECRBY EXPIRE PEXPIRE PERSIST".split())
 # Errors that say that the node did not execute the command.
 _REFUSALS = ("MOVED", "CLUSTERDOWN", "TRYAGAIN", "BUSY")
+_MAX_PIPELINED = 40
 _ARRAY = re.compile(rb"\*(\d{1,9})\r\n")
 _BULK = re.compile(rb"\$(\d{1,9})\r\n")
 
@@ -65,21 +66,36 @@ def keys_of(words: Sequence[bytes]) -> List[bytes]:
     return list(words[1:2]) if name in _FIRST_KEY else []
 
 
-def words_of(data: bytes) -> Words:
-    """The arguments of one RESP command, whose end may have been cut off."""
-    array = _ARRAY.match(data)
+def _command_at(data: bytes, at: int) -> Tuple[Words, Optional[int]]:
+    """The arguments of a RESP command, and its end if it is whole."""
+    array = _ARRAY.match(data, at)
     if array is None:
-        return ()
+        return (), None
     words: List[bytes] = []
     at = array.end()
     while len(words) < int(array[1]):
         bulk = _BULK.match(data, at)
         if bulk is None:
-            break
+            return tuple(words), None
         at = bulk.end() + int(bulk[1]) + 2
         words.append(data[bulk.end():at - 2])
-    is_pipeline = len(words) == int(array[1]) and at < len(data)
-    return () if is_pipeline else tuple(words)
+    return tuple(words), at if words and at <= len(data) else None
+
+
+def words_of(data: bytes) -> Words:
+    """The arguments of one RESP command, whose end may have been cut off."""
+    words, end = _command_at(data, 0)
+    return words if end in (None, len(data)) else ()
+
+
+def pipelined(data: bytes) -> List[Words]:
+    """The commands in some bytes; none unless they are few and whole."""
+    found: List[Words] = []
+    at: Optional[int] = 0
+    while at is not None and at < len(data) and len(found) < _MAX_PIPELINED:
+        words, at = _command_at(data, at)
+        found.append(words)
+    return found if at == len(data) else []
 
 
 def short(data: bytes, most: int = 24) -> str:

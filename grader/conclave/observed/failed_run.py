@@ -81,6 +81,7 @@ class FailedRun:
     culprit: Optional[int] = None
     rule: str = ""                        # the id of the violated rule
     proof: Collection[int] = ()           # frame numbers
+    subject: Tuple[str, int] = ("", 0)    # as the check named it
     is_about_reply: bool = False          # the wrong reply came at end_us
 
     @cached_property

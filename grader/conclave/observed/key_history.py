@@ -41,7 +41,26 @@ def failed_command(run: FailedRun) -> Optional[Command]:
 
 def failed_keys(run: FailedRun) -> Words:
     command = failed_command(run)
-    return command.keys if command and len(command.keys) <= _MAX_KEYS else ()
+    keys = command.keys if command else _pipelined_keys(run)
+    if command and command.ended_us is None:  # Any part of a batch can block.
+        keys = tuple(dict.fromkeys(
+            key for one in run.commands for key in one.keys
+            if (one.node, one.began_us) == (command.node, command.began_us)))
+    return keys if len(keys) <= _MAX_KEYS else ()
+
+
+def _pipelined_keys(run: FailedRun) -> Words:
+    """The keys of the pipeline whose replies have just come, if no other
+    client was active."""
+    last = max(run.commands, key=lambda one: one.time_us, default=None)
+    if last is None or run.culprit not in (None, last.node) or \
+            run.end_us - last.time_us > _JUST_NOW_US:
+        return ()
+    active = [one for one in run.commands
+              if one.ended_us is None or one.ended_us > last.began_us]
+    if len({(one.node, one.began_us) for one in active}) > 1:
+        return ()
+    return tuple(dict.fromkeys(key for one in active for key in one.keys))
 
 
 def key_subject(keys: Collection[bytes]) -> Subject:

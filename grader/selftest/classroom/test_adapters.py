@@ -270,7 +270,10 @@ class Tap(unittest.TestCase):
     def test_plans_subtests_and_yaml(self):
         lines = tap.render(look(RESULT, Shown())).splitlines()
         self.assertEqual(lines[:2], ["TAP version 14", "1..2"])
-        self.assertEqual(lines[2:4], ["# Subtest: rpc", "    1..3"])
+        first = lines.index("# Subtest: rpc")
+        self.assertEqual(lines[first + 1], "    1..3")
+        self.assertRegex(lines[2], r"^# \| \d+ points lost, by cause$")
+        self.assertEqual({line[:3] for line in lines[2:first]}, {"# |"})
         points = [line for line in lines
                   if line.lstrip().startswith(("ok ", "not ok "))]
         self.assertEqual([line[:12] for line in points], [
@@ -291,7 +294,8 @@ class Tap(unittest.TestCase):
     def test_no_result_bails_out(self):
         text = tap.render(look(common.trouble("Broken # archive")))
         self.assertEqual(text.splitlines(), [
-            "TAP version 14", "1..0", "Bail out! Broken \\# archive"])
+            "TAP version 14", "1..0", "# | Broken # archive",
+            "Bail out! Broken \\# archive"])
 
 
 class Markdown(unittest.TestCase):

@@ -9,6 +9,7 @@ from sim_world import reference
 
 from conclave import Method, encode_reply, encode_request, test as scenario
 from conclave.common.layout import Member
+from conclave.common.resp import encode_command
 from conclave.course import discover
 from conclave.course.results import OWN
 from conclave.engine import subjects, trial
@@ -90,6 +91,24 @@ class Simulated(unittest.TestCase):
         self.assertRegex("\n".join(result.trace),
                          r"node 2  applies entry \d+: Prepare")
 
+    def test_a_pipeline_s_keys_are_the_subject(self):
+        @scenario("made", points=1, nodes=3)
+        async def made(c):
+            leader, _ = await c.wait_for_leader()
+            for number in range(7):
+                for key in "x", "unrelated":
+                    await c.cmd(leader, "SET", key, number)
+                    c.note(f"{key} is written")
+            client = await c.client(leader)
+            await client.send(encode_command("GET", "x")
+                              + encode_command("GET", "y"))
+            c.check(await client.reply() == await client.reply(), "equal",
+                    "different")
+
+        history = "\n".join(failure_of("kv", made).history)
+        self.assertRegex(history, r"(?s)^of keys .*SET x 6.*GET x -> '6'")
+        self.assertNotIn("unrelated", history)
+
 
 class Entries(unittest.TestCase):
     def test_an_acknowledged_entry_that_is_gone_is_the_subject(self):
@@ -120,6 +139,17 @@ class Commands(unittest.TestCase):
         for ended_us, wanted in (10, last), (25, None):
             self.assertIs(failed_command(FailedRun(
                 30, MEMBERS, commands=[get(b"x", 0, ended_us), last])), wanted)
+
+    def test_a_pipeline_is_split_into_its_commands(self):
+        rng = random.Random(1)
+        for _ in range(200):
+            sent = [tuple(bytes(rng.choices(b"*$1\r\n", k=rng.randrange(6)))
+                          for _ in range(rng.randint(1, 3)))
+                    for _ in range(rng.randint(1, 5))]
+            data = b"".join(encode_command(*words) for words in sent)
+            self.assertEqual(commands.pipelined(data), sent)
+            self.assertEqual(commands.pipelined(data[:-1]), [])
+            self.assertEqual(commands.pipelined(data + b"?"), [])
 
     def test_a_shortened_history_keeps_its_subject_and_its_end(self):
         full = {"history": ["of key x:", *map(str, range(30))]}

@@ -53,14 +53,14 @@ async def all_is_done(c: Any) -> None:
             expected="the map shows no unfinished move", observed=repr(told))
     groups = dict(enumerate(told[2::2]))
     for shard in never_came(c, groups, told[0]):
-        c.check(False, rule=MOVES,
+        c.check(False, rule=MOVES, subject=("shard", shard),
                 expected=f"shard {shard} is installed in group "
                          f"{groups[shard]}, because map {told[0]} lists the "
                          "shard there and is marked as finished",
                 observed="no Install put the shard in that group",
-                hint="Set `from` equal to `to` only after you have carried "
-                     "out every move in the map, even if another controller "
-                     "wrote the map.")
+                hint="The history shows which steps this shard got. Set "
+                     "`from` equal to `to` only after every shard in the map "
+                     "is installed, even if another controller wrote the map.")
 
 
 @test("A controller on any node moves shards to a group", part="C", points=2,
@@ -187,6 +187,7 @@ async def last_before_next(c):
     await c.start(2)
     await move(c, 5, 3, 3)
     c.check(not never_came(c, {3: 2}, since=1), rule=MOVES,
+            subject=("shard", 3),
             expected="shard 3 is first installed in group 2, as the first map says",
             observed="no Install put the shard in that group",
             hint="Never change `to` without changing the map's number. Otherwise two "

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Sequence
+from typing import Any, List, Optional, Sequence, Tuple
 
 from conclave import test
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
-from .shard_model import Command, Sessions, check_same
+from .shard_model import Command, Keys, Sessions, check_same
 from .words import (ALONE, HOUR_MS, ONES, STEPS, ask, ask_together, carry,
                     delete, install)
 
 SHARD = 6
+HINT = ("A repeated step has the number that the shard already has. Decide "
+        "from the numbers alone, and not from what the shard holds.")
 
 
 class Repeated(Sessions):
@@ -22,14 +24,19 @@ class Repeated(Sessions):
         super().__init__(c, SHARD, STEPS)
         self.store.stood_ms = 60_000    # it may be frozen all the while
         self.old, self.at, self.number, self.contents = 1, 1, 1, b""
+        self.has_repeated = False
 
-    def hint_at(self, node: int) -> str:
-        return ("Decide whether a step is a repetition from the map numbers "
-                "alone, and not from what the shard holds.")
+    def hint_at(self, node: int) -> Optional[str]:
+        return HINT if self.has_repeated else super().hint_at(node)
+
+    def why(self, key: str) -> Tuple[str, Optional[str]]:
+        return ("the repeated steps change nothing", HINT) \
+            if self.has_repeated else super().why(key)
 
     async def moves_on(self) -> None:
         self.old, self.at = self.at, self.at % 3 + 1
         self.number += 1
+        self.has_repeated = False
         self.contents = await carry(self.c, SHARD, self.old, self.at,
                                     self.number)
 
@@ -42,6 +49,8 @@ class Repeated(Sessions):
 
     async def repeats_the_move(self) -> None:
         c = self.c
+        await Keys.look(self, self.at)  # They are right before the repetition.
+        self.has_repeated = True
         check_same(c, STEPS, "the repeated Freeze", "GONE", await ask(
             c, self.old, "SHARD", "FREEZE", SHARD, self.number),
             "this same move has already deleted the shard")
@@ -74,7 +83,7 @@ class Repeated(Sessions):
 
 @test("A repeated move changes nothing after any kind of write", part="B",
       points=1, groups=ONES, config={**ALONE, "sessions_max": SESSIONS_MAX},
-      worlds=("sim",), needs="moves", behind="any_order", rule=STEPS)
+      worlds=("sim",), needs="moves", rule=STEPS)
 async def repeated_moves(c: Any) -> None:
     """A shard moves, one kind of write follows, and all steps of the move
     arrive again. Keys and sessions must be unchanged. Sessions that have ended

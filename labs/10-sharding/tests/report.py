@@ -96,8 +96,9 @@ def shard_of_key(key: bytes) -> int:
 
 
 def history(run: FailedRun) -> Optional[History]:
-    keys = failed_keys(run)
-    shards = sorted(set(map(shard_of_key, keys))) or \
+    named = [run.subject[1]] * (run.subject[0] == "shard")
+    keys = () if named else failed_keys(run)
+    shards = named or sorted(set(map(shard_of_key, keys))) or \
         shards_named(failed_command(run))[:3]
     if not shards and is_idle(run):
         shards = [move.shard for one in proposals(run)

@@ -149,11 +149,12 @@ async def move(c: Any, node: int, group: int, *shards: int) -> None:
         c.check(False, node=node, rule=MOVES,
                 expected="SHARD MOVE returns OK only after a map that puts shard "
                 f"{shard} in group {group} has been carried out",
+                subject=("shard", shard),
                 observed="SHARD MOVE returned OK, but the shard was never "
                          "installed in that group",
-                hint="Before you return, check that the map is finished and has all "
-                "requested shards in the group. Another controller may have written "
-                "the map with that number.")
+                hint="Another controller may have written the map with that number, "
+                "so check that the finished map has all requested shards in the "
+                "group. Controllers on one node must not share a variable.")
 
 
 def all_have_left(c: Any) -> None:

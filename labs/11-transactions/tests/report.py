@@ -23,6 +23,7 @@ from .messages import (END, NAMES, PREPARE, PROPOSE, Step, entry_text, step_of,
 Stamp = Tuple[int, int]
 Taken = List[Tuple[sharding.Proposal, Step]]
 _MAX_TRANSACTIONS = 2  # in the history of a key: the latest that write it
+_MAX_RIVALS = 4        # steps of other transactions in a history
 _MAX_ID = 8            # characters; a longer ID is replaced by a number
 _VOTES_YES = b"\1\0"   # the shard is served, and the lowest vote
 _READS = ("GET", "MGET", "EXISTS", "TTL")
@@ -89,8 +90,20 @@ def _on_keys(run: FailedRun, steps: Taken, keys: Set[bytes]) -> List[Stamp]:
     return [*list(writers)[:_MAX_TRANSACTIONS], *(one[1] for one in found[:1])]
 
 
+def _rivals(run: FailedRun, step: Step) -> List[Event]:
+    """The test's last steps for other transactions in the same shard."""
+    def is_rival(command: Command) -> bool:
+        other = _by_hand(command)
+        return other is not None and other.shard == step.shard \
+            and other.stamp != step.stamp
+
+    return [replace(event, text=f"the test, at {event.text}")
+            for event in command_events(run, is_rival)[-_MAX_RIVALS:]]
+
+
 def history(run: FailedRun) -> Optional[History]:
     steps, keys = _steps(run), failed_keys(run)
+    rivals: List[Event] = []
     cited = run.cited(run.calls_of(PROPOSE))
     step = next((step for one, step in steps if cited and one.call is cited),
                 None) or _by_hand(failed_command(run))
@@ -103,9 +116,9 @@ def history(run: FailedRun) -> Optional[History]:
         subject = Subject("transaction",
                           name + f" ({label})" * (label != name))
         events = _events(run, steps, [step.stamp])
-        if all(event.is_command for event in events):
-            return None  # the test's steps show it, with its rivals
         shards = {step.shard}
+        if all(event.is_command for event in events):
+            rivals = _rivals(run, step)
     elif keys:
         subject = key_subject(keys)
         events = [*key_events(run, keys),
@@ -116,7 +129,7 @@ def history(run: FailedRun) -> Optional[History]:
     moves = [event for event in sharding.move_events(run, shards)
              if event.is_command or not run.scripted and event.frames]
     return history_of(subject, events, [
-        *run.faults({event.node for event in events}), *moves])
+        *run.faults({event.node for event in events}), *moves, *rivals])
 
 
 def state(run: FailedRun) -> Optional[Table]:
@@ -126,11 +139,14 @@ def state(run: FailedRun) -> Optional[Table]:
         return None
     steps = _steps(run)
     names = _names(run, steps)
-    refused = {step[1:3] for one, step in steps if step.act == PREPARE
-               and one.call
-               and one.call.result.get("answer", b"")[:2] > _VOTES_YES}
-    refused |= {step[1:3] for one in run.commands
-                for step in [_by_hand(one)] if step and one.error}
+    votes = [(step[1:3], one.call.result["answer"][:2] == _VOTES_YES)
+             for one, step in steps if step.act == PREPARE and one.call
+             and one.call.result.get("answer", b"")[:2] >= _VOTES_YES]
+    votes += [(step[1:3], not one.error) for one in run.commands
+              for step in [_by_hand(one)]
+              if step and step.act == PREPARE and one.ended_us is not None]
+    refused = {place for place, _ in votes} - {
+        place for place, is_yes in votes if is_yes}
     ended = {step[1:3] for one, step in steps if step.act == END and one.call
              and one.call.result.get("answer", b"")[:1] == _VOTES_YES[:1]}
     is_open: Dict[Tuple[int, Stamp], bool] = {}

@@ -13,6 +13,9 @@ from .words import GIVEN
 Stamp = Tuple[int, int]
 Told = Dict[Tuple[int, int], int]  # (act, shard) -> the answer's first byte
 UNTOLD = -1                        # instead of it: it is not answered yet
+_OUTCOME_HINT = ("The home shard's reply to End is the outcome, and may "
+                 "differ from what was asked. Pass that reply on, in the "
+                 "coordinator and when you resolve a lock.")
 
 
 def applied(c: Any) -> Iterator[Tuple[int, Step, int]]:
@@ -112,5 +115,6 @@ def one_by_one(c: Any) -> Optional[Breach]:
             return Breach(
                 wanted,
                 f"node {frame.frm} sent \"{words}\" in frame {frame.n}",
-                [frame.n], frame.frm)
+                [frame.n], frame.frm, _OUTCOME_HINT * (
+                    act == END and decided not in (None, UNTOLD)))
     return None

@@ -141,8 +141,9 @@ async def transact(c: Any, node: int, *commands: Sequence[Any],
         if life is None or not life.ending:
             raise
         return GONE
-    c.note(f"node {node}: MULTI {' ; '.join(' '.join(map(str, one)) for one in commands)}"
-           f" -> {reply!r}")
+    text = " ; ".join(" ".join(map(str, one)) for one in commands)
+    c.note(f"node {node}: " + f"WATCH {' '.join(watches)} ; " * bool(watches)
+           + f"MULTI {text} -> {reply!r}")
     return reply
 
 

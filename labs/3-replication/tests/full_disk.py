@@ -52,11 +52,11 @@ async def append_to_full_disk(c: Any) -> None:
 @test("A follower with a full disk acknowledges only what it has stored",
       part="A", points=1, peers=[2, 3], config=dict(CALM, min_room_mb=1),
       worlds=("sim",), needs="stores_entries", behind="sync_fails",
-      rule=DURABLE, about="term-kept",
-      hint="await_store_sync can return DISK_FULL. The node may then exit, "
-           "reply with an error, or retry after a pause.")
+      rule=DURABLE, about="term-kept")
 async def disk_fills(c: Any) -> None:
     """The disk is full when an entry arrives, and heartbeats follow while the
     write is in progress. In every second round, space becomes free. Then the
     power fails."""
-    await append_to_full_disk(c)
+    with c.hint("await_store_sync can return DISK_FULL. The node may then "
+                "exit, reply with an error, or retry after a pause."):
+        await append_to_full_disk(c)

@@ -18,9 +18,9 @@ from .words import (HELD, JOINING, ONCE, Member, others, says, until_group,
 
 WORDS = ("get", "get", "set", "append", "incr")
 _MOST_LEFT = 30   # coroutines more than before
-_AGAIN = ("In replica_execute, a request is new only if its sequence number "
-          "is higher than the client's latest sequence number. Check the "
-          "cases of an equal and a lower number.")
+_AGAIN = ("Check an equal and a lower sequence number wherever the node that "
+          "was asked finds a reply: in replica_execute, and in any code that "
+          "copies a saved reply without calling it.")
 
 
 async def finish(c: Any, clients: Clients, least: int) -> None:

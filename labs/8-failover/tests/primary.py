@@ -197,7 +197,10 @@ async def state_first(c):
                   what="node 3 also receives the next update")
     await outlast(c)
     one.check_waits("node 3 may be a member and does not have the update",
-                    rule=JOINING)
+                    rule=JOINING,
+                    hint="Look at the code that releases replies (Task 10). It "
+                         "must also wait for a server that has been proposed "
+                         "to the monitor, but is in no view yet.")
     c.check(c.proxy.name != "sim" or len(three.updates) > seen + 1, node=2,
             rule="labs/8-failover/README.md, Task 10: the primary resends an "
                  "update until each member accepts the update",

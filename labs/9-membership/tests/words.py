@@ -74,8 +74,7 @@ async def stands_in_vain(c: Any, seats: Sequence[Follower], why: str,
     leads_to = [one.id for one, had in zip(seats, since)
                 if len(one.appends) > had]
     c.check(not leads_to, expected=f"node 1 is not elected: {why}",
-            observed="node 1 became the leader and sent AppendEntries to "
-                     f"node {leads_to[:1]}",
+            observed="node 1 became the leader and sent AppendEntries",
             rule=rule, node=1)
 
 
