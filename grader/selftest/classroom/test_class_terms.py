@@ -47,7 +47,7 @@ class Term:
             rng.choice((10, 25)), rng.choice((50, 100)), rng.randint(0, 3),
             rng.randint(3, 5))
         self.in_force = {name: set() for name in self.facts.labs}
-        self.texts, self.log = {}, []
+        self.texts, self.log, self.posted_ex = {}, [], set()
         self.write("roster.csv", "name,id\n" + "".join(
             f"{name},{NAMES.index(name) + 41}\n"
             for name in self.facts.students))
@@ -127,8 +127,10 @@ class Term:
             lab.overrides[student, kind] = value, rng.choice(OVERRIDES)
 
     def excuse(self, name, student):
+        """Nobody can enter EX by hand in a cell to which we posted EX."""
         lab = self.facts.labs[name]
-        if (student, "total") not in lab.overrides:
+        if (student, "total") not in lab.overrides and \
+                (name, student) not in self.posted_ex:
             lab.canvas_ex ^= {student}
 
     def withdraw(self, name, _):
@@ -231,6 +233,9 @@ class Term:
         self.last = ("--report", self.top / f"{name}-results",
                      *(word for option in options for word in option))
         self.checked(*self.last)
+        self.posted_ex |= {
+            (name, who) for (who, _), (value, _)
+            in self.facts.labs[name].overrides.items() if value == EXCUSED}
 
     def export(self, name):
         """Each export has a new name, as Canvas's do."""
