@@ -18,8 +18,8 @@ class Thorough(unittest.TestCase):
     def test_clang(self):
         self.run_all(paths(built("clang", "release", "tools", "selftest")))
 
-    def test_sanitized_by_gcc(self):
-        self.run_all(paths(built("gcc", "asan", "tools", "selftest")))
+    def test_sanitized_by_the_default_compiler(self):
+        self.run_all(paths(built("cc", "asan", "tools", "selftest")))
 
     def test_sanitized_by_clang(self):
         self.run_all(paths(built("clang", "asan", "tools", "selftest")))

@@ -10,6 +10,7 @@ import unittest
 
 from paths import ROOT, SELFTEST
 
+SLOW = "grader/classroom/", "grader/selftest/make_class.py"
 REFUSED = ["dora", "egon", "farida", "jan", "ulf", "vera"]
 
 

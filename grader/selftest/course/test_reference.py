@@ -1,4 +1,4 @@
-"""The reference has full marks in the simulated world, electives too."""
+"""The reference has full marks in the core labs, in the simulated world."""
 
 import unittest
 
@@ -7,6 +7,6 @@ from graded import complaints
 
 class Reference(unittest.TestCase):
     def test_has_full_marks(self):
-        """With a quarter of the seeds; test_reference_real.py runs all."""
+        """With few seeds. test_reference_real.py runs all, and all labs."""
         self.assertEqual(complaints("--solution", "--world", "sim", "--seeds",
-                                    "25%"), [])
+                                    "10%", labs=()), [])

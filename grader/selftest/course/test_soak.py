@@ -13,6 +13,8 @@ from conclave.course.discover import Course
 from conclave.reports.report import Report
 from paths import ROOT
 
+SLOW = "grader/conclave/bugs/", "grader/conclave/engine/"
+
 
 def run(*arguments):
     """The exit status, the output, and each test's row of the table."""

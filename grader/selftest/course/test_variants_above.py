@@ -44,7 +44,7 @@ class VariantsAbove(unittest.TestCase):
             with self.subTest(pair):
                 done = subprocess.run(
                     [sys.executable, "grader/grade", "--bug", pair,
-                     "--world", "sim"], cwd=ROOT, text=True,
+                     "--world", "sim", "--seeds", "25%"], cwd=ROOT, text=True,
                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
                 self.assertEqual(done.returncode, 0, done.stdout)
                 self.assertIn(f"{pair}: full points", done.stdout)

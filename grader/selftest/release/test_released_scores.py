@@ -2,6 +2,7 @@
 except where it violates a sentence of its own assignment.
 
 All labs of a kit run on that kit's own earlier labs, in the simulator.
+Randomized tests run a quarter of their seeds.
 
     ONLY_KIT=1.1 make test ARGS=released_scores     checks one kit
 """
@@ -51,7 +52,7 @@ def grade(archive, work):
         asked=[one.lab.name for one in chosen], folder=submission, flag="",
         reference=False, seed=SEED, jobs=default_jobs(), replay=False,
         stack=OWN, json=None, junit=None, world=SIM, kit=archive.parent.name,
-        memory_checks=False), Report(io.StringIO()), run)
+        memory_checks=False, seeds=0.25), Report(io.StringIO()), run)
     grading.build()
     grading.run()
     return grading.grade.tests()

@@ -1,15 +1,13 @@
 """The C unit tests, as tests of unittest: each is a program that fails with
 the lines that say why."""
 
-import os
 import pathlib
 import shutil
 import subprocess
 import unittest
 
 from paths import ROOT
-
-BUILD = os.environ.get("BUILD") or "build"
+from sim_world import BUILD, make
 
 
 class Program(unittest.TestCase):
@@ -39,15 +37,9 @@ def paths(folder):
 
 
 def built(compiler, flavour, *targets, words=(), name=""):
-    """Builds targets in a folder of their own, and takes no warning."""
+    """Builds targets without a warning. Other tests use the same objects."""
     if not shutil.which(compiler):
         raise unittest.SkipTest(f"{compiler} is not installed")
-    folder = f"{BUILD}/strict/{name or compiler}"
-    ran = subprocess.run(
-        ["make", "-s", "-k", *targets, f"CC={compiler}", f"BUILD={folder}",
-         f"FLAVOUR={flavour}", "WERROR=1", *words], cwd=ROOT, text=True,
-        env={**os.environ, "MAKEFLAGS": ""}, errors="replace",
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    if ran.returncode:
-        raise AssertionError(ran.stdout[-8000:])
-    return f"{folder}/{flavour}"
+    other = "" if compiler == "cc" else compiler
+    return make(*targets, *words, "WERROR=1", flavour=flavour, compiler=other,
+                build=BUILD / (name or other)).relative_to(ROOT)

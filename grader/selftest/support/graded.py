@@ -13,14 +13,14 @@ LABS = [path.parent.name.partition("-")[2]      # electives, too
         for path in sorted(ROOT.glob("labs/*/lab.mk"))]
 
 
-def results(*words, **env):
-    """The results of all labs' tests. AssertionError has what was printed."""
+def results(*words, labs=LABS, **env):
+    """The results of the labs' tests. AssertionError has what was printed."""
     if not (ROOT / "solution").is_dir():
         raise unittest.SkipTest("solution/ is missing")
     with tempfile.TemporaryDirectory() as folder:
         path = pathlib.Path(folder) / "results.json"
         ran = subprocess.run(
-            ["grader/grade", *LABS, *words, "--json", path], cwd=ROOT,
+            ["grader/grade", *labs, *words, "--json", path], cwd=ROOT,
             env={**os.environ, **env}, text=True, errors="replace",
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT)

@@ -24,8 +24,8 @@ def make(*words, flavour="release", compiler="", build=BUILD):
                f"FLAVOUR={flavour}", *words]
     if compiler:
         command.append(f"CC={compiler}")
-    (ROOT / build).mkdir(exist_ok=True)
-    with open(ROOT / build / "tests.lock", "w") as lock:
+    (ROOT / build).mkdir(parents=True, exist_ok=True)
+    with open(ROOT / build / f"tests-{flavour}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(command, cwd=ROOT, env=env, check=True, timeout=1200,
                        stdout=subprocess.DEVNULL)
