@@ -12,6 +12,8 @@ import unittest
 
 from sim_world import BUILD, ROOT, make
 
+SLOW = "grader/sim/", "grader/rules/"
+
 NODES = {"log": "replication", "figure8": "replication", "disk": "persistence",
          "figure8-disk": "persistence", "crashes": "persistence",
          "store": "kv", "register": "register"}
