@@ -1,5 +1,6 @@
-"""Runs flake8 on Python files, mypy on those that are not tests, and
-clang-format on C files. grader/setup.cfg has the settings and exemptions."""
+"""Runs flake8 on Python files, mypy on those that are not tests, ESLint and
+the TypeScript compiler on JavaScript, and clang-format on C files.
+grader/setup.cfg has the exemptions."""
 
 import configparser
 import os
@@ -10,6 +11,7 @@ import unittest
 from paths import ROOT
 
 CONFIG = ROOT / "grader" / "setup.cfg"
+JAVASCRIPT = ROOT / "grader" / "selftest" / "javascript"
 TESTS = "grader/selftest/", "labs/", "solution/", "docs/examples/"
 
 
@@ -17,7 +19,7 @@ def exempt():
     config = configparser.ConfigParser()
     config.read(CONFIG, encoding="utf-8")
     return {os.path.normpath(f"grader/{name.strip()}")
-            for tool in ("flake8", "clang-format")
+            for tool in ("flake8", "clang-format", "javascript")
             for name in config[tool]["extend-exclude"].split(",") if name}
 
 
@@ -26,6 +28,12 @@ def files(*patterns):
              for top in ("docs", "grader", "handout", "labs", "solution")
              for pattern in patterns for path in (ROOT / top).rglob(pattern)}
     return sorted(found - exempt())
+
+
+def scripts():
+    """A module with a .d.ts file only re-exports exempt scripts."""
+    return [name for name in files("*.js")
+            if not (ROOT / name).with_suffix(".d.ts").exists()]
 
 
 class Code(unittest.TestCase):
@@ -44,6 +52,24 @@ class Code(unittest.TestCase):
     def test_mypy(self):
         self.check("mypy", f"--config-file={CONFIG}", files=[
             name for name in files("*.py") if not name.startswith(TESTS)])
+
+    def check_javascript(self, tool, *arguments, files):
+        program = ROOT / "build/javascript/node_modules/.bin" / tool
+        if not program.exists():
+            self.skipTest(f"{tool} is not installed: run "
+                          "`make javascript-tools`")
+        self.check(program, *arguments, files=files)
+
+    def test_eslint(self):
+        self.check_javascript(
+            "eslint", "--config", JAVASCRIPT / "eslint.config.cjs",
+            "--max-warnings", "0", files=scripts())
+
+    def test_javascript_types(self):
+        self.check_javascript(
+            "tsc", "--noEmit", "--allowJs", "--checkJs", "--strict",
+            "--skipDefaultLibCheck", "--target", "es2022",
+            "--moduleDetection", "force", files=scripts())
 
     def test_clang_format(self):
         self.check("clang-format", "--dry-run", "-Werror",

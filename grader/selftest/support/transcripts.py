@@ -1,7 +1,7 @@
 """Compares what a user reads with a transcript that is kept in git.
 
 A transcript holds a whole screen, so that a reviewer sees each change in its
-context. `make transcripts` rewrites all of them; review the difference with git.
+context. `make transcripts` rewrites them; review the difference with git.
 """
 
 import inspect
@@ -13,11 +13,12 @@ from paths import ROOT
 
 
 def assert_transcript(case: unittest.TestCase, name: str, text: str) -> None:
-    """Fails unless `text` equals transcripts/NAME.txt next to the test's file.
+    """Fails unless `text` equals transcripts/NAME.txt next to the test.
 
     The caller replaces whatever varies between runs, such as durations.
     """
-    path = pathlib.Path(inspect.getfile(type(case))).parent / "transcripts" / f"{name}.txt"
+    directory = pathlib.Path(inspect.getfile(type(case))).parent
+    path = directory / "transcripts" / f"{name}.txt"
     text = text.replace(f"{ROOT}/", "")
     text = "".join(f"{line.rstrip()}\n" for line in text.splitlines())
     if os.environ.get("CONCLAVE_REWRITE_TRANSCRIPTS") == "1":
