@@ -20,11 +20,24 @@ def after_skipping(reason):
     tests = runner.Tests()
     with contextlib.redirect_stdout(io.StringIO()):
         tests.tell("test_x.py", {"passed": 1, "failed": {}, "cpu_s": 0.0,
-                                 "skipped": [["test_x.X.test_y", reason]]})
+                                 "skipped": [["test_x.X.test_y", reason]]},
+                   seconds=0.0)
     return tests.failed, tests.skipped
 
 
+def chosen(*arguments):
+    return runner.chosen(runner.options().parse_args(arguments))
+
+
 class NotRun(unittest.TestCase):
+    def test_the_quick_and_the_slow_run_cover_every_file_once(self):
+        self.assertCountEqual(chosen() + chosen("--slow"),
+                              runner.HERE.rglob("test_*.py"))
+
+    def test_released_options_leave_no_file_out(self):
+        self.assertCountEqual(chosen("--all", "--since", "HEAD", "--rotate"),
+                              runner.HERE.rglob("test_*.py"))
+
     def test_a_file_past_the_time_limit_fails(self):
         tests = runner.Tests()
         tests.run([pathlib.Path("test_late.py")], ends_s=0.0)
