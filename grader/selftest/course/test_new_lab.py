@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 from paths import ROOT, SELFTEST
+from shared_objects import share_objects
 
 SLOW = "grader/", "Makefile"
 LIMIT_S = 900
@@ -30,6 +31,7 @@ class NewLab(unittest.TestCase):
             [".git", "build", "made_lab"]
             if pathlib.Path(path) in (ROOT, SELFTEST / "course") else ["__pycache__"]))
         shutil.copytree(SELFTEST / "course" / "made_lab", cls.kit, dirs_exist_ok=True)
+        share_objects(cls.kit)
         cls.run_it("make", "skeletons")
 
     @classmethod

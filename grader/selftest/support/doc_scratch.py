@@ -19,6 +19,7 @@ from typing import Dict, List, Optional, Set, Tuple
 
 from conclave.processes import reaper
 from paths import ROOT
+from shared_objects import share_objects
 
 LIMIT_S = 1500  # without an end: for the slowest command on a busy machine
 READY_S = 120
@@ -85,7 +86,7 @@ class Scratch:
             path.write_text(path.read_text() + _FEW.format(named=kept))
         self._git("-c", "user.name=x", "-c", "user.email=x@x", "commit",
                   "-qam", "Few tests")
-        self._take_what_is_built()
+        share_objects(self.kit)
         if shutil.which("redis-cli") is None:
             client = self.tools / "redis-cli"
             client.write_text(_CLIENT)
@@ -127,19 +128,6 @@ class Scratch:
             if path.stem not in wanted:
                 path.unlink()
         return tests
-
-    def _take_what_is_built(self) -> None:
-        """Objects of this tree's build, newer than all sources."""
-        built = ROOT / "build" / "release"
-        for path in self.kit.rglob("*"):
-            if path.is_file() and ".git" not in path.parts:
-                os.utime(path, (10**9, 10**9))
-        for name in ("handout", "grader"):
-            if (built / name).is_dir():
-                shutil.copytree(built / name,
-                                self.kit / "build" / "release" / name)
-        if (built / "commands").is_file():
-            shutil.copy2(built / "commands", self.kit / "build" / "release")
 
     # What pages speak of
 
