@@ -11,6 +11,7 @@ from typing import List, Optional, Sequence
 from .common.failure import GraderError
 from .observed.frames import BadBytes, take_frame
 from .observed.listing import describe
+from .worlds.replay import Reason
 
 _STOP = re.compile(r"STOP at_us=(\d+) node=(\d+) what=(\w+) peer=(\S+) "
                    r"data=(\S+)")
@@ -26,12 +27,12 @@ _WORDS = {
     "shut_down": "it is about to receive SIGTERM",
 }
 _WHY = {
-    "wrong": "Stopped just before the first incorrect event.",
-    "answer": "Stopped just before the event in which a node sends the "
-              "reply\nthat the test rejected.",
-    "last": "The grader cannot name one incorrect event.\nStopped "
-            "just before the last event that the test saw.",
-    "end": "The test passes. Stopped just before its last event.",
+    Reason.WRONG: "Stopped just before the first incorrect event.",
+    Reason.ANSWER: "Stopped just before the event in which a node sends the "
+                   "reply\nthat the test rejected.",
+    Reason.LAST: "The grader cannot name one incorrect event.\nStopped "
+                 "just before the last event that the test saw.",
+    None: "The test passes. Stopped just before its last event.",
 }
 _HOW = """\
   co list            list the coroutines of all nodes and what they wait for
@@ -47,7 +48,7 @@ class Stop:
     """Where time stops: before an upcall into a node."""
 
     upcall: int      # its number
-    why: str         # of _WHY
+    why: Optional[Reason]  # None if the test passes
     at_us: int       # virtual time
     node: int
     what: str        # of host.h
@@ -55,7 +56,7 @@ class Stop:
     data: bytes      # that the node is given
 
     @classmethod
-    def parse(cls, line: str, upcall: int, why: str) -> "Stop":
+    def parse(cls, line: str, upcall: int, why: Optional[Reason]) -> "Stop":
         found = _STOP.fullmatch(line)
         if found is None:
             raise GraderError(f"the simulator says '{line[:200]}'")
@@ -110,7 +111,7 @@ def gdb_script(stop: Stop, command: Sequence[str], helper: pathlib.Path,
                over_us: int) -> str:
     """The file that gdb begins with."""
     words = ["  " + line for line in stop.words()]
-    if stop.why == "answer":
+    if stop.why is Reason.ANSWER:
         words.append(f"  The test receives the reply "
                      f"{(over_us - stop.at_us) / 1000:.3f} ms later.")
     return _SCRIPT.format(

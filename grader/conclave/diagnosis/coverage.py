@@ -5,13 +5,9 @@ from __future__ import annotations
 import pathlib
 import re
 import subprocess
-import tempfile
-from typing import Any, Collection, Dict, FrozenSet, List, NamedTuple, Sequence
+from typing import Collection, Dict, FrozenSet, List, NamedTuple, Sequence
 
-from ..processes import process, reaper
-from ..processes.sandbox import OPEN
-from ..worlds.sim_process import MAX_OUTPUT_BYTES, launch
-from .rerun import LIMIT_S
+from ..worlds import replay
 
 _LINE = re.compile(r"(?:.*/)?(?P<file>[^/]+/[^/]+):(?P<line>\d+)")
 
@@ -31,22 +27,16 @@ class Line(NamedTuple):
     number: int
 
 
-def measure(simulator: pathlib.Path, node: pathlib.Path,
-            runs: Sequence[Sequence[str]]) -> List[FrozenSet[Event]]:
-    """The events of each run, which is given as arguments (cover.h). The list
-    is shorter if the simulator is stopped early. GraderError."""
-    with tempfile.TemporaryFile("w+") as commands, \
-            tempfile.TemporaryFile("a+", errors="replace") as output:
-        commands.writelines("\t".join(one) + "\n" for one in runs)
-        commands.seek(0)
-        child: subprocess.Popen[Any] = launch(
-            subprocess.Popen, [str(simulator), "cover", str(node)], [], OPEN,
-            False, MAX_OUTPUT_BYTES, stdin=commands, stdout=output,
-            env=process.environment({}), start_new_session=True)
-        reaper.wait(child, LIMIT_S, lambda: None)
-        output.seek(0)
-        answers = [line.split()[1:] for line in output
-                   if line.startswith("covered") and line.endswith("\n")]
+def measure(node: pathlib.Path, replays: Sequence[replay.Replay]
+            ) -> List[FrozenSet[Event]]:
+    """The events of each replay. GraderError."""
+    end, text = replay.run(
+        [*replays[0].simulator, "cover", str(node)],
+        "".join("\t".join(one.arguments) + "\n" for one in replays))
+    if end is not replay.End.FINISHED:
+        raise replay.Unfinished(end)
+    answers = [line.split()[1:] for line in text.splitlines()
+               if line.startswith("covered")]
     events = {word: Event(int(word[1:], 16), word[0])
               for word in set().union(*answers)}
     return [frozenset(map(events.__getitem__, one)) for one in answers]

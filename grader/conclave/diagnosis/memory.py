@@ -17,13 +17,13 @@ from typing import Callable, List, Optional, Sequence, Set
 from ..common.failure import CRASHED, GraderError
 from ..course.results import TestResult
 from ..submissions.memcheck import ASAN, VALGRIND, MemcheckBuild, Unavailable
-from ..worlds.sim_script import Script
+from ..worlds.replay import End, Replay
 from . import sanitizer, valgrind
 from .bug import LEAK, Bug
 from .rerun import Rerun
 from .sources import Sources
 
-SANITIZER_STEPS = 80_000   # see Script.steps
+SANITIZER_STEPS = 80_000   # see Replay.steps
 VALGRIND_STEPS = 8_000
 MANY_TESTS = 5             # from so many on, Valgrind runs without a reason
 
@@ -41,7 +41,7 @@ class Job:
     """What to check of one lab."""
 
     build: MemcheckBuild
-    scripts: Sequence[Script]         # of all its scripted tests
+    scripts: Sequence[Replay]         # of all its scripted tests
     randomized: Sequence[Rerun]       # a few seeds of its randomized tests
     failure: Optional[TestResult]     # that the report will explain
     failed_run: Optional[Rerun]       # repeats that failure
@@ -94,14 +94,16 @@ class MemoryChecks:
         suspect: Optional[Rerun] = None
         for rerun in (job.failed_run, Rerun(sample(others, SANITIZER_STEPS)),
                       *job.randomized):
-            if rerun is None or not (rerun.scripts or rerun.test):
+            if rerun is None or not rerun.replays:
                 continue
             output = tool.run(rerun)
             found = sanitizer.bugs_in(output, rerun, self.sources)
             self.bugs += found
-            if not rerun.completed(output) and "\nfinding " not in output:
+            if not rerun.completed(output) and \
+                    "\nfinding " not in output.text:
                 raise Unavailable("the sanitizer does not start: " + (
-                    output.strip().partition("\n")[0] or "it printed nothing"))
+                    output.text.strip().partition("\n")[0]
+                    or "it printed nothing"))
             if rerun is job.failed_run and self._depends_on_fill(
                     job, tool, rerun, found):
                 self.bugs = [bug for bug in self.bugs if bug not in found]
@@ -109,7 +111,7 @@ class MemoryChecks:
             if any(bug.kind != LEAK for bug in found):
                 return None
             # An uninitialized reference count often shows only as a leak.
-            leaked = [one for one in rerun.scripts
+            leaked = [one for one in rerun.scripted
                       if any(bug.test == one.test for bug in found)]
             odd = rerun.changed(output) or leaked
             if odd and suspect is None:
@@ -127,9 +129,9 @@ class MemoryChecks:
         output = tool.run(rerun, zero_fill=True)
         again = [bug for bug in sanitizer.bugs_in(output, rerun, self.sources)
                  if bug.kind != LEAK]
-        if not rerun.scripts:
-            differs = "FAIL seed=" not in output
-        elif rerun.scripts[0].trace_hash:
+        if not rerun.scripted:
+            differs = output.end is not End.SEED_FAILED
+        elif rerun.scripted[0].trace_hash:
             differs = bool(rerun.changed(output))
         else:  # the plain run crashed
             differs = job.failure.status == CRASHED and not again
@@ -148,22 +150,21 @@ class MemoryChecks:
             return
         self.on_step("checking memory with Valgrind")
         tool = valgrind.Valgrind(*job.build.make(VALGRIND))
-        first = job.failed_run.scripts if job.failed_run else ()
+        first = job.failed_run.scripted if job.failed_run else ()
         rerun = suspect or Rerun(list(dict.fromkeys([
             *(one for one in first if one.steps < VALGRIND_STEPS),
             *sample(job.scripts, VALGRIND_STEPS)])))
-        if not (rerun.scripts or rerun.test) or not tool.notices(rerun):
+        if not rerun.replays or not tool.notices(rerun):
             return
         bug = tool.find(rerun, self.sources)
         if bug is not None:
-            bug.test = rerun.scripts[0].test if len(rerun.scripts) == 1 \
-                else rerun.test
+            bug.test = rerun.test
             self.bugs.append(bug)
 
 
-def sample(scripts: Sequence[Script], steps: int) -> List[Script]:
+def sample(scripts: Sequence[Replay], steps: int) -> List[Replay]:
     """As many scripts as fit into so many steps, in their original order."""
-    chosen: Set[Script] = set()
+    chosen: Set[Replay] = set()
     for one in sorted(scripts, key=lambda one: one.steps):
         steps -= one.steps
         if steps < 0 and chosen:

@@ -1,64 +1,58 @@
-"""Runs tests again in a simulator that checks memory.
-
-A scripted test is not run again in Python. The simulator is deterministic, so
-it is enough to repeat the commands that the test gave it. A randomized test
-needs only its seed.
-"""
+"""Runs several replays in one simulator: memory checkers start slowly."""
 
 from __future__ import annotations
 
 import pathlib
 import re
-import subprocess
-import tempfile
 from dataclasses import dataclass
-from typing import Any, List, Mapping, Sequence
+from typing import List, Mapping, Sequence
 
-from ..processes import process, reaper
-from ..processes.sandbox import OPEN
-from ..worlds.sim_process import MAX_OUTPUT_BYTES, launch
-from ..worlds.sim_script import Script
-
-LIMIT_S = 60  # of CPU time per simulator; a sanitizer may hang at startup
+from ..worlds import replay
+from ..worlds.replay import Output, Replay
 
 _HASH = re.compile(r"^ok ([0-9a-f]{16}) ", re.MULTILINE)
 
 
 @dataclass(frozen=True)
 class Rerun:
-    """Some scripts, or the seeds of one randomized test."""
+    """The replays of some scripted tests, or of one randomized test."""
 
-    scripts: Sequence[Script] = ()
-    test: str = ""                 # the randomized test
-    arguments: Sequence[str] = ()  # of `sim explore` for it
+    replays: Sequence[Replay]
+    seeds: int = 1  # of the randomized test, starting with its own
+
+    @property
+    def scripted(self) -> List[Replay]:
+        return [one for one in self.replays if one.script]
+
+    @property
+    def test(self) -> str:
+        """The only test, or "" if there are several."""
+        return self.replays[0].test if len(self.replays) == 1 else ""
 
     def test_of(self, seed: str) -> str:
         """The test that simulated a cluster with this seed."""
-        return next((one.test for one in self.scripts if one.seed == seed),
-                    self.test)
+        return next((one.test for one in self.replays
+                     if one.script and one.script.seed == seed), self.test)
 
-    def changed(self, output: str) -> List[Script]:
-        """The scripts in which the nodes did not do what they did before."""
-        return [one for one, again in zip(self.scripts, _HASH.findall(output))
+    def changed(self, output: Output) -> List[Replay]:
+        """The replays in which the nodes did not do what they did before."""
+        hashes = _HASH.findall(output.text)
+        return [one for one, again in zip(self.replays, hashes)
                 if one.trace_hash and again != one.trace_hash]
 
-    def completed(self, output: str) -> bool:
+    def completed(self, output: Output) -> bool:
         """Whether the simulator got through at least one script or seed."""
-        return bool(_HASH.search(output)) or "explored seeds=" in output
+        return bool(_HASH.search(output.text)) or \
+            "explored seeds=" in output.text
 
     def run(self, simulator: Sequence[str], node: pathlib.Path,
-            environment: Mapping[str, str]) -> str:
-        """Returns all that the simulator printed. GraderError."""
-        command = ["drive", str(node)] if self.scripts else \
-            ["explore", str(node), *self.arguments, "stop=1"]
-        with tempfile.TemporaryFile("w+") as commands, \
-                tempfile.TemporaryFile("a+", errors="replace") as output:
-            commands.writelines(one.commands() for one in self.scripts)
-            commands.seek(0)
-            child: subprocess.Popen[Any] = launch(
-                subprocess.Popen, [*simulator, *command], [], OPEN, True,
-                MAX_OUTPUT_BYTES, stdin=commands, stdout=output, stderr=output,
-                env=process.environment(environment), start_new_session=True)
-            reaper.wait(child, LIMIT_S, lambda: None)
-            output.seek(0)
-            return output.read()
+            environment: Mapping[str, str]) -> Output:
+        """GraderError."""
+        command = ["drive", str(node)] if self.scripted else \
+            ["explore", str(node), *self.replays[0].plan,
+             f"seeds={self.seeds}", "stop=1"]
+        return replay.run(
+            [*simulator, *command],
+            "".join(one.script.commands() for one in self.replays
+                    if one.script),
+            checker=environment)

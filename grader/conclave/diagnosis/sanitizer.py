@@ -7,6 +7,7 @@ import re
 from dataclasses import dataclass
 from typing import List
 
+from ..worlds.replay import Output
 from .bug import Bug
 from .rerun import Rerun
 from .sources import Sources
@@ -29,16 +30,16 @@ class Sanitizer:
     simulator: pathlib.Path
     node: pathlib.Path
 
-    def run(self, rerun: Rerun, zero_fill: bool = False) -> str:
-        """Stops at the first invalid access. Returns the output."""
+    def run(self, rerun: Rerun, zero_fill: bool = False) -> Output:
+        """Stops at the first invalid access."""
         return rerun.run([str(self.simulator), "--findings",
                           *["--zero-fill"] * zero_fill], self.node, _OPTIONS)
 
 
-def bugs_in(output: str, rerun: Rerun, sources: Sources) -> List[Bug]:
+def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> List[Bug]:
     """The memory bugs in the output that lead to a line of the student's."""
     bugs = []
-    for seed, text in _FINDING.findall(output):
+    for seed, text in _FINDING.findall(output.text):
         bug = Bug.parse(text, sources)
         bug.test = rerun.test_of(seed)
         # Instrumented code is slower, so it may seem to loop endlessly.

@@ -62,9 +62,10 @@ class Valgrind:
                           in sorted(pathlib.Path(folder).glob("*.xml")))
         errors = [ElementTree.fromstring(one) for one in _ERROR.findall(xml)
                   if "<kind>Uninit" in one]
-        if not errors and not rerun.completed(output) and \
-                not re.search("^ok$", output, re.MULTILINE) and rerun.scripts:
-            raise DidNotRun(("no output", *output.strip().splitlines())[-1])
+        if not errors and not rerun.completed(output) and rerun.scripted and \
+                not re.search("^ok$", output.text, re.MULTILINE):
+            raise DidNotRun(
+                ("no output", *output.text.strip().splitlines())[-1])
         return errors
 
 

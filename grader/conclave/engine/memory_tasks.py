@@ -21,6 +21,7 @@ from ..course.spec import EXPLORATION, SIM
 from ..diagnosis import valgrind
 from ..diagnosis.bug import Bug
 from ..diagnosis.memory import Job, MemoryChecks
+from ..diagnosis.rerun import Rerun
 from ..diagnosis.sources import Sources
 from ..submissions.build import Builder
 from . import diagnose
@@ -125,12 +126,12 @@ class MemoryTasks:
             one for one in self._trials
             if one.world == SIM and _lab(one) == recipe.lab and not one.guests
             and self._builder.recipes[recipe.lab, one.stack] is recipe)
-        failed = job.failed_run
         return hashlib.sha256(repr((
             recipe, self._reuse and self._reuse.programs(trial),
-            [(one.test, one.seed, one.trace_hash, one.steps)
-             for one in (*job.scripts, *(failed.scripts if failed else ()))],
-            job.randomized, failed and failed.arguments,
+            [(one.test, one.script and one.script.seed, one.trace_hash,
+              one.steps, one.plan, rerun.seeds)
+             for rerun in (Rerun(job.scripts), job.failed_run, *job.randomized)
+             if rerun for one in rerun.replays],
             job.failure and (job.failure.name, job.failure.status),
             valgrind.is_installed())).encode()).hexdigest()
 
