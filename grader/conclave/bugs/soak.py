@@ -10,7 +10,7 @@ secret is a random starting seed here. In the simulator:
   tests, with --variant-secrets secrets.
 
 A failure is a bug in the test, the kit or the solution. The exit status is 0
-only if nothing failed.
+only if nothing failed. After an interruption, the same command resumes.
 """
 
 from __future__ import annotations
@@ -39,6 +39,7 @@ from ..engine.trial import Trial
 from ..reports.report import Report
 from ..submissions.build import build_word
 from . import hunt
+from .journal import Journal
 from .patch import NewText
 from .planted import Catch, Design, Planted, load_all
 
@@ -177,9 +178,9 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
                         help="for each correct variant (default: 1)")
     parser.add_argument("--public", action="store_true",
                         help="the variants take the public tests too")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6),
-                        metavar="N", help="selects the secrets (default: "
-                                          "different in every run)")
+    parser.add_argument("--seed", type=int, metavar="N",
+                        help="selects the secrets (default: different in "
+                             "every new run)")
     parser.add_argument("--jobs", type=int, default=usable_cpus(), metavar="N")
     parser.set_defaults(first_seeds=1, world=SIM, seeds=None, processes=False)
     options = parser.parse_args(arguments)
@@ -197,6 +198,8 @@ def run(root: pathlib.Path, options: argparse.Namespace,
         else courses
     by_name = {one.lab.name: one for one in chosen
                if one.tests[0].kind != HUNTING}
+    journal = Journal(root, vars(options))
+    options.seed = journal.seed
     soak = Soak(root, [by_name.get(one.lab.name, one) for one in courses],
                 options, report)
     solutions: List[Planted] = [
@@ -209,7 +212,7 @@ def run(root: pathlib.Path, options: argparse.Namespace,
                 for test in by_name[one.stage].tests)]
     report.line(f"Grading {len(solutions)} correct solutions, with --seed "
                 f"{options.seed}")
-    catches = soak.run(solutions)
+    catches = soak.run(solutions, journal)
     found = rates(catches)
     troubles = [f"{catch.bug.name} has no verdict: {text}"
                 for catch in catches for text in catch.troubles]
@@ -233,6 +236,7 @@ def main() -> int:
         print(f"soak: {error}", file=sys.stderr)
         return 2
     except KeyboardInterrupt:
+        print("soak: interrupted; the same command resumes.", file=sys.stderr)
         return 130
 
 
