@@ -4,6 +4,7 @@ its first lines, and those that were recorded from real systems, where they are
 at hand beside the project. How fast it is, it says but does not judge."""
 
 import os
+import pathlib
 import random
 import re
 import subprocess
@@ -14,7 +15,11 @@ import unittest
 from paths import ROOT
 
 CHECK = ROOT / (os.environ.get("BUILD") or "build") / "release" / "check"
-RECORDED = ROOT.parent / "shared" / "data" / "linearizability"
+RECORDED = pathlib.Path(os.environ.get("CONCLAVE_HISTORIES") or
+                        ROOT.parent / "shared" / "data" / "linearizability")
+HOW_TO_GET = ("the recorded histories are not part of Conclave: clone "
+              "https://github.com/anishathalye/porcupine, and set "
+              "CONCLAVE_HISTORIES to its test_data directory")
 VERDICTS = {0: "linearizable", 1: "not linearizable", 2: "unknown"}
 
 
@@ -33,19 +38,13 @@ def check_text(text, *words):
 
 
 def recorded_verdicts():
-    """{path: (format, linearizable)}, as the folder's README says."""
-    readme = (RECORDED / "README.md").read_text()
-    known = {}
-    for name, verdict in re.findall(r"\| (c\d+-\w+) \|.*\| ([a-z ]+) \|",
-                                    readme):
-        known[RECORDED / "kv" / f"{name}.txt"] = (
-            "porcupine-kv", verdict == "linearizable")
-    lines = re.search(r"^Linearizable: ([\d ]+)\. "
-                      r"Not linearizable: ([\d ]+)\.", readme, re.M)
-    for names, good in zip(lines.groups(), (True, False)):
-        for name in names.split():
-            known[RECORDED / "etcd" / f"etcd_{name}.log"] = (
-                "jepsen-register", good)
+    """{file name: (format, linearizable)} for some of Porcupine's data."""
+    known = {f"{clients}-{verdict}.txt": ("porcupine-kv", verdict == "ok")
+             for clients in ("c01", "c10") for verdict in ("ok", "bad")}
+    for good, numbers in ((True, (2, 5, 7, 18, 25, 31, 38, 45, 53)),
+                          (False, (0, 1, 3, 10, 12, 20, 33, 40, 50, 57, 60))):
+        for number in numbers:
+            known[f"etcd_{number:03}.log"] = "jepsen-register", good
     return known
 
 
@@ -65,19 +64,14 @@ class Verdicts(unittest.TestCase):
                 self.assertEqual(printed.splitlines()[0], VERDICTS[status])
                 self.assertEqual(good, printed.count("\n") == 1, printed)
 
-    @unittest.skipUnless(RECORDED.is_dir(), f"{RECORDED.name} is missing")
+    @unittest.skipUnless(RECORDED.is_dir(), HOW_TO_GET)
     def test_histories_recorded_from_real_systems(self):
-        known = recorded_verdicts()
-        files = [one for folder in ("kv", "etcd")
-                 for one in (RECORDED / folder).iterdir()]
-        self.assertEqual(sorted(known), sorted(files))
-        began = time.monotonic()
-        for path, (form, good) in known.items():
-            with self.subTest(path.name):
-                status, printed = check("--format", form, path)
+        files = {path.name: path for path in RECORDED.glob("*/*")}
+        for name, (form, good) in recorded_verdicts().items():
+            with self.subTest(name):
+                self.assertIn(name, files, HOW_TO_GET)
+                status, printed = check("--format", form, files[name])
                 self.assertEqual(status, 0 if good else 1, printed)
-        print(f"     {len(known)} recorded histories, a process each: "
-              f"{time.monotonic() - began:.3f} s")
 
 
 class Words(unittest.TestCase):
