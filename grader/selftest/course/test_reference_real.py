@@ -13,11 +13,8 @@ SLOW = "handout/", "labs/", "solution/", "grader/", "Makefile"
 
 
 class Thorough(unittest.TestCase):
-    def test_reference_with_all_seeds(self):
-        self.assertEqual(complaints("--solution", "--world", "sim"), [])
-
-    def test_reference_against_real_processes(self):
-        self.assertEqual(complaints("--solution", "--world", "real"), [])
+    def test_reference_with_all_seeds_in_both_modes(self):
+        self.assertEqual(complaints("--solution"), [])
 
     def test_reference_under_sanitizers(self):
         """Explorations with a tenth of their schedules: each is dear here."""

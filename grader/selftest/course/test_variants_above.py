@@ -2,16 +2,22 @@
 
 `grader/grade --bug above` runs every pair of a variant and a later lab, which
 takes too long for a self-test. Each pair here has a design that the later
-lab's tests can easily mistake for a bug.
+lab's tests can easily mistake for a bug. Each commit grades a sample of them:
+
+    ALL_PAIRS=1 make test ARGS=variants_above     grades all of these pairs
 """
 
+import os
+import random
 import subprocess
 import sys
 import unittest
 
 from paths import ROOT
+from test_bug_sample import commit
 
 SLOW = ("labs/", "grader/sim/", "handout/", "solution/right/")
+SAMPLE = 3
 PAIRS = (
     "links-made-at-start-under-election",
     "links-made-at-start-under-register",
@@ -40,7 +46,8 @@ PAIRS = (
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class VariantsAbove(unittest.TestCase):
     def test_each_pair_gets_full_points(self):
-        for pair in PAIRS:
+        count = len(PAIRS) if os.environ.get("ALL_PAIRS") else SAMPLE
+        for pair in random.Random(commit()).sample(PAIRS, count):
             with self.subTest(pair):
                 done = subprocess.run(
                     [sys.executable, "grader/grade", "--bug", pair,

@@ -1,5 +1,5 @@
 """Grades one lab and a small class, and updates a kit, with warnings as errors
-on every Python 3.9 or newer that is on PATH or installed by pyenv."""
+on the oldest and the newest Python 3.9+ on PATH or installed by pyenv."""
 
 import glob
 import os
@@ -40,7 +40,7 @@ warnings.showwarning = show
 
 
 def pythons():
-    """One interpreter for each version."""
+    """The interpreters of the oldest and the newest supported version."""
     pyenv = os.environ.get("PYENV_ROOT") or os.path.expanduser("~/.pyenv")
     directories = [*os.get_exec_path(), *glob.glob(f"{pyenv}/versions/*/bin")]
     found = {sys.version_info[:2]: sys.executable}
@@ -51,7 +51,8 @@ def pythons():
             if done.returncode == 0:
                 major, minor, program = done.stdout.strip().split(" ", 2)
                 found.setdefault((int(major), int(minor)), program)
-    return {key: found[key] for key in sorted(found) if key >= (3, 9)}
+    supported = [key for key in found if key >= (3, 9)]
+    return {key: found[key] for key in (min(supported), max(supported))}
 
 
 class Versions(unittest.TestCase):

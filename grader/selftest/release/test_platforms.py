@@ -6,10 +6,9 @@ The stand-in is as strict as the strictest: an ordinary user without an
 account, 100 processes, no namespaces, files of 100 MB, a package that cannot
 be written to. A system's minutes are counted in CPU time of two processors:
 this machine may be busy. Of the tests a few are run; CONCLAVE_PLATFORMS=all
-runs all of them, with LABS and without.
+runs all of them, with LABS and without, and compiles each package from scratch.
 """
 
-import io
 import json
 import os
 import pathlib
@@ -22,6 +21,7 @@ import tarfile
 import unittest
 
 import standin
+from shared_objects import share_objects
 from standin import ROOT, USER
 
 SLOW = "grader/packing/", "grader/adapters/", "grader/classroom/drive.py"
@@ -34,8 +34,6 @@ QUICK = ["--only", "rpc/warmup_all", "--only", "rpc/echo",
 POINTS = {"rpc": 14, "election": 2, "replication": 0, "persistence": 0,
           "kv": 1}
 PROCESSORS = 2
-# Compiles in a third of the time.
-ENV = {} if ALL else {"CFLAGS": "-O0 -g0"}
 
 
 def patient(text):
@@ -70,17 +68,16 @@ class Platforms(standin.Folder):
     def secret(self):
         return f"SECRET={self.folder}/course-secret"
 
-    def settle(self, text):
-        """A conclave.json made patient."""
-        self.settings = json.loads(text)
-        return patient(text)
-
     def settle_file(self, path):
-        path.write_text(self.settle(path.read_text()))
+        """Prepares the package whose conclave.json this is."""
+        self.settings = json.loads(path.read_text())
+        path.write_text(patient(path.read_text()))
+        if not ALL:
+            share_objects(path.parent)
 
     def run_it(self, words, cwd, env=None, **machine):
         """What a system runs, in its time: status, and what was printed."""
-        machine = standin.Machine(env={**ENV, **(env or {})}, **machine)
+        machine = standin.Machine(env=env or {}, **machine)
         status, said = machine.run(words, cwd=cwd)
         minutes = machine.used_s / 60 / PROCESSORS
         print(f"# {self.id()}: {minutes:.1f} minutes of {PROCESSORS} "
@@ -111,14 +108,10 @@ class Platforms(standin.Folder):
         home = self.folder / "home"
         home.mkdir()
         shutil.copy(makefile, home / "Makefile")
-        with tarfile.open(archive) as old, \
-                tarfile.open(home / "autograde.tar", "w") as new:
-            for member in old:
-                data = old.extractfile(member).read()
-                if member.name == "conclave/conclave.json":
-                    data = self.settle(data.decode()).encode()
-                    member.size = len(data)
-                new.addfile(member, io.BytesIO(data))
+        subprocess.run(["tar", "xf", archive], cwd=self.folder, check=True)
+        self.settle_file(self.folder / "conclave/conclave.json")
+        subprocess.run(["tar", "cf", home / "autograde.tar", "conclave"],
+                       cwd=self.folder, check=True)
         self.submission(home)
         self.give(home)
         _, said = self.run_it(["make"], home)
@@ -143,7 +136,7 @@ class Platforms(standin.Folder):
         (tools / "apt-get").chmod(0o755)
         subprocess.run(["sh", source / "setup.sh"], check=True,
                        stdout=subprocess.DEVNULL,
-                       env={"PATH": f"{tools}:{standin.PATH}", **ENV,
+                       env={"PATH": f"{tools}:{standin.PATH}",
                             "AUTOGRADER": str(self.folder)})
         shutil.copy(source / "run_autograder", self.folder)
         self.submission(self.folder / "submission")
@@ -187,11 +180,14 @@ class Platforms(standin.Folder):
         for lab in self.LABS:
             for path in (ROOT / "solution" / lab).glob("*.[ch]"):
                 shutil.copy(path, template / "labs" / lab)
+        if not ALL:
+            share_objects(template)
         self.give(template)
         return template
 
     def test_classroom50(self):
         script, kit = self.package("classroom50")
+        self.assertLess(kit.stat().st_size, 10 << 20)  # what its runner takes
         with tarfile.open(kit) as tar:
             self.assertFalse([name for name in tar.getnames() if
                               name.startswith(("solution", "secret"))])
@@ -199,7 +195,6 @@ class Platforms(standin.Folder):
             tar.extractall(unpacked)
         self.settle_file(unpacked / "conclave.json")
         subprocess.run(["tar", "czf", kit, "-C", unpacked, "."], check=True)
-        self.assertLess(kit.stat().st_size, 10 << 20)  # what its runner takes
         checkout = self.checkout()
         status, said = self.run_it(["python3", str(script)], checkout,
                                    {"CLASSROOM": "term", "ASSIGNMENT": "rpc"})

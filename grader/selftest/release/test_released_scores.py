@@ -2,9 +2,10 @@
 except where it violates a sentence of its own assignment.
 
 All labs of a kit run on that kit's own earlier labs, in the simulator.
-Randomized tests run a quarter of their seeds.
+Randomized tests run a quarter of their seeds. A lab that several kits have in
+common is graded with the newest of them, whose tests demand the most.
 
-    ONLY_KIT=1.1 make test ARGS=released_scores     checks one kit
+    ONLY_KIT=1.1 make test ARGS=released_scores     checks all labs of one kit
 """
 
 import io
@@ -39,14 +40,26 @@ EXPECTED_LOSSES = {
 }
 
 
-def grade(archive, work):
-    """The result of every test that the archive's kit had."""
+def labs_of(archive):
+    """Each lab's directory name, with the names and contents of its files."""
+    labs = {}
+    with tarfile.open(archive) as tar:
+        for member in tar:
+            if member.isfile():
+                path = pathlib.PurePath(member.name)
+                labs.setdefault(path.parts[0], set()).add(
+                    (path.name, tar.extractfile(member).read()))
+    return {(lab, frozenset(files)) for lab, files in labs.items()}
+
+
+def grade(archive, labs, work):
+    """The result of every test that the archive's kit had in these labs."""
     submission, run = work / "submission", work / "run"
     run.mkdir()
     with tarfile.open(archive) as tar:
         tar.extractall(submission)
     courses = discover.load_all(ROOT / "labs")
-    chosen = [one for one in courses if (submission / one.lab.folder).is_dir()]
+    chosen = [one for one in courses if one.lab.folder in labs]
     grading = Grading(Order(
         root=ROOT, all_labs=[one.lab for one in courses], courses=chosen,
         asked=[one.lab.name for one in chosen], folder=submission, flag="",
@@ -61,13 +74,17 @@ def grade(archive, work):
 @unittest.skipUnless(ARCHIVES, "solution/ is missing")
 class ReleasedScores(unittest.TestCase):
     def test_only_the_listed_tests_lose_points(self):
-        for archive in ARCHIVES:
+        graded = set()
+        for archive in reversed(ARCHIVES):
             kit = archive.parent.name
-            if os.environ.get("ONLY_KIT", kit) != kit:
+            labs = labs_of(archive) - graded
+            if os.environ.get("ONLY_KIT", kit) != kit or not labs:
                 continue
+            graded |= labs
             with self.subTest(kit=kit), tempfile.TemporaryDirectory() as work:
-                tests = grade(archive, pathlib.Path(work))
-                self.assertGreater(sum(one.score for one in tests), 500)
+                tests = grade(archive, dict(labs), pathlib.Path(work))
+                self.assertGreater(sum(one.score for one in tests),
+                                   40 * len(labs))
                 failed = [one for one in tests if not one.passed]
                 self.assertEqual(
                     sorted(one.name for one in failed),
