@@ -47,6 +47,7 @@ class Kit(NamedTuple):
     digest: str
     # No file has changed since this process began to import them.
     is_stable: bool
+    files: str  # a digest of the files alone, equal on every machine
 
 
 def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
@@ -66,10 +67,11 @@ def of_kit(root: pathlib.Path, memo: Optional[pathlib.Path] = None,
     flags = {name: os.environ.get(name, "") for name in _VARIABLES}
     # make sets these two to their defaults.
     flags.update(CC=flags["CC"] or "cc", FLAVOUR=flags["FLAVOUR"] or "release")
-    text = ascii(([(name, table[name][1]) for name in sorted(table)], flags,
-                  contents.compiler(), sys.version))
+    files = [(name, table[name][1]) for name in sorted(table)]
+    text = ascii((files, flags, contents.compiler(), sys.version))
     return Kit(hashlib.sha256(text.encode()).hexdigest(),
-               contents.last_change_ns(table) < STARTED_NS)
+               contents.last_change_ns(table) < STARTED_NS,
+               hashlib.sha256(ascii(files).encode()).hexdigest())
 
 
 def test_files(directory: pathlib.Path) -> List[str]:
