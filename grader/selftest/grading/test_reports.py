@@ -64,7 +64,7 @@ class Discovery(Folder):
     def test_what_is_wrong_is_said(self):
         for old, new, words in (
                 ('part="A"', 'part="X"', "LAB has no part X"),
-                ("points=2", "points=0", "points must be"),
+                ("points=2", "points=-1", "points must be"),
                 ('needs="first"', 'needs="third"', "does not come before"),
                 ("peers=[2]", "peers=[7]", "peers must be"),
                 ("async def first", "def first", "must be an async"),

@@ -1,0 +1,15 @@
+"""Loads a student's own tests, in each of their formats."""
+
+from __future__ import annotations
+
+import pathlib
+from typing import List, Sequence
+
+from ..course import own_tests
+from ..course.discover import Course
+
+
+def with_own_tests(root: pathlib.Path, courses: Sequence[Course]
+                   ) -> List[Course]:
+    """Raises BadOwnTest."""
+    return own_tests.add(root, courses, {".py": own_tests.load_python})

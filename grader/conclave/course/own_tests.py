@@ -1,0 +1,72 @@
+"""The tests that a student writes: every file in my-tests/N-name/.
+
+They form the part `mine` of their lab, and give no points. The directory is
+outside labs/, so updates, submissions and official grades never see it.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import replace
+from typing import Callable, List, Mapping, Sequence
+
+from ..common.failure import GraderError
+from . import discover, inputs
+from .discover import Course
+from .spec import Lab, Test
+
+DIRECTORY = "my-tests"
+PART = "mine"
+_PACKAGE = "conclave_mine_"
+
+Loader = Callable[[pathlib.Path, Lab], Sequence[Test]]
+
+
+class BadOwnTest(Exception):
+    """A student's test cannot be loaded. The message names the file."""
+
+
+def directory(root: pathlib.Path, folder: str) -> pathlib.Path:
+    """The directory for the tests of one lab, such as "2-election"."""
+    return root / DIRECTORY / folder
+
+
+def load_python(path: pathlib.Path, lab: Lab) -> Sequence[Test]:
+    """A file without tests may be a helper: `from .helper import name`."""
+    return discover.tests_in(
+        path, f"{_PACKAGE}{lab.name}_{path.stem.replace('.', '_')}")
+
+
+def add(root: pathlib.Path, courses: Sequence[Course],
+        loaders: Mapping[str, Loader]) -> List[Course]:
+    """Adds each lab's own tests. `loaders` has a function for each suffix."""
+    by_folder = {one.lab.folder: one for one in courses}
+    for path in sorted((root / DIRECTORY).rglob("[!.#]*")):
+        if path.suffix not in loaders:
+            continue
+        folder = path.parent.name
+        if path.parent != directory(root, folder) or \
+                not (root / "labs" / folder / "lab.mk").is_file():
+            raise BadOwnTest(
+                f"{path.relative_to(root)} belongs to no lab; move it into a "
+                f"directory such as {DIRECTORY}/2-election/")
+        if folder in by_folder:
+            by_folder[folder] = _add_file(by_folder[folder], path,
+                                          loaders[path.suffix])
+    for folder, course in by_folder.items():
+        if PART in course.lab.parts:
+            inputs.watch(directory(root, folder))
+    return list(by_folder.values())
+
+
+def _add_file(course: Course, path: pathlib.Path, load: Loader) -> Course:
+    try:
+        tests = [replace(test, part=PART, points=0, from_course=True,
+                         doc=test.doc or test.title)
+                 for test in load(path, course.lab)]
+        parts = {**course.lab.parts, PART: "your own tests (no points)"}
+        return discover.checked(path, Course(
+            replace(course.lab, parts=parts),
+            (*course.tests, *tests))) if tests else course
+    except GraderError as error:
+        raise BadOwnTest(str(error)) from None
