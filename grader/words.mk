@@ -2,8 +2,8 @@
 
 # Every variable that the Makefile and what it includes take from a person; no other
 # variable of theirs may have one of these names.
-GIVEN := ARGS BASE BUG BUILD CFLAGS COURSE DATA DIR FLAVOUR FORM GUESTS HUNT KEEP KIT \
-         LAB LABS LDFLAGS MEMCHECK MEMCHECK_BASE MEMCHECK_LABS \
+GIVEN := ARGS BASE BUG BUILD CFLAGS COURSE DATA DIR FLAVOUR FORM FROM GUESTS HUNT KEEP KIT \
+         LAB LABS LDFLAGS MEMCHECK MEMCHECK_BASE MEMCHECK_LABS SCENARIO TASK TOUR \
          NODES OUT PART PORT SEALED SECRET SEED SINCE SPARES STAGES SUBMISSION TEST V WERROR WITH \
          $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
          $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
@@ -35,5 +35,5 @@ endif
 
 # These words are common names: where a machine's environment has them, they mean
 # something else.
-$(foreach word,DATA DIR NODES PORT SEED TEST,$(if \
+$(foreach word,DATA DIR FROM NODES PORT SEED TASK TEST,$(if \
     $(filter environment,$(origin $(word))),$(eval $(word) :=)))

@@ -26,6 +26,7 @@ _ROUNDS = 200                  # passes over the orphans until we give up
 ADDRESS_SPACE_BYTES = 24 << 30 # generous: 16,384 stacks alone reserve 4 GiB
 FILE_BYTES = 1 << 30           # the longest file that a node may write
 _LOOK_S = 0.25                 # between two looks at what somebody waits for
+_GRACE_S = 3.0                 # for an interrupted group to clean up
 TIME_RAN_OUT = "time ran out"
 
 
@@ -176,6 +177,12 @@ def wait(child: "subprocess.Popen[bytes]", limit_s: float,
             idle_s += 0.0 if is_busy else _LOOK_S
             if used_s + idle_s > limit_s:
                 return TIME_RAN_OUT
+    except BaseException:
+        # make removes a half-written target, which would look up to date.
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            os.killpg(child.pid, signal.SIGTERM)
+        _exits_within(child, _GRACE_S)
+        raise
     finally:
         end_group(child)
 

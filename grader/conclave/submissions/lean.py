@@ -1,0 +1,42 @@
+"""Decides whether a first build may leave out the libuv host, the randomized
+tests and the history checker, which are nearly half of the kit's C code."""
+
+from __future__ import annotations
+
+import re
+from typing import Iterable, Mapping, Sequence, Set
+
+from ..course.discover import Course
+from ..course.spec import PEER, SCENARIO, Lab
+from . import missing
+from .build import CHECKER, Builder
+from .salvage import defined_names
+from .submission import BadSubmission, Submission
+
+# The labs whose nodes have no store, and therefore no client histories.
+_WITHOUT_HISTORIES = "rpc", "election", "replication", "persistence"
+
+
+def is_enough(builder: Builder, courses: Sequence[Course],
+              submission: Submission, labs: Mapping[str, Lab]) -> bool:
+    """Whether these simulated tests get their verdicts from a lean build."""
+    if (builder.folder / CHECKER).exists() or not all(
+            one.lab.name in _WITHOUT_HISTORIES
+            and test.kind in (SCENARIO, PEER)
+            for one in courses for test in one.tests):
+        return False
+    stages = {name for one in courses for name in one.lab.stages}
+    try:
+        used = _identifiers(content for name in stages for content
+                            in submission.files(labs[name]).values())
+    except BadSubmission:
+        return False
+    # `sim check` needs the host's objects to refuse the use of their names.
+    return used.isdisjoint(
+        name for path in builder.root.glob("handout/uv/*.c")
+        for name in defined_names(path.read_text(errors="replace")))
+
+
+def _identifiers(sources: Iterable[bytes]) -> Set[str]:
+    return {name for source in sources for name in re.findall(
+        r"\w+", missing.without_comments(source.decode(errors="replace")))}
