@@ -25,7 +25,7 @@ struct raft {
                               store_voted_for() */
     enum role role;        /* of this node in current_term */
     int leader;            /* of current_term if known, or NO_NODE */
-    struct cond changed;   /* broadcast when one of the above changes */
+    struct cond changed;   /* broadcast when the role or leader changes */
 
     /* Set by the kit where leaders are to stay (boot_prevote.h), else NULL. The
      * election stage's timer asks before each campaign whether a majority would

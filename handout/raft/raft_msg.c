@@ -7,8 +7,7 @@
  */
 #include "raft_msg.h"
 
-#include <assert.h>
-
+#include "contract.h"
 #include "node.h"
 
 /* A node's id is a u32 on the wire and an int in memory. */
@@ -59,7 +58,10 @@ int get_vote_reply(struct bytes in, struct vote_reply *m)
 
 void put_append_entries(struct buf *out, const struct append_entries *m)
 {
-    assert(m->count <= MAX_APPEND_ENTRIES);
+    REQUIRE(
+        m->count <= MAX_APPEND_ENTRIES,
+        "a request carries at most MAX_APPEND_ENTRIES entries, but count is %u",
+        m->count);
     put_u64(out, m->term);
     put_u32(out, (uint32_t)m->leader);
     put_u64(out, m->prev_log_index);
@@ -105,7 +107,8 @@ struct log_entry next_entry(struct append_entries *m)
 {
     struct log_entry entry = get_entry(&m->entries);
 
-    assert(!m->entries.bad);
+    REQUIRE(!m->entries.bad, "call next_entry at most count times, on a "
+                             "request that get_append_entries accepted");
     return entry;
 }
 

@@ -3,19 +3,25 @@
  */
 #include "cancel.h"
 
-#include <assert.h>
-
 #include "co.h"
+#include "contract.h"
 #include "node.h"
+
+#define REQUIRE_TOKEN(token) \
+    REQUIRE_INITIALIZED(&(token)->watchers, "cancel_open or cancel_init")
 
 void cancel_init(struct cancel *token, struct cancel *parent)
 {
+    REQUIRE(
+        token != parent,
+        "this scope is still open; call cancel_close before you open it again");
     *token = (struct cancel){.parent = parent};
     list_init(&token->siblings);
     list_init(&token->children);
     list_init(&token->waiting);
     list_init(&token->watchers);
     if (parent) {
+        REQUIRE_TOKEN(parent);
         list_add(&parent->children, &token->siblings);
         token->reason = parent->reason;
     }
@@ -23,10 +29,11 @@ void cancel_init(struct cancel *token, struct cancel *parent)
 
 void cancel_release(struct cancel *token)
 {
-    assert(list_empty(&token->waiting) &&
-           "a token was released while a coroutine waits under it");
-    assert((list_empty(&token->children) || token->reason != 0) &&
-           "a token with children must fire before it is released");
+    REQUIRE_TOKEN(token);
+    REQUIRE(token->reason != 0 ||
+                (list_empty(&token->waiting) && list_empty(&token->children)),
+            "coroutines or scopes still use this token; call cancel_fire "
+            "before cancel_release");
 
     /* What is below has fired too and needs its parent no more. */
     while (!list_empty(&token->children)) {
@@ -53,9 +60,13 @@ static void take_all(struct list *from, struct list *to)
 
 void cancel_fire(struct cancel *token, int reason)
 {
-    assert(reason < 0);
+    REQUIRE(reason < 0,
+            "the reason must be negative, such as CANCELLED, but is %d",
+            reason);
+    REQUIRE(token, "the token must not be NULL");
     if (token->reason != 0)
         return;
+    REQUIRE_TOKEN(token);
     token->reason = reason;
     timer_stop(&token->deadline);
 
@@ -139,8 +150,11 @@ void cancel_open(struct cancel *scope)
 
 void cancel_close(struct cancel *scope)
 {
-    assert(co_token() == scope &&
-           "scopes must be closed in the reverse order of opening");
+    REQUIRE(co_token(), "after co_use(NULL), restore the previous token with "
+                        "co_use before you close a scope or return");
+    REQUIRE(co_token() == scope,
+            "the scope is not the current token; close each scope once, "
+            "innermost first and on every return path, and undo each co_use");
     co_use(scope->parent);
     cancel_fire(scope, CANCELLED);
     cancel_release(scope);

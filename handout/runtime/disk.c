@@ -8,10 +8,10 @@
  */
 #include "disk.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "co.h"
+#include "contract.h"
 #include "event.h"
 #include "list.h"
 #include "node.h"
@@ -30,8 +30,10 @@ static uint64_t last_token;                        /* given to the host */
 
 static void check_path(const char *path)
 {
-    assert(path[0] != '\0' && strlen(path) < MAX_DISK_PATH_BYTES);
-    assert(!strchr(path, '/'));
+    REQUIRE(path[0] != '\0' && strlen(path) < MAX_DISK_PATH_BYTES &&
+                !strchr(path, '/'),
+            "a file name must have 1 to %d bytes and no slash, but is '%s'",
+            MAX_DISK_PATH_BYTES - 1, path);
 }
 
 /* Hands an operation to the host and waits for its end. */

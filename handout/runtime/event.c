@@ -4,11 +4,11 @@
  */
 #include "event.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "cancel.h"
 #include "co.h"
+#include "contract.h"
 #include "node.h"
 #include "outcome.h"
 #include "timer.h"
@@ -51,6 +51,7 @@ void event_set(struct event *event, int64_t value)
 {
     if (event->is_set)
         return;
+    REQUIRE_INITIALIZED(&event->waiters, "event_init");
     event->is_set = true;
     event->value = value;
     wake_all(&event->waiters);
@@ -60,6 +61,7 @@ int await_event(struct event *event)
 {
     if (event->is_set)
         return OK;
+    REQUIRE_INITIALIZED(&event->waiters, "event_init");
     return await_in(&event->waiters, event->what);
 }
 
@@ -85,8 +87,11 @@ static size_t count_set(struct event **events, size_t count)
 
 int await_some_of(struct event **events, size_t count, size_t need)
 {
-    assert(count <= MAX_EVENTS_AT_ONCE);
-    assert(need <= count);
+    REQUIRE(count <= MAX_EVENTS_AT_ONCE,
+            "a coroutine can wait for at most %d events, but count is %zu",
+            MAX_EVENTS_AT_ONCE, count);
+    REQUIRE(need <= count, "need (%zu) must not exceed count (%zu)", need,
+            count);
 
     while (count_set(events, count) < need) {
         struct waiter waiters[MAX_EVENTS_AT_ONCE];
@@ -94,8 +99,10 @@ int await_some_of(struct event **events, size_t count, size_t need)
         for (size_t i = 0; i < count; i++) {
             waiters[i].co = co_self();
             list_init(&waiters[i].link);
-            if (!events[i]->is_set)
-                list_add(&events[i]->waiters, &waiters[i].link);
+            if (events[i]->is_set)
+                continue;
+            REQUIRE_INITIALIZED(&events[i]->waiters, "event_init");
+            list_add(&events[i]->waiters, &waiters[i].link);
         }
         int outcome = co_wait(events[0]->what);
         for (size_t i = 0; i < count; i++)
@@ -108,7 +115,7 @@ int await_some_of(struct event **events, size_t count, size_t need)
 
 int await_first_of(struct event **events, size_t count)
 {
-    assert(count > 0);
+    REQUIRE(count > 0, "there must be at least one event to wait for");
 
     int outcome = await_some_of(events, count, 1);
     if (outcome != OK)
@@ -127,6 +134,7 @@ void cond_init(struct cond *cond, const char *what)
 
 void cond_broadcast(struct cond *cond)
 {
+    REQUIRE_INITIALIZED(&cond->waiters, "cond_init");
     wake_all(&cond->waiters);
 }
 
@@ -146,6 +154,7 @@ int await_cond(struct cond *cond)
 {
     struct timer timer = {0};
 
+    REQUIRE_INITIALIZED(&cond->waiters, "cond_init");
     if (recheck_ms > 0)
         timer_set(&timer, node_now_us() + (uint64_t)recheck_ms * 1000,
                   look_again, co_self());
@@ -167,8 +176,11 @@ int await_cond_for(struct cond *cond, uint32_t timeout_ms)
 
 void quorum_init(struct quorum *quorum, const char *what, int total, int need)
 {
-    assert(total >= 1 && total <= MAX_NODES);
-    assert(need >= 1 && need <= total);
+    REQUIRE(total >= 1 && total <= MAX_NODES,
+            "a quorum must have 1 to %d voters, but total is %d", MAX_NODES,
+            total);
+    REQUIRE(need >= 1 && need <= total,
+            "need must be from 1 to total (%d), but is %d", total, need);
 
     memset(quorum, 0, sizeof *quorum);
     event_init(&quorum->decided, what);
@@ -178,7 +190,10 @@ void quorum_init(struct quorum *quorum, const char *what, int total, int need)
 
 bool quorum_vote(struct quorum *quorum, int voter, bool agrees)
 {
-    assert(voter >= 0 && voter < MAX_NODES);
+    REQUIRE(voter >= 0 && voter < MAX_NODES,
+            "voter must be a node id from 0 to %d, but is %d", MAX_NODES - 1,
+            voter);
+    REQUIRE(quorum->total > 0, "call quorum_init before you count votes");
 
     if (quorum->has_voted[voter])
         return false;
@@ -197,6 +212,8 @@ bool quorum_vote(struct quorum *quorum, int voter, bool agrees)
 
 int await_quorum(struct quorum *quorum)
 {
+    REQUIRE(quorum->total > 0, "call quorum_init before you wait");
+
     int outcome = await_event(&quorum->decided);
 
     return outcome == OK ? (int)quorum->decided.value : outcome;

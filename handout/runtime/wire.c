@@ -6,10 +6,10 @@
  */
 #include "wire.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "contract.h"
 #include "node.h"
 
 #define MIN_BUF_BYTES 64 /* of a buffer's first allocation */
@@ -21,7 +21,8 @@ struct bytes bytes_of(const void *data, size_t len)
 
 struct bytes bytes_after(struct bytes bytes, size_t count)
 {
-    assert(count <= bytes.len);
+    REQUIRE(count <= bytes.len, "cannot skip %zu bytes of a span that has %zu",
+            count, bytes.len);
     /* An empty span may begin nowhere, where nothing can be added. */
     return count == 0 ? bytes : bytes_of(bytes.data + count, bytes.len - count);
 }
@@ -113,7 +114,8 @@ uint8_t *buf_room(struct buf *buf, size_t extra)
 
 void buf_drop(struct buf *buf, size_t len)
 {
-    assert(len <= buf->len);
+    REQUIRE(len <= buf->len, "cannot drop %zu bytes of a buffer that has %zu",
+            len, buf->len);
     if (len == 0)
         return;
     buf->len -= len;
@@ -168,14 +170,18 @@ void put_bytes(struct buf *out, struct bytes bytes)
 
 void put_span(struct buf *out, struct bytes span)
 {
-    assert(span.len <= UINT32_MAX);
+    REQUIRE(span.len <= UINT32_MAX,
+            "a span's length must fit in 32 bits, but is %zu", span.len);
     put_u32(out, (uint32_t)span.len);
     put_bytes(out, span);
 }
 
 void set_u32(struct buf *out, size_t offset, uint32_t value)
 {
-    assert(offset <= out->len && out->len - offset >= 4);
+    REQUIRE(
+        offset <= out->len && out->len - offset >= 4,
+        "the 4 bytes at offset %zu must exist already, but the buffer has %zu",
+        offset, out->len);
     store_u32(out->data + offset, value);
 }
 

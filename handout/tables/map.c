@@ -6,10 +6,10 @@
  */
 #include "map.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "contract.h"
 #include "node.h"
 
 #define LEAST_BUCKETS 16
@@ -41,6 +41,7 @@ void map_free(struct map *map)
 /* The bucket in which a node of this hash is, or goes. */
 static struct map_node **bucket_of(struct map *map, uint64_t hash)
 {
+    REQUIRE(map->table.size > 0, "call map_init before you use the map");
     if (map->former.size > 0) {
         size_t place = hash & (map->former.size - 1);
         if (place >= map->moved)
@@ -100,7 +101,7 @@ void map_find_many(struct map *map, const struct bytes keys[], size_t count,
     struct map_node **buckets[MAP_MANY];
     uint64_t hashes[MAP_MANY];
 
-    assert(count <= MAP_MANY);
+    REQUIRE(count <= MAP_MANY, "count (%zu) must not exceed MAP_MANY", count);
     for (size_t i = 0; i < count; i++) {
         hashes[i] = bytes_hash(map->seed, keys[i]);
         buckets[i] = bucket_of(map, hashes[i]);
@@ -186,7 +187,7 @@ void map_hide(struct map *map, struct map_node *node)
 
     while (*at && *at != node)
         at = &(*at)->next;
-    assert(*at); /* only what has been added can be removed */
+    REQUIRE(*at, "only a node that is in the map can be removed");
     *at = node->next;
     map->count--;
     move_some(map);

@@ -1,0 +1,45 @@
+/*
+ * contract.h - assertions about the calls that lab code makes.
+ *
+ * A student cannot be expected to understand a condition on the kit's private
+ * state, so the assertion prints a sentence instead: what the caller must do.
+ * Only the kit's .c files include this header.
+ */
+#ifndef CONCLAVE_CONTRACT_H
+#define CONCLAVE_CONTRACT_H
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "list.h"
+
+#define MAX_CONTRACT_BYTES 200 /* of a message */
+
+/* Fails like assert, with a printf-style message. */
+#define REQUIRE(condition, ...) \
+    ((condition) ? (void)0      \
+                 : contract_fail(__FILE__, __LINE__, __func__, __VA_ARGS__))
+
+/* Checks an object through one of its list heads, which only the object's init
+ * function links. This finds zeroed objects and copies. */
+#define REQUIRE_INITIALIZED(head, init)                                      \
+    REQUIRE((head)->next && (head)->next->prev == (head),                    \
+            "call %s before you use the struct, and do not copy, overwrite " \
+            "or free it while it is in use",                                 \
+            init)
+
+__attribute__((cold, format(printf, 4, 5))) static inline _Noreturn void
+contract_fail(const char *file, unsigned line, const char *function,
+              const char *format, ...)
+{
+    char message[MAX_CONTRACT_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(message, sizeof message, format, args);
+    va_end(args);
+    __assert_fail(message, file, line, function);
+}
+
+#endif
