@@ -2,6 +2,7 @@
 
     2, lab2, election, 2-election, labs/2-election/     a lab
     election/A, 2/A                                     a part
+    election/3, 2/3                                     a task
     election/one_vote_a_term, one_vote_a_term           a test
     warmup, 'vote*'                                     a group of tests
 
@@ -12,13 +13,16 @@ from __future__ import annotations
 
 import difflib
 import fnmatch
+import pathlib
 import re
-from typing import Dict, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
-from ..course import discover
+from ..course import discover, tasks
 from ..course.discover import Course, test_id
-from ..course.spec import Test
+from ..course.spec import Lab, Test
 from .options import UsageError
+
+_LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 
 
 def split(name: str, folders: Iterable[str]) -> Tuple[Optional[str], str]:
@@ -35,7 +39,9 @@ def split(name: str, folders: Iterable[str]) -> Tuple[Optional[str], str]:
 
 
 def choose(courses: Sequence[Course], names: Sequence[str],
-           patterns: Sequence[str] = ()) -> Tuple[List[Course], List[str]]:
+           patterns: Sequence[str] = (),
+           is_started: Callable[[Lab], bool] = lambda lab: True
+           ) -> Tuple[List[Course], List[str]]:
     """Returns the named labs with their selected tests, and those labs' names.
 
     Without names, the result is every core lab, and each elective that one of
@@ -49,7 +55,6 @@ def choose(courses: Sequence[Course], names: Sequence[str],
                 pattern.startswith(one.lab.name + "/") for pattern in patterns)
         ], []
     by_folder = {one.lab.folder: one for one in courses}
-    core = [one for one in courses if not one.lab.elective]
     parsed = [(name, *split(name, by_folder)) for name in names]
     named = [
         by_folder[folder] for _, folder, rest in parsed if folder and not rest
@@ -59,8 +64,12 @@ def choose(courses: Sequence[Course], names: Sequence[str],
         if folder and not rest:
             continue
         scope = [by_folder[folder]] if folder else named
-        found = _find(scope, rest, True) or ([] if folder else (
-            _find(core, rest, False) or _find(courses, rest, False)))
+        if folder and re.fullmatch(tasks.LABEL, rest):
+            found = _check(by_folder[folder], rest)
+        else:
+            found = _find(scope, rest, True)
+        if not found and not folder:
+            found = _find_anywhere(courses, rest, is_started)
         if not found:
             raise UsageError(
                 _unknown(name, scope if folder else courses, courses))
@@ -71,6 +80,52 @@ def choose(courses: Sequence[Course], names: Sequence[str],
         or test.name in selected[folder]))
         for folder, one in by_folder.items() if folder in selected]
     return chosen, [one.lab.name for one in chosen]
+
+
+def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
+    """The tests of a task, or of all tasks that share a number."""
+    lab, directory = course.lab, _LABS / course.lab.folder
+    every = tasks.of_lab(directory)
+    meant = [one for one in every if label in (one.label, str(one.number))]
+    if not meant:
+        part = _find([course], label, True)  # a course may number its parts
+        if part:
+            return part
+        raise UsageError(f"lab {lab.name} has no task {label}" + (
+            f"; its tasks are {every[0].label} to {every[-1].label}"
+            if every else ""))
+    found = [(course, test) for task in meant
+             for test in tasks.tests_of(directory, task, course.tests)]
+    if not found:
+        raise UsageError(f"task {lab.name}/{label} is not graded, so it has "
+                         "no tests")
+    return found
+
+
+def _find_anywhere(courses: Sequence[Course], name: str,
+                   is_started: Callable[[Lab], bool]
+                   ) -> List[Tuple[Course, Test]]:
+    """The tests of a name without a lab: in all core labs and started electives,
+    or else in the other electives."""
+    found = _find(courses, name, False)
+    return [(course, test) for course, test in found
+            if not course.lab.elective or is_started(course.lab)] or found
+
+
+def left_out(courses: Sequence[Course], names: Sequence[str],
+             chosen: Sequence[Course]) -> List[str]:
+    """Returns a note for each name that also fits a lab that was not chosen.
+    A lab among the names says which lab is meant."""
+    parsed = [split(name, [one.lab.folder for one in courses]) for name in names]
+    if any(folder and not rest for folder, rest in parsed):
+        return []
+    graded = {one.lab.name for one in chosen}
+    others = {name: [test_id(course.lab, test)
+                     for course, test in _find(courses, name, False)
+                     if course.lab.name not in graded]
+              for folder, name in parsed if not folder}
+    return [f"Not run: '{name}' also names {', '.join(ids)}."
+            for name, ids in others.items() if ids]
 
 
 def _find(courses: Sequence[Course], name: str, with_parts: bool
@@ -150,7 +205,8 @@ def replayed(courses: Sequence[Course], names: Sequence[str], what: str
              for test in course.tests]
     if len(found) > 1:
         raise UsageError(f"--replay takes one test as TEST:SEED, but '{name}' "
-                         f"selects {len(found)} tests")
+                         f"selects {len(found)} tests, such as " + " and ".join(
+                             test_id(one.lab, test) for one, test in found[:2]))
     course, test = found[0]
     try:
         _, _, seed, stack = discover.find(

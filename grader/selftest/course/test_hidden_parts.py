@@ -30,7 +30,7 @@ class HiddenParts(unittest.TestCase):
             work = pathlib.Path(directory)
             for one in ROOT.glob("solution/[1-5]-*"):
                 shutil.copytree(one, work / one.name)
-            cut = Tasks(ROOT / "solution" / lab.folder).after(task)
+            cut = Tasks(ROOT / "solution" / lab.folder).after(str(task))
             for name, text in cut.items():
                 (work / lab.folder / name).write_text(text, encoding="utf-8")
             return subprocess.run(

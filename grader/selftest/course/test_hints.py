@@ -1,13 +1,14 @@
 """A report's task, starting place and hint are right or absent."""
 
 import pathlib
+import random
 import tempfile
 import unittest
 from dataclasses import replace
 from unittest import mock
 
 from conclave import Failure, test
-from conclave.common.failure import CRASHED
+from conclave.common.failure import CRASHED, GraderError
 from conclave.course import discover, tasks
 from conclave.course.results import LabResult, Run, TestResult
 from conclave.language.cluster import Cluster
@@ -20,12 +21,19 @@ README = """# Lab 0
 
 **Task 1: Grant votes.** Implement `grant` in `vote.c`. Leave `count` alone.
 
-Check: `grader/grade fake --only vote`. After Task 2, `late` also tests this
-code. So does `plain`.
+Check: `grader/grade fake/1`
 
 **Task 2: Count votes.** Read `grant`. In `tally.c`, implement the rest.
 
-Check: `grader/grade fake --only fake/A`. This task's test is `vote_count`.
+Check: `grader/grade fake/2`
+"""
+TABLE = """[1]
+vote.c = grant
+tests = vote plain
+tests after 2 = late
+[2]
+tally.c = renamed
+tests = vote_count
 """
 SOURCE = "static bool grant(int node)\n{\n}\n\nint count(void)\n{\n}\n"
 
@@ -43,20 +51,50 @@ class Tasks(unittest.TestCase):
         self.lab.mkdir()
         self.readme = self.lab / "README.md"
         self.readme.write_text(README)
+        (self.lab / tasks.TABLE).write_text(TABLE)
         (self.lab / "vote.c").write_text(SOURCE)
         (self.lab / "tally.c").write_text("")
 
     def title(self, name):
         return tasks.section_of(self.readme, f"fake/{name}", "A").title
 
-    def test_a_check_of_a_whole_part_claims_no_test(self):
-        self.assertEqual(self.title("unnamed"), "Part A: votes")
-
-    def test_an_exact_name_beats_an_earlier_pattern(self):
-        self.assertEqual(self.title("vote_once"), "Task 1: Grant votes")
+    def test_only_a_listed_test_is_about_a_task(self):
+        self.assertEqual(self.title("vote_once"), "Part A: votes")
+        self.assertEqual(self.title("late"), "Task 1: Grant votes")
         self.assertEqual(self.title("vote_count"), "Task 2: Count votes")
 
-    def test_a_test_needs_the_task_that_its_sentence_names(self):
+    def test_an_unlisted_test_is_in_the_last_check(self):
+        self.assertEqual(
+            [tasks.checked_by(self.lab, name, part).id for name, part in (
+                ("vote", "A"), ("late", "A"), ("new", "A"), ("new", "extra"))],
+            ["fake/1", "fake/2", "fake/2", "fake/2"])
+
+    def test_a_malformed_table_is_an_error_that_names_the_cause(self):
+        for text, cause in (("tests = x", "no section headers"),
+                            ("[1]\n[1]", "already exists"),
+                            ("[1]\ntest = x", "unknown key 'test'"),
+                            ("[1]\ntests after 3 = x", r"there is no \[3\]")):
+            (self.lab / tasks.TABLE).write_text(text)
+            with self.assertRaisesRegex(GraderError, cause):
+                tasks.of_lab(self.lab)
+
+    def test_damaged_files_give_tasks_or_an_error(self):
+        rng = random.Random(1)
+        for _ in range(300):
+            for path, text in (self.readme, README), (self.lab / tasks.TABLE, TABLE):
+                start = rng.randrange(len(text))
+                path.write_text(text[:start] + rng.choice("[]=\n *%(1\0")
+                                + text[start + rng.randrange(9):])
+            tasks.sections.cache_clear()
+            try:
+                found = tasks.of_lab(self.lab)
+            except GraderError as error:
+                self.assertIn(tasks.TABLE, str(error))
+                continue
+            self.assertIn(tasks.checked_by(self.lab, "late", "A"), found or [None])
+            self.assertLessEqual(*tasks.positions(self.readme, "fake/late", "A"))
+
+    def test_a_test_can_need_a_later_task(self):
         for name, wanted in ("late", (0, 1)), ("plain", (0, 0)), ("x", (2, 2)):
             self.assertEqual(tasks.positions(self.readme, f"fake/{name}", "A"),
                              wanted, name)
@@ -64,7 +102,7 @@ class Tasks(unittest.TestCase):
     def test_only_code_that_the_task_implements_is_a_place(self):
         self.assertEqual([tasks.places(one, self.lab)
                           for one in tasks.sections(self.readme)],
-                         [["vote.c:1  grant"], ["tally.c"], []])
+                         [["vote.c:1  grant"], [], []])
 
     def test_only_an_unwritten_task_hides_the_failures_of_later_tasks(self):
         def explained(*later):

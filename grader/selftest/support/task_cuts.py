@@ -1,16 +1,14 @@
-"""The reference solution as it would be after each task of an assignment.
+"""The reference solution as it would be before and after each task.
 
-`solution/N-name/tasks` says which task writes which functions:
+A function is the skeleton's stub until the first task that lists it in
+labs/N-name/tasks.ini. If a later task extends the code, solution/N-name/tasks
+says what the code is before that task:
 
-    # task  file  functions
-    1 frame.c frame_next frame_put_header
-    2 link.c *
     7 serve.c cut_text: return text;
+    9 execute.c proposed == PROPOSED_LOST => false
 
-`*` means the file's remaining functions. Before its task, a function is the
-stub of the skeleton. The last form gives a body to use instead, for a function
-that an earlier task asks for in a simpler form; it also works for a helper
-that the skeleton does not have. Every function with a stub must have a task.
+The first form gives a function's body; of several, the next task's applies. The
+second replaces text that occurs once in the file, whatever its line breaks.
 An indented line continues the line before it.
 """
 
@@ -18,110 +16,86 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import Dict, List, NamedTuple, Optional
+from typing import Dict, List, Sequence, Tuple
 
-from skeleton import BEGIN, make_skeleton
+from conclave.course import tasks
+from skeleton import make_skeleton
 
-_LINE = re.compile(r"(\d+) +(\S+\.c) +([\w* ]+?)(?:: *(.*))?")
+_LINE = re.compile(rf"({tasks.LABEL}) (\S+\.c) (?:(\w+): (.*)|(.+) =>(.*))")
 _FUNCTION = re.compile(
     r"^(?P<head>\w[^\n(;]*?(?P<name>\w+)\([^;{}]*\)\n)(?P<body>\{\n.*?^\}\n)",
     re.MULTILINE | re.DOTALL)
-_TASK = re.compile(r"^\*\*Task (\d+)\b(.*?)(?=^\*\*Task \d|^## |\Z)",
-                   re.MULTILINE | re.DOTALL)
-_CHECK = re.compile(r"^Check: `(grader/grade [^`]+)`", re.MULTILINE)
 
 
 class BadTasks(Exception):
-    """A `tasks` file or an assignment is malformed."""
-
-
-class Part(NamedTuple):
-    """One function of the reference solution."""
-
-    task: int
-    earlier_body: Optional[str]  # None: the skeleton's stub
-
-
-def checks(assignment: str) -> Dict[int, List[str]]:
-    """The check command of each task, as a list of arguments."""
-    found = {}
-    for number, text in _TASK.findall(assignment):
-        check = _CHECK.search(text)
-        if not check:
-            raise BadTasks(f"task {number} has no paragraph that starts with "
-                           "\"Check: `grader/grade ...`\"")
-        found[int(number)] = check[1].split()
-    return found
-
-
-def _has_stub(body: str) -> bool:
-    return any(BEGIN.match(line) for line in body.splitlines())
+    """A `tasks` file does not fit the reference solution."""
 
 
 class Tasks:
     """One lab's reference solution, divided into tasks."""
 
     def __init__(self, directory: pathlib.Path):
-        self._path = directory / "tasks"
+        self._tasks = tasks.of_lab(directory.parents[1] / "labs" / directory.name)
+        self._labels = [one.label for one in self._tasks]
         self._sources = {path.name: path.read_text(encoding="utf-8")
                          for path in directory.glob("*.c")}
-        self._parts: Dict[str, Dict[str, Part]] = {
-            name: {} for name in self._sources}
-        text = self._path.read_text(encoding="utf-8")
+        self._bodies: Dict[Tuple[str, str, str], str] = {}
+        self._replacements: List[Tuple[str, str, str, str]] = []
+        path = directory / "tasks"
+        text = path.read_text(encoding="utf-8")
         for line in re.sub(r"\n +", " ", text).splitlines():
-            if line.strip() and not line.startswith("#"):
-                self._read(line.strip(), f"{self._path}: '{line[:40]}'")
-        for file in self._sources:
-            self._assign_remaining(file)
-
-    def _bodies(self, file: str) -> Dict[str, str]:
-        return {match["name"]: match["body"]
-                for match in _FUNCTION.finditer(self._sources[file])}
+            if line and not line.startswith("#"):
+                self._read(line, f"{path}: '{line[:50]}'")
 
     def _read(self, line: str, where: str) -> None:
         match = _LINE.fullmatch(line)
         if not match:
-            raise BadTasks(f"{where}: expected TASK FILE FUNCTION... [: BODY]")
-        task, file, names, body = match.groups()
-        if file not in self._sources:
-            raise BadTasks(f"{where}: there is no file {file}")
-        bodies = self._bodies(file)
-        for name in names.split():
-            if name in self._parts[file]:
-                raise BadTasks(f"{where}: {name} already has a task")
-            if name != "*" and name not in bodies:
-                raise BadTasks(f"{where}: {file} has no function {name}")
-            if name != "*" and body is None and not _has_stub(bodies[name]):
-                raise BadTasks(f"{where}: {name} has no stub; give its "
-                               "earlier body after a colon")
-            self._parts[file][name] = Part(int(task), body)
+            raise BadTasks(f"{where}: expected TASK FILE, and then "
+                           "FUNCTION: BODY or OLD => NEW")
+        label, file, function, body, old, new = match.groups()
+        if label not in self._labels or file not in self._sources:
+            raise BadTasks(f"{where}: there is no such task or file")
+        source = self._sources[file]
+        if function:
+            count = sum(one["name"] == function
+                        for one in _FUNCTION.finditer(source))
+            self._bodies[label, file, function] = body
+        else:
+            pattern = r"\s+".join(map(re.escape, old.split()))
+            count = len(re.findall(pattern, source))
+            self._replacements.append((label, file, pattern, new))
+        if count != 1:
+            raise BadTasks(f"{where}: {file} has this code {count} times")
 
-    def _assign_remaining(self, file: str) -> None:
-        parts = self._parts[file]
-        default = parts.pop("*", None)
-        for name, body in self._bodies(file).items():
-            if name not in parts and _has_stub(body):
-                if default is None:
-                    raise BadTasks(
-                        f"{self._path}: {name} in {file} has no task")
-                parts[name] = default
+    def before(self, label: str) -> Dict[str, str]:
+        """The text of each file when only the earlier tasks are done."""
+        return self._files(self._labels.index(label))
 
-    def numbers(self) -> List[int]:
-        """The tasks that write at least one function."""
-        return sorted({part.task for parts in self._parts.values()
-                       for part in parts.values()})
+    def after(self, label: str) -> Dict[str, str]:
+        """The text of each file when this task is done too."""
+        return self._files(self._labels.index(label) + 1)
 
-    def after(self, task: int) -> Dict[str, str]:
-        """The text of each file when the tasks up to this one are done."""
-        return {file: self._cut(file, task) for file in self._sources}
+    def _files(self, done: int) -> Dict[str, str]:
+        return {file: self._cut(file, self._tasks[:done], self._labels[done:])
+                for file in self._sources}
 
-    def _cut(self, file: str, task: int) -> str:
+    def _cut(self, file: str, done: Sequence[tasks.Task], later: Sequence[str]
+             ) -> str:
+        written = {name for task in done for one, name in task.code if one == file}
+        source = self._sources[file]
+        if not written:
+            return make_skeleton(source, file)
+        for label, one, pattern, new in self._replacements:
+            if one == file and label in later:
+                source = re.sub(pattern, new, source)
+
         def cut(match: re.Match[str]) -> str:
-            part = self._parts[file].get(match["name"])
-            if part is None or part.task <= task:
-                return match[0]
-            if part.earlier_body is None:
+            if match["name"] not in written and "BEGIN SOLUTION" in match["body"]:
                 return match["head"] + make_skeleton(match["body"], file)
-            return f"{match['head']}{{\n    {part.earlier_body}\n}}\n"
+            for label in later:
+                body = self._bodies.get((label, file, match["name"]))
+                if body:
+                    return f"{match['head']}{{\n    {body}\n}}\n"
+            return match[0]
 
-        return _FUNCTION.sub(cut, self._sources[file])
+        return _FUNCTION.sub(cut, source)

@@ -5,6 +5,7 @@
  *     WARMUP.ALL outcomes order [cancel_at]
  *     WARMUP.RACE outcomes order
  *     WARMUP.FUTURE outcome
+ *     WARMUP.START outcome
  *
  * outcomes is a list ("0,-6,0"), one for each piece of work. order lists the
  * pieces in the order in which they may end, once all have begun; one that it
@@ -259,8 +260,24 @@ static void await_future_command(struct client_request *request)
     play_release(play);
 }
 
+/* Uses future_start alone, so that it can be tested before await_future. */
+static void await_start_command(struct client_request *request)
+{
+    struct play *play = play_new();
+
+    if (read_outcomes(request, play, 1, 2)) {
+        play->is_let_go = true;
+        future_start(&play->future, await_work, play);
+        step(&play->steps, "owner continues");
+        int outcome = await_event_for(&play->future.ready, STUCK_MS);
+        steps_answer(&play->steps, request, outcome_name(outcome));
+    }
+    play_release(play);
+}
+
 void rpc_warmup_start(void)
 {
+    client_command("WARMUP.START", 2, 2, await_start_command);
     client_command("WARMUP.ALL", 3, 4, await_all_command);
     client_command("WARMUP.RACE", 3, 3, await_race_command);
     client_command("WARMUP.FUTURE", 2, 2, await_future_command);

@@ -34,6 +34,134 @@ def words(numbers: Sequence[int]) -> str:
     return ",".join(map(str, numbers))
 
 
+@test("future_start runs the job in a new coroutine", part="warmup", points=0,
+      nodes=1, worlds=("sim",), rule=f"{WARMUP}, future_start")
+async def first_coroutine(c):
+    """The test calls future_start and waits for the future's event."""
+    waited, *steps = steps_of(await c.cmd(1, "WARMUP.START", 0))
+    c.check("work 0 begins" in steps, expected="the job runs, as job 0",
+            observed="job 0 did not run",
+            hint="Call co_spawn at the end of future_start.")
+    c.check(steps[0] == "owner continues",
+            expected="future_start returns before the job begins",
+            observed="the job ran inside future_start",
+            hint="Pass your function to co_spawn instead of calling it.")
+    c.check(waited == "OK", expected="the event `ready` is set after the job",
+            observed="the job finished, but the event was not set",
+            hint="Call event_set after the job has returned.")
+
+
+@test("A future runs concurrently with its owner", part="warmup", points=2,
+      nodes=1, rule=f"{WARMUP}, struct future",
+      hint="future_start spawns the job and returns. When the job finishes, "
+           "set an event that any number of coroutines can wait for. The "
+           "actual value lists the events in order, after an initial 'OK'. "
+           "'work' is the job, 'owner' is the coroutine that called "
+           "future_start, and 'neighbour' is a second coroutine that waits. "
+           "'owner: OK' means that the owner's await_future gave the outcome "
+           "OK.")
+async def warmup_future(c):
+    """The owner (the coroutine that calls future_start) must continue without
+    waiting for the job. The owner's first await_future times out, but the job
+    keeps running. A second coroutine waits for the same future."""
+    before = ["OK", "owner continues", "work 0 begins",
+              "owner with a timeout: RPC_TIMEOUT", "work may end", "work ends"]
+    for outcome in some_failure(c), 0:
+        name = NAMES[outcome]
+        steps = steps_of(await c.cmd(1, "WARMUP.FUTURE", outcome))
+        c.check(steps[:6] == before and sorted(steps[6:]) == [
+            f"neighbour: {name}", f"owner again: {name}", f"owner: {name}"],
+            expected="future_start returns before the job begins, the first "
+                     "await_future times out, the job finishes once with "
+                     f"{name}, and every waiter receives that outcome",
+            observed="; ".join(steps))
+
+
+@test("await_retry doubles its pause each time, up to the cap",
+      part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
+      hint="Pause for base_ms, then 2 * base_ms, and so on, but never longer "
+           "than cap_ms. Do not pause after the last attempt. The actual "
+           "value shows what await_retry returned, then the events in order. "
+           "'attempt 2' means that attempt 2 ran, and 'returned' marks when "
+           "await_retry returned. 'too early at 2' means that the pause "
+           "before attempt 2 was too short, and 'too late after 2' means "
+           "that the pause after attempt 2 was too long.")
+async def warmup_retry(c):
+    """The test calls await_retry four times. In the first call, the job fails
+    a few times and then succeeds. In the second, the job always fails, and
+    base_ms is above cap_ms. In the third, the caller is cancelled. In the
+    fourth, the job succeeds on the last of 40 attempts."""
+    fails = c.rng.randint(3, 6)
+    outcomes = [some_failure(c) for _ in range(fails)]
+    reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1)
+    check_steps(c, reply, lambda steps: (
+        steps == ["OK", *(f"attempt {k}" for k in range(fails + 1)),
+                  "returned"]),
+        f"attempts 0 to {fails} run and the last succeeds, with pauses of 30, "
+        "60, 70, 70, ... ms")
+
+    most = c.rng.randint(2, 4)
+    outcomes = c.rng.sample(sorted(FAILURES), 2)  # the last is unlike the first
+    outcomes[1:1] = [some_failure(c) for _ in range(most - 2)]
+    reply = await c.cmd(1, "WARMUP.RETRY", most, 60, 20, words([*outcomes, 0]),
+                        -1)
+    check_steps(c, reply, lambda steps: (
+        steps == [NAMES[outcomes[-1]], *(f"attempt {k}" for k in range(most)),
+                  "returned"]),
+        f"exactly {most} attempts, with pauses of 20 ms (base_ms is 60, "
+        "cap_ms is 20); the result is the last attempt's outcome, "
+        f"{NAMES[outcomes[-1]]}")
+
+    last = c.rng.randint(1, 3)
+    outcomes = [some_failure(c) for _ in range(last + 2)]
+    reply = await c.cmd(1, "WARMUP.RETRY", last + 4, 5, 100,
+                        words([*outcomes, 0]), last)
+    check_steps(c, reply, lambda steps: (
+        steps == ["RPC_CANCELLED", *(f"attempt {k}" for k in range(last + 1)),
+                  "returned"]),
+        f"the caller is cancelled during attempt {last}, so attempt {last + 1} "
+        "does not run and await_retry returns RPC_CANCELLED")
+
+    reply = await c.cmd(1, "WARMUP.RETRY", 40, 8, 16,
+                        words([some_failure(c)] * 39 + [0]), -1)
+    wrong = [step for step in steps_of(reply) if step.startswith("too")]
+    c.check(steps_of(reply)[0] == "OK" and not wrong,
+            expected="OK from the last of 40 attempts, with pauses of 8, 16, "
+                     "16, ... ms throughout (39 doublings would overflow 32 "
+                     "bits)",
+            observed="; ".join([steps_of(reply)[0], *wrong]))
+
+
+@test("await_ticks stays on schedule after a slow tick", part="warmup",
+      points=2, nodes=1, rule=f"{WARMUP}, await_ticks",
+      hint="Tick k is due at start + k * period_ms. Sleep until that time, "
+           "not for one period. The actual value shows what await_ticks "
+           "returned, then the events in order. 'tick 2' means that tick 2 "
+           "ran, and 'returned' marks when await_ticks returned. 'too early "
+           "at 2' means that tick 2 ran before it was due, and 'too late "
+           "after 2' means that tick 3 did not start in time.")
+async def warmup_ticks(c):
+    """One tick takes two and a half periods. The next two ticks are then
+    overdue and must run immediately, and the tick after those two must be on
+    time. In a second call, the caller is cancelled during a tick."""
+    count = c.rng.randint(5, 9)
+    slow = c.rng.randint(2, count - 3)
+    reply = await c.cmd(1, "WARMUP.TICKS", 40, count, slow, -1)
+    check_steps(c, reply, lambda steps: (
+        steps == ["OK", *(f"tick {k}" for k in range(1, count + 1)),
+                  "returned"]),
+        f"ticks 1 to {count} run; no tick is early, and a tick is late only "
+        f"if it was due while the slow tick {slow} was running")
+
+    last = c.rng.randint(2, 5)
+    reply = await c.cmd(1, "WARMUP.TICKS", 10, last + 3, -1, last)
+    check_steps(c, reply, lambda steps: (
+        steps == ["RPC_CANCELLED", *(f"tick {k}" for k in range(1, last + 1)),
+                  "returned"]),
+        f"the caller is cancelled during tick {last}, so tick {last + 1} does "
+        "not run and await_ticks returns RPC_CANCELLED")
+
+
 @test("await_all starts all jobs at once and waits for all of them",
       part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_all",
       hint="Start each job with co_spawn_under, and count the jobs that are "
@@ -130,114 +258,3 @@ async def warmup_race(c):
             observed=f"await_race returned {steps[0]}; the test recorded "
                      f"{len(steps) - 1} events, and the last event was "
                      f"'{steps[-1]}'")
-
-
-@test("await_ticks stays on schedule after a slow tick", part="warmup",
-      points=2, nodes=1, rule=f"{WARMUP}, await_ticks",
-      hint="Tick k is due at start + k * period_ms. Sleep until that time, "
-           "not for one period. The actual value shows what await_ticks "
-           "returned, then the events in order. 'tick 2' means that tick 2 "
-           "ran, and 'returned' marks when await_ticks returned. 'too early "
-           "at 2' means that tick 2 ran before it was due, and 'too late "
-           "after 2' means that tick 3 did not start in time.")
-async def warmup_ticks(c):
-    """One tick takes two and a half periods. The next two ticks are then
-    overdue and must run immediately, and the tick after those two must be on
-    time. In a second call, the caller is cancelled during a tick."""
-    count = c.rng.randint(5, 9)
-    slow = c.rng.randint(2, count - 3)
-    reply = await c.cmd(1, "WARMUP.TICKS", 40, count, slow, -1)
-    check_steps(c, reply, lambda steps: (
-        steps == ["OK", *(f"tick {k}" for k in range(1, count + 1)),
-                  "returned"]),
-        f"ticks 1 to {count} run; no tick is early, and a tick is late only "
-        f"if it was due while the slow tick {slow} was running")
-
-    last = c.rng.randint(2, 5)
-    reply = await c.cmd(1, "WARMUP.TICKS", 10, last + 3, -1, last)
-    check_steps(c, reply, lambda steps: (
-        steps == ["RPC_CANCELLED", *(f"tick {k}" for k in range(1, last + 1)),
-                  "returned"]),
-        f"the caller is cancelled during tick {last}, so tick {last + 1} does "
-        "not run and await_ticks returns RPC_CANCELLED")
-
-
-@test("await_retry doubles its pause each time, up to the cap",
-      part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
-      hint="Pause for base_ms, then 2 * base_ms, and so on, but never longer "
-           "than cap_ms. Do not pause after the last attempt. The actual "
-           "value shows what await_retry returned, then the events in order. "
-           "'attempt 2' means that attempt 2 ran, and 'returned' marks when "
-           "await_retry returned. 'too early at 2' means that the pause "
-           "before attempt 2 was too short, and 'too late after 2' means "
-           "that the pause after attempt 2 was too long.")
-async def warmup_retry(c):
-    """The test calls await_retry four times. In the first call, the job fails
-    a few times and then succeeds. In the second, the job always fails, and
-    base_ms is above cap_ms. In the third, the caller is cancelled. In the
-    fourth, the job succeeds on the last of 40 attempts."""
-    fails = c.rng.randint(3, 6)
-    outcomes = [some_failure(c) for _ in range(fails)]
-    reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1)
-    check_steps(c, reply, lambda steps: (
-        steps == ["OK", *(f"attempt {k}" for k in range(fails + 1)),
-                  "returned"]),
-        f"attempts 0 to {fails} run and the last succeeds, with pauses of 30, "
-        "60, 70, 70, ... ms")
-
-    most = c.rng.randint(2, 4)
-    outcomes = c.rng.sample(sorted(FAILURES), 2)  # the last is unlike the first
-    outcomes[1:1] = [some_failure(c) for _ in range(most - 2)]
-    reply = await c.cmd(1, "WARMUP.RETRY", most, 60, 20, words([*outcomes, 0]),
-                        -1)
-    check_steps(c, reply, lambda steps: (
-        steps == [NAMES[outcomes[-1]], *(f"attempt {k}" for k in range(most)),
-                  "returned"]),
-        f"exactly {most} attempts, with pauses of 20 ms (base_ms is 60, "
-        "cap_ms is 20); the result is the last attempt's outcome, "
-        f"{NAMES[outcomes[-1]]}")
-
-    last = c.rng.randint(1, 3)
-    outcomes = [some_failure(c) for _ in range(last + 2)]
-    reply = await c.cmd(1, "WARMUP.RETRY", last + 4, 5, 100,
-                        words([*outcomes, 0]), last)
-    check_steps(c, reply, lambda steps: (
-        steps == ["RPC_CANCELLED", *(f"attempt {k}" for k in range(last + 1)),
-                  "returned"]),
-        f"the caller is cancelled during attempt {last}, so attempt {last + 1} "
-        "does not run and await_retry returns RPC_CANCELLED")
-
-    reply = await c.cmd(1, "WARMUP.RETRY", 40, 8, 16,
-                        words([some_failure(c)] * 39 + [0]), -1)
-    wrong = [step for step in steps_of(reply) if step.startswith("too")]
-    c.check(steps_of(reply)[0] == "OK" and not wrong,
-            expected="OK from the last of 40 attempts, with pauses of 8, 16, "
-                     "16, ... ms throughout (39 doublings would overflow 32 "
-                     "bits)",
-            observed="; ".join([steps_of(reply)[0], *wrong]))
-
-
-@test("A future runs concurrently with its owner", part="warmup", points=2,
-      nodes=1, rule=f"{WARMUP}, struct future",
-      hint="future_start spawns the job and returns. When the job finishes, "
-           "set an event that any number of coroutines can wait for. The "
-           "actual value lists the events in order, after an initial 'OK'. "
-           "'work' is the job, 'owner' is the coroutine that called "
-           "future_start, and 'neighbour' is a second coroutine that waits. "
-           "'owner: OK' means that the owner's await_future gave the outcome "
-           "OK.")
-async def warmup_future(c):
-    """The owner (the coroutine that calls future_start) must continue without
-    waiting for the job. The owner's first await_future times out, but the job
-    keeps running. A second coroutine waits for the same future."""
-    before = ["OK", "owner continues", "work 0 begins",
-              "owner with a timeout: RPC_TIMEOUT", "work may end", "work ends"]
-    for outcome in some_failure(c), 0:
-        name = NAMES[outcome]
-        steps = steps_of(await c.cmd(1, "WARMUP.FUTURE", outcome))
-        c.check(steps[:6] == before and sorted(steps[6:]) == [
-            f"neighbour: {name}", f"owner again: {name}", f"owner: {name}"],
-            expected="future_start returns before the job begins, the first "
-                     "await_future times out, the job finishes once with "
-                     f"{name}, and every waiter receives that outcome",
-            observed="; ".join(steps))
