@@ -12,11 +12,12 @@ import sys
 import time
 from typing import Dict, Sequence, Tuple
 
+from ..course import own_tests
 from ..engine.verdict import EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import short_path
 
-_POLL_S = 0.2
-_SUFFIXES = (".c", ".h", ".py")
+POLL_S = 0.2
+_SUFFIXES = (".c", ".h", ".py", ".scenario")
 _CLEAR_SCREEN = "\x1b[H\x1b[2J"
 
 Snapshot = Dict[pathlib.Path, Tuple[int, int, int]]
@@ -25,7 +26,8 @@ Snapshot = Dict[pathlib.Path, Tuple[int, int, int]]
 def snapshot(directory: pathlib.Path) -> Snapshot:
     """The state of every source file. Editors' hidden files are left out."""
     found = {}
-    for path in (*directory.glob("*"), *directory.glob("*/*")):
+    for path in (*directory.glob("*"), *directory.glob("*/*"),
+                 *directory.parent.glob(f"{own_tests.DIRECTORY}/*/*")):
         if path.suffix in _SUFFIXES and not path.name.startswith((".", "#")):
             try:
                 status = path.stat()
@@ -40,7 +42,7 @@ def run(command: Sequence[str], directory: pathlib.Path) -> int:
     is_first = True
     try:
         while True:
-            before = _settled(directory)
+            before = settled(directory)
             if sys.stdout.isatty():
                 print(_CLEAR_SCREEN, end="", flush=True)
             status = _grade(command, directory, before)
@@ -52,16 +54,16 @@ def run(command: Sequence[str], directory: pathlib.Path) -> int:
                       "Ctrl-C "
                       "to stop.", flush=True)
             while snapshot(directory) == before:
-                time.sleep(_POLL_S)
+                time.sleep(POLL_S)
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
 
 
-def _settled(directory: pathlib.Path) -> Snapshot:
+def settled(directory: pathlib.Path) -> Snapshot:
     """Waits until the editor has finished writing."""
     while True:
         before = snapshot(directory)
-        time.sleep(_POLL_S / 4)
+        time.sleep(POLL_S / 4)
         if snapshot(directory) == before:
             return before
 
@@ -72,7 +74,7 @@ def _grade(command: Sequence[str], directory: pathlib.Path,
     try:
         while snapshot(directory) == before:
             try:
-                return child.wait(_POLL_S)
+                return child.wait(POLL_S)
             except subprocess.TimeoutExpired:
                 pass
         return EXIT_INTERRUPTED

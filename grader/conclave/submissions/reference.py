@@ -23,6 +23,11 @@ class WrongMachine(BadSubmission):
     """One sentence."""
 
 
+def is_supplied(root: pathlib.Path, lab_folder: str) -> bool:
+    """Whether a student has been given a lab's solution, and need not write it."""
+    return any((root / HANDED_OUT / lab_folder).glob("*.c*"))
+
+
 def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
     """Where the reference of a lab is; None if it is not here. WrongMachine
     says that it is, and of no use."""

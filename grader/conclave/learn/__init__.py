@@ -1,0 +1,1 @@
+"""`make learn`: leads a student from task to task."""

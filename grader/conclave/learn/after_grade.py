@@ -1,0 +1,40 @@
+"""Names the next task at the end of an ordinary grade without failures."""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Sequence
+
+from ..course import tasks
+from ..course.course_file import CourseFile
+from ..course.discover import Course, test_id
+from ..course.results import Grade
+from .progress import Progress
+
+
+def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
+              courses: Sequence[Course], grade: Grade) -> str:
+    """The text after "Next:", or "". `courses` has all tests of each lab."""
+    progress = Progress(root, submission, plan)
+    passed = {test.name for test in grade.tests() if test.passed}
+    graded = {lab.folder for lab in grade.labs}
+    seen, incomplete = set(), set()
+    for course in (one for one in courses if one.lab.folder in graded):
+        for test in course.tests:
+            name = test_id(course.lab, test)
+            task = tasks.checked_by(root / "labs" / course.lab.folder, name,
+                                    test.part)
+            if task and name in passed:
+                seen.add(task.id)
+            elif task:
+                incomplete.add(task.id)
+    start = next((at for at, one in enumerate(progress.steps)
+                  if one.id in seen), 0)
+    step = progress.first_open([
+        one for one in progress.steps[start:] + progress.steps[:start]
+        if one.id not in seen - incomplete
+        and (submission / one.folder).is_dir()])
+    if step is None:
+        return "pack your work. Run: make submission" \
+            if submission == root / "labs" else ""
+    return f"{step.id} ({step.subject}). Run: {progress.command}"

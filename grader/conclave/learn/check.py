@@ -1,0 +1,80 @@
+"""A grade that runs in the background. worker.py is its other end."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass, field
+from typing import Mapping, Optional, Sequence, Tuple
+
+from ..processes import reaper
+from .progress import Progress
+
+_GRACE_S = 10.0  # for an interrupted grade to stop its compilers and nodes
+_READ_BYTES = 1 << 16
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The result of a grade."""
+
+    # By task. It is empty if the code does not build or the grader failed.
+    passed: Mapping[str, bool] = field(default_factory=dict)
+    builds: bool = True
+    tally: str = ""
+    problem: Sequence[str] = ()  # the compiler's errors, or one failure
+    warnings: Sequence[str] = ()
+    table: Sequence[str] = ()    # the lab's score
+    page: str = ""               # the debugger's page for the failure
+
+
+class Check:
+    """Call read() whenever the object is readable, and stop() at the end."""
+
+    def __init__(self, progress: Progress, args: Sequence[str],
+                 size: Tuple[int, int]):
+        self.status = ""
+        self.has_ended = False
+        self._has_outcome = False
+        self._partial = b""
+        self._errors = tempfile.TemporaryFile()
+        self._pipe, output = os.pipe()
+        self._process = subprocess.Popen(
+            [sys.executable, str(progress.root / "grader/learn"), "--worker",
+             *map(str, size), *args, f"--submission={progress.submission}"],
+            stdin=subprocess.DEVNULL, stdout=output, stderr=self._errors,
+            start_new_session=True)
+        os.close(output)
+
+    def fileno(self) -> int:
+        return self._pipe
+
+    def read(self) -> Optional[Outcome]:
+        """Waits for news. Exactly one call returns the outcome."""
+        data = os.read(self._pipe, _READ_BYTES)
+        *lines, self._partial = (self._partial + data).split(b"\n")
+        outcome = None
+        for message in map(json.loads, lines):
+            if isinstance(message, str):
+                self.status = message
+            else:
+                outcome, self._has_outcome = Outcome(**message), True
+        if not data:
+            self.has_ended = True
+            status = self._process.wait()
+            if not self._has_outcome:
+                self._errors.seek(0)
+                text = self._errors.read(_READ_BYTES).decode(errors="replace")
+                return Outcome(problem=text.splitlines() or [
+                    f"The grader exited with status {status}."])
+        return outcome
+
+    def stop(self) -> None:
+        # A grade survives an interrupt during its diagnosis, but it does not
+        # survive its next message.
+        os.close(self._pipe)
+        reaper.end_group(self._process, _GRACE_S)
+        self._errors.close()

@@ -1,0 +1,278 @@
+"""The loop of `make learn` on a terminal: keys, saves, checks and drawing."""
+
+from __future__ import annotations
+
+import pathlib
+import select
+from typing import List, Optional, Tuple
+
+from ..command import watch
+from . import programs, screen
+from .check import Check
+from .screen import BOLD, DIM, RED, REVERSE, YELLOW, Line
+from .session import EXPLAIN, SCORE, Job, Session
+from .terminal import DEFAULT_SIZE, Terminal
+
+_MIN_COLUMNS = 20
+_MIN_BODY_ROWS = 5
+_FOOTER_ROWS = 4
+# Where the task's page is scrolled to, until the student scrolls it.
+_AT_RESULT, _AT_HINT = -1, -2
+
+
+class Interactive:
+    """Shows one of three pages: the task, the list, or the lab's score."""
+
+    def __init__(self, session: Session, terminal: Terminal):
+        self._session, self._progress = session, session.progress
+        self._terminal = terminal
+        self._files = watch.snapshot(self._progress.submission)
+        self._progress.reread()
+        self._running: Optional[Tuple[Job, Check]] = None
+        self._selected: Optional[int] = None  # on the list: a task's index
+        self._scroll = _AT_RESULT
+        self._top, self._height = 0, 1  # of the page, as it was last drawn
+        self._message = ""              # the reply to the last key
+        self._wants_debugger = False
+
+    def run(self) -> None:
+        """Returns when the student quits."""
+        try:
+            while True:
+                self._schedule()
+                self._terminal.draw(self._frame())
+                if not self._wait():
+                    return
+        finally:
+            self._stop()
+
+    def _wait(self) -> bool:
+        """Handles the next event. Returns False to quit."""
+        sources = [self._terminal.fileno()]
+        if self._running:
+            sources.append(self._running[1].fileno())
+        ready = select.select(sources, [], [], watch.POLL_S)[0]
+        outcome = self._running[1].read() \
+            if self._running and sources[1] in ready else None
+        # This comes after the read, so that no outcome is about older code.
+        if watch.snapshot(self._progress.submission) != self._files:
+            self._stop()
+            self._files = watch.settled(self._progress.submission)
+            self._session.saved()
+            self._scroll, self._message = _AT_RESULT, ""
+            self._wants_debugger = False
+        elif outcome and self._running:
+            self._session.finish(self._running[0], outcome)
+        return sources[0] not in ready or \
+            all(map(self._press, self._terminal.keys()))
+
+    # Checks
+
+    def _schedule(self) -> None:
+        """A check that has its outcome may finish the debugger's page."""
+        job = self._session.job()
+        if self._running:
+            running, check = self._running
+            if check.has_ended or job != running and not self._is_recording():
+                self._stop()
+        if self._wants_debugger and not self._is_recording():
+            self._debug()
+        if job and not self._running:
+            columns, rows = self._terminal.size()
+            rows -= len(screen.header(self._session)) + _FOOTER_ROWS
+            self._running = job, Check(self._progress, job.args,
+                                       (columns, rows))
+
+    def _is_recording(self) -> bool:
+        return self._running is not None and \
+            self._running[0] == Job(EXPLAIN, [self._session.step])
+
+    def _stop(self) -> None:
+        running, self._running = self._running, None
+        if running:
+            running[1].stop()
+
+    # Keys
+
+    def _press(self, key: str) -> bool:
+        """Returns False to quit."""
+        session, self._message = self._session, ""
+        rows = {"up": -1, "down": 1, "page up": -self._height,
+                "page down": self._height}.get(key)
+        if key in ("q", "quit"):
+            return False
+        if rows and self._selected is not None:
+            self._selected = max(0, min(self._selected + rows,
+                                        len(self._progress.steps) - 1))
+        elif rows:
+            self._scroll = max(0, self._top + rows)
+        elif self._selected is not None or session.wants_score:
+            if key == "enter" and self._selected is not None:
+                session.go_to(self._progress.steps[self._selected])
+                self._set_skipped(False)
+            own_key = "g" if session.wants_score else "l"
+            self._selected, session.wants_score = None, False
+            self._scroll = _AT_RESULT
+            if key not in ("enter", own_key):
+                self._act(key)
+        else:
+            self._act(key)
+        return True
+
+    def _act(self, key: str) -> None:
+        action = {"n": self._next, "enter": self._next, "h": self._hint,
+                  "l": self._list, "e": self._edit, "c": self._check,
+                  "d": self._debug, "t": self._tour, "g": self._grade,
+                  "s": self._skip}.get(key)
+        if action:
+            self._scroll = _AT_RESULT
+            action()
+
+    def _next(self) -> None:
+        if self._session.is_done or self._session.broken():
+            self._advance()
+        else:
+            self._message = "This task is not done yet. Press s to skip it."
+
+    def _skip(self) -> None:
+        if not self._session.is_done:
+            self._message = (f"Skipped {self._session.step.id}; later tasks "
+                             "may need its code. To return to it, press l.")
+            self._set_skipped(True)
+        self._advance()
+
+    def _set_skipped(self, is_skipped: bool) -> None:
+        try:
+            self._progress.set_skipped(self._session.step, is_skipped)
+        except OSError as error:
+            self._message = f"Cannot save the skipped tasks: {error.strerror}."
+
+    def _advance(self) -> None:
+        step = self._session.following()
+        if step:
+            self._session.go_to(step)
+        else:
+            self._message = "No other task is open."
+
+    def _hint(self) -> None:
+        step, shown = self._session.step, self._session.hints_shown
+        count = len(self._progress.hints(step))
+        if shown.get(step.id, 0) < count:
+            shown[step.id] = shown.get(step.id, 0) + 1
+        else:
+            self._message = "There is no further hint." if count else \
+                screen.no_hint(self._progress)
+        self._scroll = _AT_HINT
+
+    def _list(self) -> None:
+        self._selected = self._progress.steps.index(self._session.step)
+
+    def _edit(self) -> None:
+        places = screen.places(self._progress, self._session.step)
+        if not places:
+            self._message = "This task has no function to open."
+            return
+        with self._terminal.released():
+            self._message = programs.edit(*places[0][:2])
+
+    def _check(self) -> None:
+        self._stop()
+        self._session.explain()
+
+    def _debug(self) -> None:
+        session = self._session
+        self._wants_debugger = self._is_recording()
+        if self._wants_debugger:
+            self._message = "The debugger opens when the check has finished."
+        elif session.outcome and session.outcome.page and \
+                session.shows_failure:
+            self._message = programs.browse(pathlib.Path(session.outcome.page))
+        else:
+            self._message = "There is no failed run to debug."
+
+    def _tour(self) -> None:
+        tour = screen.tour(self._progress, self._session.step)
+        self._message = programs.browse(tour[1]) if tour else \
+            "This task has no tour."
+
+    def _grade(self) -> None:
+        self._session.wants_score = True
+
+    # Drawing
+
+    def _frame(self) -> List[Line]:
+        columns, rows = self._terminal.size()
+        width = max(_MIN_COLUMNS, columns)
+        header = screen.header(self._session)
+        if self._selected is not None or self._session.wants_score:
+            del header[2:]
+        header = screen.fold(header, width)
+        footer = screen.fold(self._footer(width), width)
+        # In a small window, the header scrolls with the page.
+        is_small = rows - len(header) - len(footer) <= _MIN_BODY_ROWS
+        header, start = ([], header) if is_small else (header, [])
+        self._height = max(1, rows - len(header) - len(footer) - 1)
+        page, top = self._page(start, width)
+        self._top = max(0, min(top, len(page) - self._height))
+        body = page[self._top:self._top + self._height]
+        hidden = ", ".join(f"{count} {side}" for count, side in (
+            (self._top, "above"), (len(page) - self._top - len(body), "below"))
+            if count)
+        rule = f"-- more lines: {hidden} (arrow keys) " if hidden else ""
+        return [*header, *body, *[Line()] * (self._height - len(body)),
+                Line(rule.ljust(width, "-")[:width], YELLOW if rule else DIM),
+                *footer][:rows]
+
+    def _page(self, start: List[Line], width: int) -> Tuple[List[Line], int]:
+        """The lines that scroll, and the first one to show."""
+        session = self._session
+        if self._selected is not None:
+            chosen = self._progress.steps[self._selected]
+            lines = [Line(line.text[:width],
+                          REVERSE if step is chosen else line.style)
+                     for step, line in screen.task_list(self._progress, chosen)]
+            row = [line.style for line in lines].index(REVERSE)
+            return lines, row - self._height // 2
+        if session.wants_score:
+            return screen.fold(screen.score(session), width), self._scroll
+        prose = min(width, DEFAULT_SIZE[0])
+        text = screen.fold([*start, *screen.task_text(session, prose),
+                            *screen.hints(session, prose)], width)
+        result = screen.fold(screen.result(session), width)
+        return text + result, {
+            _AT_RESULT: len(text) + 1 if result else 0,
+            _AT_HINT: len(text) - self._height}.get(self._scroll, self._scroll)
+
+    def _footer(self, width: int) -> List[Line]:
+        session = self._session
+        note = Line(self._message, YELLOW) if self._message else \
+            Line(self._activity()[:width], DIM)
+        if self._selected is not None:
+            return [note, Line("arrows:choose  Enter:open  l:back  q:quit")]
+        if session.wants_score:
+            return [note, Line("g:back  q:quit")]
+        lines = [screen.verdict(session), *screen.milestone(session)]
+        broken, following = session.broken(), session.following()
+        if broken:
+            lines.append(Line(f"No longer passing: {screen.names(broken)}. "
+                              "Press n to see why.", RED))
+        elif session.is_done and following:
+            lines.append(Line(f"Press n for the next task: {following.subject}"
+                              f" ({following.id})", BOLD))
+        keys = {"n:next": session.is_done and following or broken,
+                "h:hint": self._progress.hints(session.step),
+                "t:tour": screen.tour(self._progress, session.step),
+                "e:edit": session.step.task.code, "c:check": True,
+                "d:debugger": session.shows_failure and session.outcome
+                and session.outcome.page,
+                "l:list": True, "g:grade the lab": True,
+                "s:skip": not session.is_done, "q:quit": True}
+        return [*lines, note, Line("  ".join(filter(keys.get, keys)))]
+
+    def _activity(self) -> str:
+        if not self._running:
+            return "Each save runs the check."
+        job, check = self._running
+        if job.kind != SCORE and self._session.step not in job.steps:
+            return f"Checking other tasks ({job.steps[0].lab}): {check.status}"
+        return check.status

@@ -1,0 +1,153 @@
+"""The command line of `make learn`, and its output without a terminal."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import pathlib
+import signal
+import sys
+from typing import List, Optional, Sequence
+
+from ..command import names, watch
+from ..command.options import UsageError
+from ..common.failure import GraderError
+from ..course import course_file
+from ..course.official import BadOfficial
+from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
+from ..reports.explanation import printable
+from ..submissions.older import BadKit
+from . import screen, terminal
+from .check import Check, Outcome
+from .interactive import Interactive
+from .progress import Progress
+from .screen import Line
+from .session import Session
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+
+
+def parser() -> argparse.ArgumentParser:
+    made = argparse.ArgumentParser(
+        prog="grader/learn",
+        description="Shows your current task, and checks it on each save. "
+                    "Without a terminal, prints the current state and exits.")
+    add = made.add_argument
+    add("name", nargs="?", default="", metavar="NAME",
+        help="start in this lab (election) or at this task (election/3)")
+    add("--submission", metavar="DIR", type=pathlib.Path,
+        default=ROOT / "labs", help="your labs (default: labs/)")
+    add("--hint", action="count", default=0,
+        help="show the task's first hint; repeat it for the second")
+    add("--list", action="store_true", help="print all tasks and exit")
+    return made
+
+
+def main() -> int:
+    options = parser().parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        session = start(options.submission, options.name)
+        if options.list or not terminal.is_available():
+            return _print_state(session, options)
+        session.hints_shown[session.step.id] = options.hint
+        with terminal.Terminal() as opened:
+            Interactive(session, opened).run()
+        _print([*screen.header(session),
+                Line(f"To continue, run: {session.progress.command}")])
+        return 0
+    except (UsageError, BadOfficial, BadKit, GraderError) as error:
+        print(f"learn: {error}", file=sys.stderr)
+        return EXIT_GRADER if isinstance(error, GraderError) else EXIT_USAGE
+    except KeyboardInterrupt:
+        return EXIT_INTERRUPTED
+
+
+def start(submission: pathlib.Path, name: str = "") -> Session:
+    """A session in the named lab or at the named task. Raises UsageError."""
+    folders = sorted((path.parent.name for path in ROOT.glob("labs/*/lab.mk")),
+                     key=lambda one: (one.find("-"), one))
+    if not any((submission / one).is_dir() for one in folders):
+        raise UsageError(f"{submission} contains no lab, such as 1-rpc/")
+    if submission.resolve() == ROOT / "labs":
+        submission = ROOT / "labs"
+    folder, label = names.split(name, folders)
+    if name and folder is None:
+        raise UsageError(f"'{name}' is neither a lab nor a task like rpc/1; "
+                         f"the labs are {', '.join(folders)}")
+    progress = Progress(ROOT, submission, course_file.find(ROOT),
+                        (folder or "").partition("-")[2])
+    in_lab = [one for one in progress.steps if folder in (None, one.folder)]
+    scope = [one for one in in_lab if label.lower() in ("", one.task.label)]
+    if not in_lab:
+        raise UsageError(f"there is no task to do in labs/{folder or ''}")
+    if not scope:
+        raise UsageError(f"{folder} has no graded task '{label}'; its tasks "
+                         f"are {', '.join(one.task.label for one in in_lab)}")
+    return Session(progress, scope)
+
+
+def grade(progress: Progress, args: Sequence[str]) -> Outcome:
+    """Runs a check to its end."""
+    check = Check(progress, args, terminal.DEFAULT_SIZE)
+    outcome: Optional[Outcome] = None
+    try:
+        while not check.has_ended:
+            outcome = check.read() or outcome
+    finally:
+        check.stop()
+    assert outcome is not None
+    return outcome
+
+
+def _check_all(session: Session) -> None:
+    progress = session.progress
+    files = watch.snapshot(progress.submission)
+    progress.reread()
+    if not (progress.reached() or any(progress.code(one.folder).is_started
+                                      for one in progress.steps)):
+        return  # The first task is shown without a build.
+    for job in iter(session.job, None):
+        outcome = grade(progress, job.args)
+        if watch.snapshot(progress.submission) == files:
+            session.finish(job, outcome)
+        else:
+            files = watch.settled(progress.submission)
+            session.saved()
+
+
+def _print_state(session: Session, options: argparse.Namespace) -> int:
+    _check_all(session)
+    progress, step = session.progress, session.step
+    if options.list:
+        _print([line for _, line in screen.task_list(progress, step)])
+        return 0
+    width = terminal.DEFAULT_SIZE[0]
+    session.hints_shown[step.id] = options.hint
+    lines = [*screen.header(session), *screen.task_text(session, width),
+             *screen.hints(session, width), *screen.result(session), Line(),
+             screen.verdict(session), *screen.milestone(session)]
+    following, count = session.following(), len(progress.hints(step))
+    command = f"{progress.command} TASK={step.id}" if options.name else \
+        progress.command
+    if progress.broken():
+        lines.append(Line(
+            f"No longer passing: {screen.names(progress.broken())}."))
+    if not session.is_done:
+        lines.append(Line(f"To check it, run: {command}"))
+        if options.hint < count:
+            more = " ".join(["--hint"] * (options.hint + 1))
+            lines.append(Line(f'For a hint, run: {command} ARGS="{more}"'))
+    elif following:
+        lines.append(Line(f"Next: {following.id} ({following.subject})"))
+    if options.hint and not count:
+        lines.append(Line(screen.no_hint(progress)))
+    _print(lines)
+    outcome = session.outcome
+    return EXIT_GRADER if outcome and outcome.builds and not outcome.passed \
+        else 0
+
+
+def _print(lines: List[Line]) -> None:
+    with contextlib.suppress(BrokenPipeError):
+        print(*(printable(line.text) for line in lines), sep="\n", flush=True)

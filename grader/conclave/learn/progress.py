@@ -1,0 +1,180 @@
+"""Which tasks are done, and which one is next.
+
+A task is done if its check passes on the current code. The verdicts are cached
+in the build directory, each with a digest of its code. Without the cache, the
+edited functions show which checks to run again. Skipped tasks are the only
+other state; they are listed next to the labs, so that git keeps them.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import json
+import pathlib
+import shlex
+from typing import Dict, List, Mapping, NamedTuple, Optional, Sequence, Set
+
+from ..common import contents
+from ..course import inputs, syllabus, tasks
+from ..course.course_file import CourseFile
+from ..course.results import replace_file
+from ..submissions.build import build_word
+from . import route
+from .code import LabCode, digest
+from .route import Step
+
+SKIPPED = ".skipped"
+
+
+class Verdict(NamedTuple):
+    """The latest check of a task."""
+
+    key: str = ""  # identifies the code that was checked
+    passed: Optional[bool] = None
+    has_ever_passed: bool = False
+
+
+class Progress:
+    """The progress of one directory of labs."""
+
+    def __init__(self, root: pathlib.Path, submission: pathlib.Path,
+                 plan: CourseFile, wanted: str = ""):
+        self.root, self.submission, self.plan = root, submission, plan
+        self.steps = route.steps(root, submission, plan, wanted)
+        self.skipped: Set[str] = set()
+        self._path = root / build_word() / "learn" / \
+            f"{digest(submission.resolve())}.json"
+        self._code: Dict[str, LabCode] = {}
+        self._verdicts: Dict[str, Verdict] = {}
+        self._opened = "", ""  # a task, and its code when it was first shown
+        with contextlib.suppress(OSError, ValueError):
+            self.skipped = set((submission / SKIPPED).read_text().split())
+        with contextlib.suppress(OSError, ValueError, TypeError,
+                                 AttributeError):
+            verdicts, (task, code) = json.loads(self._path.read_text())
+            for name, (key, passed, has_ever_passed) in verdicts.items():
+                # The machine may have caused a failure, so check it again.
+                self._verdicts[name] = Verdict(key if passed else "", passed,
+                                               has_ever_passed)
+            self._opened = task, code
+
+    @property
+    def command(self) -> str:
+        """What a student types to continue."""
+        if self.submission == self.root / "labs":
+            return "make learn"
+        return f"make learn SUBMISSION={shlex.quote(str(self.submission))}"
+
+    def of_lab(self, step: Step) -> List[Step]:
+        return [one for one in self.steps if one.folder == step.folder]
+
+    def hints(self, step: Step) -> Sequence[str]:
+        return tasks.hints(self.root / "labs" / step.folder, step.task) \
+            if self.plan.hints else ()
+
+    # The code
+
+    def reread(self) -> None:
+        """Must be called after a file has changed."""
+        self._code.clear()
+
+    def code(self, folder: str) -> LabCode:
+        if folder not in self._code:
+            self._code[folder] = LabCode(self.root, self.submission / folder)
+        return self._code[folder]
+
+    def open(self, step: Step) -> None:
+        """Notes that a task is shown, so that the next edit starts it."""
+        if self._opened[0] != step.id:
+            self._opened = step.id, self._own_code(step)
+            self._save()
+
+    def is_started(self, step: Step) -> bool:
+        """Whether the student has tried a task, and wants to see a failure."""
+        code = self.code(step.folder)
+        task, before = self._opened
+        return code.is_started and (
+            not step.task.code or code.has_edited(step.new_code)
+            or self.verdict(step).has_ever_passed
+            or task == step.id and before != self._own_code(step))
+
+    def _own_code(self, step: Step) -> str:
+        return self.code(step.folder).digest_without(
+            function for other in self.of_lab(step)
+            for function in other.task.code if function not in step.task.code)
+
+    # The verdicts
+
+    def verdict(self, step: Step) -> Verdict:
+        return self._verdicts.get(step.id, Verdict())
+
+    def is_checked(self, step: Step) -> bool:
+        """Whether the verdict is about the current code."""
+        return self.verdict(step).key == self._key(step)
+
+    def record(self, passed: Mapping[str, bool]) -> None:
+        """Keeps the verdicts, by task, of a check of the current code."""
+        for step in self.steps:
+            if step.id in passed:
+                self._verdicts[step.id] = Verdict(
+                    self._key(step), passed[step.id],
+                    passed[step.id] or self.verdict(step).has_ever_passed)
+        self._save()
+
+    def set_skipped(self, step: Step, is_skipped: bool) -> None:
+        """Raises OSError."""
+        if is_skipped != (step.id in self.skipped):
+            self.skipped ^= {step.id}
+            replace_file(self.submission / SKIPPED,
+                         "".join(f"{one}\n" for one in sorted(self.skipped)))
+
+    def _key(self, step: Step) -> str:
+        return digest([self._kit,
+                       *(self.code(one).digest for one in step.stack)])
+
+    @functools.cached_property
+    def _kit(self) -> str:
+        """Identifies everything else that a verdict depends on."""
+        sources = [self.root / name for name
+                   in contents.sources(str(self.root))
+                   if not name.startswith("labs/")]
+        return digest([
+            inputs.of_kit(self.root, with_sources=False).digest,
+            syllabus.digest(self.plan), self.plan.kit,
+            [contents.digest(str(path)) for path
+             in sorted([*sources, *self.root.glob("labs/*/tasks.ini")])]])
+
+    def _save(self) -> None:
+        with contextlib.suppress(OSError):  # The checks will run again.
+            self._path.parent.mkdir(parents=True, exist_ok=True)
+            replace_file(self._path,
+                         json.dumps([self._verdicts, self._opened]))
+
+    # What is next
+
+    def reached(self) -> List[Step]:
+        """The tasks up to the last one that shows signs of work."""
+        for at, step in reversed(list(enumerate(self.steps))):
+            if self.verdict(step).has_ever_passed or \
+                    self.code(step.folder).has_edited(step.new_code):
+                return self.steps[:at + 1]
+        return []
+
+    def first_open(self, steps: Sequence[Step]) -> Optional[Step]:
+        """The first of these tasks that is neither done nor skipped. Until it
+        is checked, an edited task that the student has left counts as done."""
+        left = self.reached()[:-1]
+        for step in steps:
+            passed, code = self.verdict(step).passed, self.code(step.folder)
+            if passed is None and step in left:
+                passed = not step.task.code or code.has_edited(step.task.code)
+            if not (passed and code.is_started or step.id in self.skipped):
+                return step
+        return None
+
+    def broken(self) -> List[Step]:
+        """The tasks that passed once, and fail on the current code."""
+        return [step for step in self.steps for one in [self.verdict(step)]
+                if one.has_ever_passed and not one.passed
+                and step.id not in self.skipped and self.is_checked(step)]

@@ -1,0 +1,82 @@
+"""The tasks that a student has to do, in order."""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import dataclass
+from typing import List, Optional, Set, Tuple
+
+from ..course import discover, syllabus, tasks
+from ..course.course_file import CourseFile
+from ..course.spec import SIM
+from ..submissions import older, reference
+from .code import Function, LabCode
+
+
+@dataclass(frozen=True, eq=False)
+class Step:
+    """A task, with what the rest of the course says about it."""
+
+    task: tasks.Task
+    folder: str              # of its lab: "2-election"
+    stack: Tuple[str, ...]   # that lab's directory and those below it
+    new_code: Tuple[Function, ...]  # the functions that no earlier task has
+
+    @property
+    def id(self) -> str:
+        return self.task.id
+
+    @property
+    def lab(self) -> str:
+        return self.folder.partition("-")[2]
+
+    @property
+    def subject(self) -> str:
+        """The title without "Task 3: "."""
+        return self.task.title.partition(": ")[2] or self.task.title
+
+
+def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
+          wanted: str = "") -> List[Step]:
+    """Leaves out the tasks that the course does not grade, and the labs whose
+    solution was supplied, except for the lab named `wanted`."""
+    labs = root / "labs"
+    folders = {path.parent.name.partition("-")[2]: path.parent.name
+               for path in labs.glob("[0-9]*-*/lab.mk")}
+    stacks = {folder: tuple(folders[name] for name
+                            in discover.stages_of(labs, folder))
+              for folder in folders.values()}
+    assigned = {below for name, folder in folders.items()
+                for below in stacks[folder]
+                if name in (*plan.labs, wanted) or not plan.labs}
+    # A student who has chosen an elective is not sent to another one first.
+    started = {below for folder in assigned
+               if LabCode(root, submission / folder).is_started
+               for below in stacks[folder]}
+    graded = _graded(root, plan)
+    found = []
+    for folder in sorted(assigned, key=lambda one: (
+            one not in started, int(one.partition("-")[0]))):
+        if reference.is_supplied(root, folder) and \
+                folder != folders.get(wanted):
+            continue
+        seen: Set[Function] = set()
+        for task in tasks.of_lab(labs / folder):
+            if not task.optional and (graded is None or task.id in graded):
+                found.append(Step(task, folder, stacks[folder], tuple(
+                    one for one in task.code if one not in seen)))
+                seen.update(task.code)
+    return found
+
+
+def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:
+    """The tasks that still have a test; None if the course drops no test."""
+    if not (plan.kit or any(one.parts or one.drop
+                            for one in plan.labs.values())):
+        return None
+    courses = syllabus.apply(plan, discover.load_all(root / "labs"))
+    return {task.id for course in older.graded(root, plan.kit, courses)
+            for directory in [root / "labs" / course.lab.folder]
+            for task in tasks.of_lab(directory)
+            if any(SIM in test.worlds for test
+                   in tasks.tests_of(directory, task, course.tests))}

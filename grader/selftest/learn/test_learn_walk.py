@@ -1,0 +1,118 @@
+"""Walks through every task, adding the reference solution's code for one task
+at a time. Each check must fail before its task and pass after it, and `make
+learn` must invite the student to the right task each time.
+
+    ONLY_LAB=election make test ARGS=learn_walk     walks through one lab
+    WALK_ALL=1 make test ARGS=learn_walk            also repeats earlier checks
+"""
+
+import os
+import pathlib
+import shutil
+import tempfile
+import unittest
+from unittest import mock
+
+from conclave.learn import main, screen
+from conclave.learn.check import Outcome
+from conclave.learn.code import skeletons
+from conclave.learn.session import VERIFY, Job
+from paths import ROOT
+from task_cuts import Tasks
+
+SLOW = 150
+# Other self-tests run the complete reference solution with all seeds.
+QUICK = ["--seeds", "2"]
+
+
+class Walk(unittest.TestCase):
+    def setUp(self):
+        self.work = pathlib.Path(tempfile.mkdtemp(prefix="cv-walk-"))
+        self.addCleanup(shutil.rmtree, self.work)
+        self.folders = sorted(
+            (path.parent.name for path in ROOT.glob("labs/*/lab.mk")),
+            key=lambda name: int(name.partition("-")[0]))
+        for folder in self.folders:
+            shutil.copytree(ROOT / "solution" / folder, self.work / folder)
+            for name, content in skeletons(ROOT, folder).items():
+                (self.work / folder / name).write_bytes(content)
+        self.session = main.start(self.work)
+        self.progress = self.session.progress
+        self.passed = {}  # the latest verdict of each task
+        self.problem = ""
+
+    def save(self, folder, files):
+        for name, text in files.items():
+            (self.work / folder / name).write_text(text, encoding="utf-8")
+        self.session.saved()
+
+    def grade(self, steps):
+        outcome = main.grade(self.progress, Job(VERIFY, steps).args + QUICK)
+        self.problem = "\n".join(outcome.problem)
+        self.assertEqual(set(outcome.passed), {one.id for one in steps},
+                         self.problem)
+        self.passed.update(outcome.passed)
+
+    def settle(self, session):
+        """Answers the session's checks with the verdicts of grade()."""
+        for job in iter(session.job, None):
+            session.finish(job, Outcome({
+                one.id: self.passed.get(one.id, False) for one in job.steps}))
+
+    def assert_invited(self, step):
+        """In the running session, and in a new one without the cache."""
+        with tempfile.TemporaryDirectory() as build, \
+                mock.patch.dict(os.environ, BUILD=build):
+            fresh = main.start(self.work)
+            fresh.progress._kit = "the same"  # Reading it again is slow.
+            for session in self.session, fresh:
+                self.settle(session)
+                self.assertEqual(session.step.id, step.id)
+                self.assertFalse(session.is_done, "it passes without an edit")
+                self.assertFalse(session.shows_failure, "it looks started")
+        self.assertTrue(screen.places(self.progress, step))
+
+    def walk(self, folder, steps):
+        cuts = Tasks(ROOT / "solution" / folder)
+        # The grader does not test a lab whose files are all unchanged.
+        self.save(folder, {name: f"{content.decode()}/* Hello. */\n" for
+                           name, content in skeletons(ROOT, folder).items()})
+        self.grade(steps[:1])
+        for at, step in enumerate(steps):
+            if step.task.code:
+                with self.subTest(before=step.id):
+                    self.assertFalse(self.passed[step.id], "passes too early")
+                    self.assert_invited(step)
+            self.save(folder, cuts.after(step.task.label))
+            # One grade comes after this task and before the next one.
+            self.grade([*steps[0 if os.environ.get("WALK_ALL") else at:at + 1],
+                        *(one for one in steps[at + 1:at + 2]
+                          if one.task.code)])
+            with self.subTest(after=step.id):
+                self.settle(self.session)
+                self.assertTrue(self.session.is_done, self.problem)
+                self.assertEqual(self.session.broken(), [], self.problem)
+            self.finish(steps[:at + 1])
+
+    def finish(self, steps):
+        """Moves on, also after a failure, so that one run reports them all."""
+        self.passed.update({one.id: True for one in steps})
+        self.progress.record({one.id: True for one in steps})
+        if self.session.step in steps:
+            self.session.go_to(self.session.following() or steps[-1])
+
+    def test_every_task(self):
+        chosen = [one for one in self.folders
+                  if os.environ.get("ONLY_LAB", "") in one]
+        self.assertTrue(chosen, "ONLY_LAB matches no lab")
+        for folder in self.folders:
+            steps = [one for one in self.progress.steps
+                     if one.folder == folder]
+            self.assertIs(self.session.step, steps[0])
+            if folder in chosen:
+                self.walk(folder, steps)
+            self.save(folder, {
+                path.name: path.read_text(encoding="utf-8")
+                for path in (ROOT / "solution" / folder).glob("*.c")})
+            self.finish(steps)
+        self.assertIsNone(self.session.following())
