@@ -33,4 +33,7 @@ uint64_t sim_monotonic_us(const char *called);
 /* The node ends itself. `how` says it: "called exit(0)". */
 _Noreturn void sim_end(const char *how);
 
+/* The same for abort() and failed assertions, which count as crashes. */
+_Noreturn void sim_abort(const char *how);
+
 #endif

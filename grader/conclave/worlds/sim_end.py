@@ -4,9 +4,11 @@ first."""
 
 from __future__ import annotations
 
+import enum
 import re
 from typing import List
 
+from ..common.failure import CRASHED, FAILED
 from ..language.node import GAVE_UP
 
 _LINE_END = re.compile(r" /(?= +(?:\w+ )?at )")  # between the lines
@@ -73,6 +75,36 @@ _HINTS = (
      "the node cannot continue."),
 )
 _FATAL_HINTS = 2  # the first so many are about the kit's calls of node_fatal
+
+
+class NodeEnd(enum.Enum):
+    """Why a node ended: enum world_end in grader/sim/world/world.h."""
+
+    KILLED = "killed"
+    STOPPED = "stopped"
+    FATAL = "fatal"
+    WRONG = "wrong"
+    ABORTED = "aborted"
+    BUSY = "busy"
+    CRASHED = "crashed"
+    LOOPED = "looped"
+    FORBIDDEN = "forbidden"
+
+    @property
+    def is_loop(self) -> bool:
+        return self in (NodeEnd.BUSY, NodeEnd.LOOPED)
+
+    @property
+    def status(self) -> str:
+        """The status of a test that did not expect this end."""
+        is_crash = self.is_loop or self in (NodeEnd.ABORTED, NodeEnd.CRASHED)
+        return CRASHED if is_crash else FAILED
+
+    def describe(self, how: str) -> str:
+        """The simulator's text, made to follow "node 1 "."""
+        if self is NodeEnd.FATAL:
+            return f"{GAVE_UP}: {how}"
+        return "is in an " * self.is_loop + how
 
 
 def lines_of(how: str) -> List[str]:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from typing import TYPE_CHECKING, Callable, Dict, List
 
-from ..common.failure import CRASHED, FAILED, Failure
+from ..common.failure import Failure
 from ..common.patience import PROGRESS_LIMIT_S, within
 from ..common.resp import Connection
-from ..language.node import (GAVE_UP, HOUSE_RULE, START_RULE, Node,
-                             at_its_start, fatal_exit)
+from ..language.node import (HOUSE_RULE, START_RULE, Node, at_its_start,
+                             fatal_exit)
 from ..processes.process import LogLine
 from . import sim_end
 from .real_node import no_end_after_sigterm
@@ -21,7 +20,6 @@ if TYPE_CHECKING:
 STOPPED_STATUS = 0   # of a node that was told to stop, and did
 KILLED_STATUS = -9   # as the real world's
 _ENDS = ("stopped", "killed")  # that may be asked for
-_CRASHES = re.compile(r"crashed|endless loop|abort\(\)|assertion|overflow")
 
 
 def ending(end: str, how: str) -> str:
@@ -68,6 +66,7 @@ class SimNode(Node):
         super().__init__(node_id, on_trouble)
         self._world = world
         self._how = "has ended"       # its latest end that nobody asked for
+        self._end = sim_end.NodeEnd.KILLED  # the kind of that end
 
     def launch(self, wall_offset_ms: int, rate: float) -> None:
         """Starts it."""
@@ -148,7 +147,8 @@ class SimNode(Node):
             return
         if end in _ENDS and (life.ending or end == "killed"):
             return
-        self._how = f"{GAVE_UP}: {how}" if end == "fatal" else how
+        self._end = sim_end.NodeEnd(end)
+        self._how = self._end.describe(how)
         self._on_trouble(self._obituary(self._how))
 
     def heard_line(self, at_us: int, topic: str, term: str, text: str) -> None:
@@ -168,16 +168,13 @@ class SimNode(Node):
         """The Failure for an end that nobody asked for."""
         for place in sim_end.backtrace_of(how):
             self.log.add(LogLine(self._world.now_us / 1e6, place))
-        fatal = how.startswith(GAVE_UP)
-        crashed = not fatal and bool(_CRASHES.search(sim_end.lines_of(how)[0]))
         hint = sim_end.hint_for(how) or None  # None: the test's own
-        looped = how.startswith("endless")
-        observed = "is in an " * looped + sim_end.in_words(how)
+        observed = sim_end.in_words(how)
         return Failure(
             "a node runs until the test stops it" if self.serves else
             "a node starts and serves requests",
             f"node {self.id} " + (observed if self.serves
                                   else at_its_start(observed)),
             rule=HOUSE_RULE if self.serves else START_RULE, hint=hint,
-            status=CRASHED if crashed else FAILED, node=self.id,
-            at_start=not self.serves, looped=looped)
+            status=self._end.status, node=self.id,
+            at_start=not self.serves, looped=self._end.is_loop)

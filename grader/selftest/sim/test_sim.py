@@ -29,7 +29,7 @@ class Endings(Base):
 
     def test_abort_is_named(self):
         self.assertRegex(self.ending("ABORT", survives=True),
-                         r"^1 wrong called abort\(\) / +at \S*app\.c")
+                         r"^1 aborted called abort\(\) / +at \S*app\.c")
 
     def test_a_failed_assertion_is_named_with_its_text(self):
         self.assertRegex(self.ending("ASSERT", survives=True),

@@ -119,7 +119,7 @@ class Survival(Base):
 
     def test_an_endless_loop_is_measured_where_it_runs(self):
         how = self.ending("LOOP")
-        self.assertIn("1 crashed endless loop: it has run for 5 s", how)
+        self.assertIn("1 looped endless loop: it has run for 5 s", how)
         self.assertIn("(do_loop)", how)
 
     def test_a_loop_through_the_host_is_called_so(self):

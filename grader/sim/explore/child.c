@@ -42,9 +42,9 @@ static void send_result(void)
     }
 }
 
-static void on_crashed(int id, const char *how)
+static void on_crashed(int id, enum world_end end, const char *how)
 {
-    trial_crash(&result, id, how);
+    trial_crash(&result, id, end, how);
     send_result();
 }
 

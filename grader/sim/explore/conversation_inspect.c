@@ -193,9 +193,10 @@ static void on_violation(void *arg, const struct violation *violation)
 static void on_ended(void *arg, int id, enum world_end end, const char *how)
 {
     struct copy *copy = arg;
+    char text[TRIAL_MAX_TEXT];
 
-    FAIL(copy->c, "node-ends", "a node runs until the test stops it", "%s (%s)",
-         how, copy->when);
+    snprintf(text, sizeof(text), "%s (%s)", how, copy->when);
+    run_fail_end(copy->c->run, NODE, end, text);
 }
 
 static void on_act(void *arg, int id, const char *what, uint64_t a, uint64_t b,

@@ -24,7 +24,8 @@
  *
  * event is the number of the first wrong event. Where there are several authors
  * (sim --with), authors=0,1,0 behind the number of nodes says whose each node
- * is. At the end comes
+ * is. With the rule node-ends, end=WORD follows the hash (world_end_name). At
+ * the end comes
  *
  *     explored seeds=1000 failed=1 virtual_s=10100 upcalls=... cpu_s=...
  *

@@ -138,6 +138,8 @@ void plan_print_failure(const struct plan *plan, uint64_t seed,
             result->rule, result->node, (unsigned long long)result->at_us,
             (unsigned long long)result->event,
             (unsigned long long)result->counts.hash);
+    if (strcmp(result->rule, "node-ends") == 0)
+        fprintf(out, " end=%s", world_end_name(result->end));
     put_sentence(result->expected, out);
     put_sentence(result->observed, out);
     fputc('\n', out);

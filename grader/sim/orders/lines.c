@@ -190,22 +190,21 @@ static void on_violation(void *arg, const struct violation *violation)
 
 static void on_ended(void *arg, int id, enum world_end end, const char *how)
 {
-    static const char *const ends[] = {"killed", "stopped", "fatal", "wrong",
-                                       "crashed"};
     struct lines *lines = arg;
 
     lines->is_awaited = true;
     begin(lines, 'X');
-    fprintf(lines->out, "%d %s ", id, ends[end]);
+    fprintf(lines->out, "%d %s ", id, world_end_name(end));
     put_text(lines->out, how);
 }
 
-void lines_crashed(struct lines *lines, int id, const char *how)
+void lines_crashed(struct lines *lines, int id, enum world_end end,
+                   const char *how)
 {
     if (lines->world == NULL)
         return;
     begin(lines, 'X');
-    fprintf(lines->out, "%d crashed ", id);
+    fprintf(lines->out, "%d %s ", id, world_end_name(end));
     put_text(lines->out, how);
     fflush(lines->out);
 }

@@ -35,6 +35,7 @@ void lines_describe(struct lines *lines, int id);
 void lines_inspect(struct lines *lines);
 
 /* A node has crashed the program: its X line. */
-void lines_crashed(struct lines *lines, int id, const char *how);
+void lines_crashed(struct lines *lines, int id, enum world_end end,
+                   const char *how);
 
 #endif

@@ -112,7 +112,8 @@ const char *watchdog_look(struct watchdog *watchdog)
 
     if (watchdog->began_s < 0)
         watchdog->began_s = watchdog->seen_s = now_s;
-    if (now_s - watchdog->began_s > CPU_LIMIT_S)
+    watchdog->is_looping = now_s - watchdog->began_s > CPU_LIMIT_S;
+    if (watchdog->is_looping)
         return "endless loop: it has run for 15 s without waiting";
     if (now_s > watchdog->seen_s || !is_asleep(watchdog->pid))
         watchdog->asleep = 0;

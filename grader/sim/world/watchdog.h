@@ -27,6 +27,7 @@ struct watchdog {
     double seen_s;      /* CPU time at the latest look */
     int asleep;         /* looks in a row at which it slept */
     unsigned upcalls;   /* since its memory was looked at */
+    bool is_looping;    /* its turn exceeded the limit on CPU time */
 };
 
 void watchdog_begin(struct watchdog *watchdog, pid_t pid);
