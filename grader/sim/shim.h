@@ -20,6 +20,10 @@ void *sim_alloc_zeroed(size_t count, size_t size_bytes);
 void *sim_resize(void *block, size_t size_bytes);
 void sim_free(void *block);
 
+/* The number of blocks that the node holds. Lab 1's app uses the second name. */
+size_t sim_heap_blocks(void);
+size_t app_heap_blocks(void);
+
 /* Whole pages, for stacks; they go when the node does, too. */
 void *sim_map(size_t size_bytes);
 int sim_guard(void *base, size_t size_bytes);
