@@ -4,6 +4,7 @@ import re
 import unittest
 
 from lab_code import DEFINITION, code
+from manual import signatures
 from paths import ROOT
 
 FUNCTION = re.compile(r"^(?:#define |(?!typedef)[A-Za-z_][\w *]*[ *])(\w+)\(",
@@ -51,11 +52,15 @@ class ReferencePage(unittest.TestCase):
         self.assertEqual(missing(re.sub(r"- `await_disk_list`.*\n", "", PAGE)),
                          ["disk.h: await_disk_list"])
 
+    def test_every_function_has_a_signature(self):
+        declared = FUNCTION.findall("".join(re.findall(r"```c\n(.*?)```", PAGE, re.S)))
+        self.assertCountEqual(declared, [
+            name for names in listed(PAGE).values() for name in names
+            if " " not in name and name != "raft"])
+
     def test_every_name_is_declared_in_its_header(self):
         for header, names in listed(PAGE).items():
-            text = code(path for top in ("handout", "labs")
-                        for path in (ROOT / top).rglob(header)
-                        if not {"older", "uv"} & set(path.parts))
+            text = code(signatures.headers(header))
             self.assertEqual([name for name in names
                               if not re.search(rf"\b{name}\b", text)], [],
                              header)
