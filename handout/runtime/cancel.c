@@ -100,6 +100,7 @@ static void deadline_passed(void *token)
 
 void cancel_at(struct cancel *token, uint64_t at_us)
 {
+    REQUIRE_TOKEN(token);
     if (token->reason == 0)
         timer_set(&token->deadline, at_us, deadline_passed, token);
 }

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <stdarg.h>
+#include <stdint.h>
 #include <stdio.h>
 
 #include "list.h"
@@ -22,12 +23,21 @@
                  : contract_fail(__FILE__, __LINE__, __func__, __VA_ARGS__))
 
 /* Checks an object through one of its list heads, which only the object's init
- * function links. This finds zeroed objects and copies. */
+ * function links. This finds zeroed objects, copies and most garbage. */
 #define REQUIRE_INITIALIZED(head, init)                                      \
-    REQUIRE((head)->next && (head)->next->prev == (head),                    \
+    REQUIRE(contract_is_linked(head),                                        \
             "call %s before you use the struct, and do not copy, overwrite " \
             "or free it while it is in use",                                 \
             init)
+
+/* Does not follow a link that is a small number or is misaligned. */
+static inline bool contract_is_linked(const struct list *head)
+{
+    uintptr_t next = (uintptr_t)head->next;
+
+    return next > UINT16_MAX && next % _Alignof(struct list) == 0 &&
+           head->next->prev == head;
+}
 
 __attribute__((cold, format(printf, 4, 5))) static inline _Noreturn void
 contract_fail(const char *file, unsigned line, const char *function,
