@@ -1,0 +1,129 @@
+"""The labs' tasks agree with their assignments, skeletons, tests and hints."""
+
+import configparser
+import re
+import textwrap
+import unittest
+
+from conclave.command import names
+from conclave.command.options import UsageError
+from conclave.course import discover, tasks
+from lab_code import stubs
+from paths import ROOT
+from task_cuts import Tasks
+
+COURSES = discover.load_all(ROOT / "labs")
+LABS = [(one, ROOT / "labs" / one.lab.folder) for one in COURSES]
+TASKS = [(directory, task) for _, directory in LABS for task in tasks.of_lab(directory)]
+MAX_ROWS = 28
+
+
+def chosen(*args, **more):
+    return [discover.test_id(one.lab, test)
+            for one in names.choose(COURSES, args, **more)[0] for test in one.tests]
+
+
+def rows(text):
+    """The height of Markdown in 96 columns."""
+    count = text.count("\n\n")
+    for at, piece in enumerate(re.sub(r"\]\(.*?\)", "", text).split("```")):
+        count += piece.count("\n") - 1 if at % 2 else sum(
+            len(textwrap.wrap(" ".join(re.sub(r"[`*]", "", item).split()), 96))
+            for item in re.split(r"\n(?=\n|- |\d\. |\|)", piece))
+    return count
+
+
+class Tables(unittest.TestCase):
+    def test_table_and_assignment_have_the_same_tasks(self):
+        for _, directory in LABS:
+            table = configparser.ConfigParser()
+            table.read(directory / tasks.TABLE)
+            found = tasks.of_lab(directory)
+            self.assertEqual(table.sections(), [one.label for one in found])
+            self.assertEqual(
+                re.findall(r"^Check: (.*)", (directory / "README.md").read_text(), re.M),
+                [f"`grader/grade {one.id}`" for one in found if not one.optional])
+
+    def test_each_listed_test_exists_and_is_listed_once(self):
+        for course, directory in LABS:
+            listed = [name for one in tasks.of_lab(directory) for name, _ in one.tests]
+            self.assertCountEqual(
+                listed, [one.name for one in course.tests if one.name in listed])
+
+    def test_the_first_task_that_lists_a_stub_names_it(self):
+        for _, directory in LABS:
+            first = {code: task for task in reversed(tasks.of_lab(directory))
+                     for code in task.code}
+            self.assertCountEqual([name for _, name in first], stubs(directory.name))
+            for (_, name), task in first.items():
+                self.assertIn(f"`{name}`", task.text, task.id)
+
+    def test_each_function_is_found_in_the_skeleton(self):
+        for directory, task in TASKS:
+            self.assertEqual([(file, name) for file, _, name
+                              in tasks.locations(task, directory)], list(task.code))
+
+    def test_the_reference_solution_changes_in_exactly_the_tasks_with_code(self):
+        for _, directory in LABS:
+            solution = ROOT / "solution" / directory.name
+            cuts = Tasks(solution)
+            files = {path.name: path.read_text() for path in directory.glob("*.c")}
+            for task in tasks.of_lab(directory):
+                before, files = files, cuts.after(task.label)
+                self.assertEqual(before != files, bool(task.code), task.id)
+                self.assertEqual("needs no new code" in task.text, not task.code, task.id)
+            self.assertEqual(files, {path.name: path.read_text()
+                                     for path in solution.glob("*.c")})
+
+    def test_each_task_fits_on_a_screen(self):
+        self.assertEqual({task.id: rows(task.text) for _, task in TASKS
+                          if rows(task.text) > MAX_ROWS}, {})
+
+
+class Hints(unittest.TestCase):
+    def test_each_core_task_has_two_that_quote_only_names_that_students_have(self):
+        given = "".join(path.read_text() for pattern in (
+            "labs/*/*.[ch]", "labs/*/README.md", "handout/[rt]*/*.h")
+            for path in ROOT.glob(pattern))
+        words = set(re.findall(r"\w+", given))
+        for _, directory in LABS[:5]:
+            for task in tasks.of_lab(directory):
+                hints = tasks.hints(directory, task)
+                self.assertEqual(len(hints), 2, task.id)
+                self.assertNotRegex("".join(hints), r"```|[{}=]|\w\(", task.id)
+                for name in re.findall(r"`([^`]*)`", "".join(hints)):
+                    self.assertLessEqual(set(re.split(r"[.\s]", name)), words, task.id)
+
+
+class Names(unittest.TestCase):
+    def test_the_checks_of_a_lab_run_each_test_once(self):
+        for course, directory in LABS:
+            self.assertCountEqual(
+                [name for task in tasks.of_lab(directory) if not task.optional
+                 for name in chosen(task.id)], chosen(course.lab.name))
+
+    def test_other_names_of_a_task(self):
+        for name in "election/1", "2/1", "labs/2-election/1":
+            self.assertEqual(chosen(name), ["election/adopts_term"])
+        self.assertEqual(chosen("rpc/0"), chosen("rpc/warmup"))
+
+    def test_a_task_without_a_check_is_an_error(self):
+        for name, text in (("election/8", "no task 8; its tasks are 1 to 7"),
+                           ("rpc/0z", "its tasks are 0a to 13"),
+                           ("persistence/6", "is not graded")):
+            with self.assertRaisesRegex(UsageError, text):
+                chosen(name)
+
+    def test_each_test_of_a_shared_name_is_run_or_mentioned(self):
+        by_name = {}
+        for name in chosen(*(one.lab.name for one in COURSES)):
+            by_name.setdefault(name.partition("/")[2], []).append(name)
+        shared = {name: ids for name, ids in by_name.items() if len(ids) > 1}
+        self.assertIn("asks_again", shared)
+        for name, ids in shared.items():
+            self.assertEqual(chosen(name), ids)
+            run, _ = names.choose(COURSES, [name], is_started=lambda lab: False)
+            mentioned = re.findall(r"\w+/\w+", "".join(names.left_out(COURSES, [name], run)))
+            self.assertEqual([f"{one.lab.name}/{name}" for one in run] + mentioned, ids)
+            with self.assertRaisesRegex(UsageError, ids[1]):
+                names.replayed(COURSES, [], f"{name}:1")
