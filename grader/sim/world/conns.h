@@ -25,6 +25,9 @@ void conn_on_dialled(struct conn *conn);
 void conn_on_refused(struct conn *conn);
 void conn_on_gone(struct conn *conn, int end);
 
+/* The bytes of an event are no longer in flight. */
+void streams_unqueue(struct conn *conn, const struct event *event);
+
 /* What is sent and is no frame passes untouched, and then the end, if so. */
 void streams_send_rest(struct conn *conn, int end, bool with_end);
 

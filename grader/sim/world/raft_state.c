@@ -13,9 +13,7 @@
 #include "inside.h"
 #include "report.h"
 
-#define MAX_LINE_BYTES 512
-
-static char line[MAX_LINE_BYTES]; /* the answer of the node that was asked */
+static char line[RAFT_STATE_BYTES]; /* the answer of the node that was asked */
 
 static void *question_of(const struct host *host)
 {
@@ -31,6 +29,18 @@ static void ask(struct host *host, const void *unused)
 
     memcpy(&write_state, &symbol, sizeof(write_state));
     write_state(line, sizeof(line));
+}
+
+const char *raft_state_of(struct world *world, int id)
+{
+    struct host *host = host_of(world, id);
+
+    if (host->state != HOST_UP || question_of(host) == NULL)
+        return "";
+    if (guest_run(host, ask, NULL))
+        return line;
+    host_bury_dying(host);
+    return "";
 }
 
 void raft_state_each(struct world *world,
