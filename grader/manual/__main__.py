@@ -1,13 +1,24 @@
-"""`make docs`: rewrites the generated blocks of every page."""
+"""`make docs`: rewrites the generated blocks of every page, and the tours'
+recordings and figures."""
 
 from __future__ import annotations
 
+import pathlib
 import sys
+import tempfile
+
+from conclave.playground import tours
+from conclave.playground.runner import Runner
 
 from . import blocks
 
 
 def main() -> int:
+    with tempfile.TemporaryDirectory(prefix="cv-tours-") as scratch:
+        runner = Runner(blocks.ROOT, blocks.ROOT / "solution",
+                        pathlib.Path(scratch))
+        for path, text in tours.generated(runner).items():
+            path.write_text(text, encoding="utf-8")
     try:
         for path, text in blocks.stale_pages().items():
             path.write_text(text, encoding="utf-8")

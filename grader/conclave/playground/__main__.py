@@ -1,0 +1,141 @@
+"""`make play`: serves the playground until Ctrl-C."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import contextlib
+import functools
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from typing import Callable, Dict, Optional, Sequence, Tuple
+
+from ..common.failure import GraderError
+from ..demo import bind
+from ..demo.web import Route, Web
+from ..engine.verdict import EXIT_INTERRUPTED, EXIT_USAGE
+from ..reports.report import Report
+from ..scenarios import syntax
+from ..scenarios.syntax import LABS
+from ..submissions.build import NotBuilt
+from ..submissions.submission import BadSubmission
+from . import tours
+from .runner import Runner
+from .session import ACTIONS, Session, free_play
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+_POLL_S = 0.3
+
+
+def _options(arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="make play")
+    parser.add_argument("--lab", help=" or ".join(LABS))
+    parser.add_argument("--nodes", type=int, default=3,
+                        choices=range(1, syntax.MAX_NODES + 1))
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("--tour", help="the name of a tour or a challenge")
+    source.add_argument("--scenario", type=pathlib.Path, metavar="FILE")
+    parser.add_argument("--submission", type=pathlib.Path, metavar="DIR",
+                        default=ROOT / ("solution" if (ROOT / "solution")
+                                        .is_dir() else "labs"))
+    parser.add_argument("--port", type=int, default=7001)
+    options = parser.parse_args(arguments)
+    if not 0 <= options.port < 1 << 16:
+        parser.error("the port must be from 0 to 65535")
+    if not options.submission.is_dir():
+        parser.error(f"there is no directory {options.submission}")
+    return options
+
+
+def _first_text(options: argparse.Namespace, session: Session) -> str:
+    """The scenario that the page opens. Raises ValueError."""
+    if options.tour:
+        texts = {**session.tours, **session.challenges}
+        return texts[syntax.choose(options.tour, texts, "tour")]
+    lab = options.lab and syntax.lab_named(options.lab)
+    if options.scenario:
+        text = syntax.read(options.scenario).lstrip("\ufeff")
+        directory = options.scenario.resolve().parent.name.partition("-")[2]
+        session.lab = lab or (directory if directory in LABS else session.lab)
+        syntax.parse(text, session.lab, str(options.scenario))
+        return text
+    runner = session.runner
+    return free_play(lab or next(
+        (name for name in reversed(LABS) if name in runner.labs
+         and name not in runner.unstarted(name)), LABS[0]), options.nodes)
+
+
+def _open_browser(address: str) -> None:
+    if sys.stdout.isatty() and {"DISPLAY", "WAYLAND_DISPLAY"} & {*os.environ}:
+        with contextlib.suppress(OSError):
+            subprocess.Popen(
+                ["xdg-open", address], stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                start_new_session=True)
+
+
+async def _serve(session: Session, text: str, port: int,
+                 worker: ThreadPoolExecutor, report: Report) -> None:
+    loop = asyncio.get_running_loop()
+    stop = asyncio.Event()
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        loop.add_signal_handler(number, stop.set)
+
+    def route(answer: Callable[[str], str]) -> Route:
+        return lambda body: loop.run_in_executor(worker, answer, body)
+
+    def recording(name: str) -> Route:
+        return route(lambda _: tours.page(name))
+
+    routes: Dict[Tuple[str, Optional[str]], Route] = {
+        ("GET", "debugger"): route(lambda _: session.debugger_page),
+        **{("GET", name): recording(name) for name in tours.TOURS},
+        **{("POST", action): route(functools.partial(session.answer, action))
+           for action in ACTIONS}}
+    # In JSON, a byte of a scenario takes up to six.
+    web = Web(lambda: session.page(text), lambda: "connected", routes=routes,
+              max_body_bytes=8 * syntax.MAX_BYTES)
+    address = await web.open(port, bind.from_environment())
+    report.line(f"The playground is at {address}")
+    report.line("It reruns your moves when you save a source file. Press "
+                "Ctrl-C to stop.")
+    _open_browser(address)
+    while not stop.is_set():
+        await asyncio.sleep(_POLL_S)
+        if await loop.run_in_executor(worker, session.runner.forget_edited):
+            web.tell("edited")
+        report.clear()
+    await web.close()
+    await asyncio.sleep(_POLL_S / 10)  # The connections' tasks end.
+
+
+def main(arguments: Sequence[str]) -> int:
+    options = _options(arguments)
+    report = Report()
+    try:
+        # A simulated run has its own event loop, and so needs its own thread.
+        with tempfile.TemporaryDirectory(prefix="cv-play-") as scratch, \
+                ThreadPoolExecutor(1) as worker:
+            session = Session(Runner(
+                ROOT, options.submission.resolve(), pathlib.Path(scratch),
+                lambda step: report.live(f"building: {step}")))
+            text = _first_text(options, session)
+            with contextlib.suppress(NotBuilt):  # The page shows the errors.
+                session.runner.build(syntax.parse(text, session.lab))
+            asyncio.run(_serve(session, text, options.port, worker, report))
+    except (GraderError, BadSubmission, ValueError, OSError) as error:
+        report.clear()
+        print(f"play: {error}", file=sys.stderr)
+        return EXIT_USAGE
+    except KeyboardInterrupt:
+        return EXIT_INTERRUPTED
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

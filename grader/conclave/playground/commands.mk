@@ -1,0 +1,8 @@
+.PHONY: play
+
+play: $(BUILD)/needs ## step through Raft in a browser: LAB=election, TOUR=figure8, SCENARIO=FILE
+	$(now)MAKEFLAGS= PYTHONPATH=grader exec python3 -B -m conclave.playground \
+	    $(if $(asked),--lab $(call q,$(asked))) $(if $(TOUR),--tour $(call q,$(TOUR))) \
+	    $(if $(NODES),--nodes $(NODES)) $(if $(PORT),--port $(PORT)) \
+	    $(if $(SCENARIO),--scenario $(call q,$(SCENARIO))) \
+	    $(if $(SUBMISSION),--submission $(call q,$(SUBMISSION))) $(ARGS)

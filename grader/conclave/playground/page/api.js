@@ -1,0 +1,73 @@
+// The page's data, and its requests to session.py.
+
+import { byId } from "./dom.js";
+
+/**
+ * @typedef {{id: number, role: string, syncs: number | null}} RaftNode
+ * @typedef {{link: number[], name: string, kind: string, fields: string,
+ *   late: boolean}} Message
+ * @typedef {{text: string, line?: number}} Place A scenario, and a line in it.
+ *
+ * @typedef {object} Live What only a server can provide.
+ * @property {string} lab
+ * @property {string} code Whose code runs.
+ * @property {string} played The scenario up to this line.
+ * @property {number[]} positions
+ * @property {string} goal
+ * @property {string} hint
+ * @property {boolean} stuck The latest move could not be made.
+ * @property {string} recording The address of this tour on correct code.
+ *
+ * @typedef {object} Step The cluster after one line.
+ * @property {number} line
+ * @property {number[]} stops
+ * @property {string} title
+ * @property {string} caption
+ * @property {string} picture
+ * @property {RaftNode[]} nodes
+ * @property {Message[]} messages
+ * @property {string[]} delivered
+ * @property {number[][]} sides
+ * @property {string[][]} clients
+ * @property {string[][]} [alerts] Style, heading and text.
+ * @property {Live} [live]
+ *
+ * @typedef {object} Setup A recording has `steps` and `code`.
+ * @property {Step[]} [steps]
+ * @property {string} [code]
+ * @property {string} [text]
+ * @property {Record<string, Record<string, string>>} [menu]
+ *
+ * @typedef {{error: string, details?: string, line?: number}} Refusal
+ */
+
+// A longer text is cut here, and is still long enough for the server to refuse.
+const MAX_CHARACTERS = 70000;
+
+/** @type {Setup} */
+export const setup = JSON.parse(byId("data").textContent ?? "");
+
+/**
+ * @param {string} action
+ * @param {Place & {name?: string, expect?: boolean}} request
+ */
+async function post(action, request) {
+  const body = JSON.stringify({ ...request, text: request.text.slice(0, MAX_CHARACTERS) });
+  try {
+    return await (await fetch(action, { method: "POST", body })).json();
+  } catch {
+    return { error: "The playground does not answer. Check the terminal of make play." };
+  }
+}
+
+/** @type {(...request: Parameters<typeof post>) => Promise<{text: string} | Refusal>} */
+export const ask = post;
+
+/**
+ * @param {Place} place
+ * @returns {Promise<Step | Refusal>}
+ */
+export async function stepAt(place) {
+  if (!setup.steps) return post("step", place);
+  return setup.steps.find((step) => step.line === place.line) ?? setup.steps[0];
+}

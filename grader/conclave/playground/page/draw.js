@@ -1,0 +1,103 @@
+// Shows a step. picture.py has drawn the cluster; this adds the motion.
+
+import { setup } from "./api.js";
+import { byId, control, make, shape } from "./dom.js";
+
+/** @typedef {import("./api.js").Step} Step */
+
+const FLIGHT_MS = 300;
+
+/** @param {string} selector */
+const shapes = (selector) =>
+  /** @type {SVGGElement[]} */ ([...byId("picture").querySelectorAll(selector)]);
+
+/**
+ * The keyframe in which a label is inside a node.
+ * @param {SVGGElement} label
+ * @param {string} node
+ */
+function inside(label, node) {
+  const from = label.getBBox();
+  const to = shape(node)?.getBBox() ?? from;
+  const x = to.x - from.x + (to.width - from.width) / 2;
+  const y = to.y - from.y + (to.height - from.height) / 2;
+  return { transform: `translate(${x}px, ${y}px)`, opacity: 0 };
+}
+
+/**
+ * Moves delivered messages into their receivers, and new ones out of their senders.
+ * @param {SVGGElement[]} before The labels of the previous picture.
+ * @param {string[]} delivered
+ */
+function animate(before, delivered) {
+  const arrived = before.filter((label) => delivered.includes(label.dataset.key ?? ""));
+  const waiting = before.filter((label) => !arrived.includes(label));
+  for (const label of shapes(".message:not(.late)")) {
+    if (waiting.some((old) => old.ariaLabel === label.ariaLabel)) continue;
+    const [sender] = (label.dataset.key ?? "").split(">");
+    label.animate([{ ...inside(label, sender), offset: 0 }], { duration: FLIGHT_MS, easing: "ease-out" });
+  }
+  for (const label of arrived) {
+    const [, receiver] = (label.dataset.key ?? "").split(">");
+    label.removeAttribute("data-key");
+    label.style.pointerEvents = "none";
+    shapes("svg")[0].append(label);
+    label.animate([inside(label, receiver)], { duration: FLIGHT_MS, easing: "ease-in" })
+      .onfinish = () => label.remove();
+  }
+}
+
+/** @param {string[]} alert */
+export function addAlert([className, heading, text]) {
+  byId("alerts").append(make("div", { className }, make("b", {}, heading), text));
+}
+
+/** @param {import("./api.js").Refusal} refusal */
+export function drawRefusal({ error, details }) {
+  byId("alerts").replaceChildren();
+  addAlert(["bad", "Error", error]);
+  if (details) byId("alerts").append(make("pre", {}, details));
+}
+
+/** @param {Step} step */
+export const positionsOf = (step) => step.live?.positions ?? step.stops;
+
+/**
+ * @param {Step} step
+ * @param {boolean} isForward
+ */
+export function draw(step, isForward) {
+  const { live, line, stops } = step;
+  const before = shapes(".message[data-key]");
+  const focused = shapes(":focus")[0]?.dataset.key;
+  byId("picture").innerHTML = step.picture;
+  if (focused) (shape(focused) ?? shapes(".message")[0] ?? shape("1")).focus();
+  if (isForward && !matchMedia("(prefers-reduced-motion)").matches) animate(before, step.delivered);
+
+  document.title = byId("title").textContent = step.title || "Playground";
+  byId("code").textContent = live?.code ?? setup.code ?? "";
+  byId("caption").textContent = live && line === 0 && !live.stuck
+    ? "You are the network, and the clocks are stopped. Click a node to time it out, and then click its messages."
+    : step.caption;
+  byId("challenge").hidden = !live?.goal;
+  byId("goal").textContent = `Goal: ${live?.goal}`;
+  byId("hint").textContent = live?.hint || "There is no hint.";
+  byId("alerts").replaceChildren();
+  step.alerts?.forEach(addAlert);
+  if (live?.recording) {
+    byId("alerts").append(make("a", { href: live.recording, target: "_blank" },
+      "Watch a recorded tour on the reference solution"));
+  }
+
+  control("back").disabled = line <= stops[0];
+  control("next").disabled = line >= stops[stops.length - 1];
+  const isUnsolved = live?.goal && line === stops[0];
+  byId("next").textContent = isUnsolved ? "Show a solution" : "Next →";
+  byId("next").classList.toggle("primary", !isUnsolved);
+  control("position").max = String(positionsOf(step).length - 1);
+  control("position").value = String(positionsOf(step).indexOf(line));
+  const counted = stops.filter((stop) => stop > 0);
+  byId("count").textContent = stops.includes(line)
+    ? `${counted.indexOf(line) + 1} of ${counted.length}` : `line ${line}`;
+  byId("partition").textContent = step.sides.length ? "Heal" : "Partition";
+}

@@ -1,0 +1,205 @@
+// The playground's state and controls. A move appends a line to the scenario.
+
+import { ask, setup, stepAt } from "./api.js";
+import { byId, control, dialog, make, shape } from "./dom.js";
+import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
+import { linkMenu, nodeMenu, partitionMenu, scenarioMenu } from "./menus.js";
+
+/** @typedef {import("./api.js").Place} Place */
+
+const END = Number.MAX_SAFE_INTEGER;
+const SLOW_MS = 1200;
+
+/** @type {Place} */
+let place = JSON.parse(!setup.steps && sessionStorage.getItem(location.pathname) || "null")
+  ?? { text: setup.text ?? "" };
+/** @type {import("./api.js").Step | undefined} Undefined while the code does not build. */
+let step;
+/** @type {Place[]} */
+const earlier = [];
+let queue = Promise.resolve();
+let pending = 0;
+let timer = 0;
+
+/**
+ * Runs the user's actions in order, so that each sees the result of the last.
+ * @param {() => unknown} action
+ */
+function enqueue(action) {
+  document.body.ariaBusy = String(++pending > 0);
+  queue = queue.then(action).catch(reportError).then(() => {
+    control("undo").disabled = earlier.length === 0;
+    document.body.ariaBusy = String(--pending > 0);
+  });
+}
+
+/**
+ * Shows a place, and returns whether its scenario was accepted.
+ * @param {Place} wanted
+ */
+async function show(wanted) {
+  const reply = await stepAt(wanted);
+  if ("error" in reply) {
+    runSlowly(false);
+    drawRefusal(reply);
+    if (reply.line) selectLine(reply.line);
+    if (!reply.details) return false;
+    step = undefined;
+  } else {
+    if (reply.live?.stuck || reply.alerts?.length !== step?.alerts?.length) runSlowly(false);
+    draw(reply, reply.line > (step?.line ?? END));
+    step = reply;
+  }
+  document.body.classList.toggle("stale", !step);
+  // A challenge's text contains its solution. An unfinished edit is kept.
+  const text = step?.live?.goal ? step.live.played : wanted.text;
+  if (text !== control("text").defaultValue) control("text").value = control("text").defaultValue = text;
+  place = { text: wanted.text, line: step?.line ?? wanted.line };
+  if (!setup.steps) sessionStorage.setItem(location.pathname, JSON.stringify(place));
+  return true;
+}
+
+/** @param {number} number */
+function selectLine(number) {
+  const lines = control("text").value.split("\n").slice(0, number);
+  const end = lines.join("\n").length;
+  control("text").setSelectionRange(end - lines[lines.length - 1].length, end);
+  control("text").focus();
+}
+
+/** @param {Place} wanted */
+async function change(wanted) {
+  const before = place;
+  if (await show(wanted)) earlier.push(before);
+}
+
+/** @param {string} text */
+function move(text) {
+  if (text) enqueue(() => step?.live && change({ text: `${step.live.played}${text}\n`, line: END }));
+}
+
+/** @param {(step: import("./api.js").Step) => number | undefined} choose */
+function goTo(choose) {
+  enqueue(() => {
+    const line = step && choose(step);
+    return line === undefined || line === place.line || show({ ...place, line });
+  });
+}
+
+/** @param {boolean} isOn */
+function runSlowly(isOn) {
+  clearInterval(timer);
+  timer = isOn ? setInterval(() => pending || move("step"), SLOW_MS) : 0;
+  byId("slowly").ariaPressed = String(isOn);
+  byId("slowly").textContent = isOn ? "Pause" : "Run slowly";
+  if (isOn) move("step");
+}
+
+/** @param {string | undefined} key Of a node or a link. */
+async function openMenu(key) {
+  if (!key) return;
+  runSlowly(false);
+  await queue;
+  const anchor = shape(key);
+  if (!step || !anchor || dialog("menu").open) return;
+  move(await (key.includes(">") ? linkMenu(anchor, step, key) : nodeMenu(anchor, step, Number(key))));
+}
+
+/** @param {Event} event */
+const keyOf = (event) =>
+  /** @type {Element} */ (event.target).closest("[data-key]")?.getAttribute("data-key") ?? undefined;
+
+/** @type {Record<string, () => unknown>} */
+const buttons = {
+  back: () => goTo(({ stops, line }) => stops.filter((stop) => stop < line).pop()),
+  next: () => goTo(({ stops, line }) => stops.find((stop) => stop > line)),
+  step: () => move("step"),
+  undo: () => enqueue(async () => earlier.length && await show(earlier[earlier.length - 1]) && earlier.pop()),
+  partition: async () => step && move(step.sides.length ? "heal" : await partitionMenu(step)),
+  apply: () => enqueue(() => change({ text: control("text").value, line: END })),
+  async open() {
+    const text = await scenarioMenu();
+    if (text) enqueue(() => change({ text }));
+  },
+  edit() {
+    byId("edit").ariaPressed = String(byId("editor").hidden);
+    byId("editor").hidden = !byId("editor").hidden;
+  },
+  save() {
+    control("expect").checked = !step?.alerts?.length;
+    byId("save-error").textContent = "";
+    dialog("saving").showModal();
+  },
+  export: () => enqueue(async () => {
+    const reply = await ask("export", place);
+    if ("error" in reply) return drawRefusal(reply);
+    const href = URL.createObjectURL(new Blob([reply.text], { type: "text/html" }));
+    return make("a", { href, download: `${document.title}.html` }).click();
+  }),
+  debug() {
+    // A browser allows a new tab only during the click.
+    const tab = window.open();
+    tab?.document.body.append("Recording the lines that ran…");
+    enqueue(async () => {
+      const reply = await ask("debug", place);
+      if ("text" in reply) return (tab ?? window).location.assign(new URL(reply.text, location.href));
+      tab?.close();
+      return drawRefusal(reply);
+    });
+  },
+};
+
+/** @param {KeyboardEvent} event */
+function onKey(event) {
+  const target = /** @type {Element} */ (event.target);
+  if (event.ctrlKey || event.metaKey || event.altKey || target.closest("dialog[open], textarea")) return;
+  if (target.id === "position" && event.key.startsWith("Arrow")) return;
+  /** @type {HTMLElement | null} */
+  const button = document.querySelector(`[data-shortcut~="${CSS.escape(event.key)}"]`);
+  if (button?.offsetParent) button.click();
+  else if (/^[1-9]$/.test(event.key)) openMenu(event.key);
+  else if (["Enter", " "].includes(event.key) && keyOf(event)) openMenu(keyOf(event));
+  else return;
+  event.preventDefault();
+}
+
+for (const [id, action] of Object.entries(buttons)) {
+  byId(id).onclick = () => {
+    runSlowly(false);
+    action();
+  };
+}
+for (const button of document.querySelectorAll("button")) {
+  if (button.dataset.shortcut?.length === 1) button.title = `Key: ${button.dataset.shortcut}`;
+}
+for (const one of document.querySelectorAll("dialog")) {
+  one.addEventListener("click", (event) => event.target === one && one.close());
+}
+byId("slowly").onclick = () => runSlowly(!timer);
+byId("picture").onclick = (event) => openMenu(keyOf(event));
+byId("position").oninput = () => {
+  const index = Number(control("position").value);
+  runSlowly(false);
+  goTo((shown) => pending > 1 ? undefined : positionsOf(shown)[index]);
+};
+byId("save-form").onsubmit = (event) => {
+  event.preventDefault();
+  enqueue(async () => {
+    const reply = await ask("save", { ...place, name: control("name").value, expect: control("expect").checked });
+    if ("error" in reply) {
+      byId("save-error").textContent = reply.error;
+      return;
+    }
+    dialog("saving").close();
+    addAlert(["good", "Saved", reply.text]);
+  });
+};
+document.addEventListener("keydown", onKey);
+document.body.classList.toggle("recorded", Boolean(setup.steps));
+if (!setup.steps) {
+  new EventSource("events").onmessage = ({ data }) => data === "edited" && enqueue(async () => {
+    dialog("menu").close();
+    if (await show(place) && step) addAlert(["", "Rebuilt", "The same moves ran on your new code."]);
+  });
+}
+enqueue(() => show(place));

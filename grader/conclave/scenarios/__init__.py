@@ -1,0 +1,1 @@
+"""Scenarios: text files of moves that run on a simulated Raft cluster."""

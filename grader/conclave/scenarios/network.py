@@ -1,0 +1,136 @@
+"""The simulator's manual mode (grader/sim/commands/drive_manual.h): the nodes'
+clocks and states, and the messages that wait for a move."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Callable, Dict, List, NamedTuple, Optional, Tuple
+
+from ..observed.frames import Frame, Method
+from ..observed.raft_state import RaftState, self_reported
+from ..worlds.sim_world import SimWorld
+from .syntax import KINDS, Pattern
+
+ALL_CLOCKS = -1
+_METHODS = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES,
+            Method.INSTALL_SNAPSHOT)
+
+
+class Message(NamedTuple):
+    frame: Frame
+    kind: str  # one of KINDS
+    term: int
+    deadline_us: int  # of the call, on the caller's clock
+
+    @property
+    def link(self) -> Tuple[int, int]:
+        return self.frame.frm, self.frame.to
+
+    @property
+    def is_request(self) -> bool:
+        return self.frame.type == "REQUEST"
+
+    @property
+    def call(self) -> Tuple[int, int]:
+        return self.frame.stream, self.frame.call_id
+
+
+class Network:
+    def __init__(self, world: SimWorld):
+        self.world = world
+        self.sent: Dict[int, Message] = {}  # by frame number
+        self.held: List[Message] = []       # oldest first
+        self.clocks_us: Dict[int, int] = {}  # of the running nodes
+        self.held_syncs: Dict[int, int] = {}
+        # A node that is down keeps its last state, with the role "down".
+        self.states = {node: RaftState("down") for node in world.ids}
+        self._reports: Dict[int, str] = {}
+        self._deadlines_us: Dict[Tuple[int, int], int] = {}
+        self._frames_seen = 0
+
+    def command(self, verb: str, *numbers: int) -> None:
+        ran_until_us = self.world.now_us + numbers[0] if verb == "run" else 0
+        # There is no answer once a node has crashed the simulator.
+        answer = " ".join(self.world.order("manual", verb, *numbers))
+        if not answer:
+            return
+        head, *nodes = answer.split(" | ")
+        self.world.sim.now_us, *held = map(int, head.split())
+        self._read_nodes(nodes)
+        frames = self.world.record.frames
+        for frame in frames[self._frames_seen:]:
+            if frame.type in ("REQUEST", "REPLY"):
+                self._add(frame, max(0, ran_until_us - frame.time_us))
+        self._frames_seen = len(frames)
+        self.held = [self.sent[number] for number in sorted(held)]
+
+    def _read_nodes(self, lines: List[str]) -> None:
+        self.clocks_us, self.held_syncs, reports = {}, {}, {}
+        for line in lines:
+            word, clock_us, syncs, report = (line + " ").split(" ", 3)
+            node = int(word)
+            self.clocks_us[node] = int(clock_us)
+            self.held_syncs[node] = int(syncs)
+            reports[node] = report
+            if report != self._reports.get(node):
+                self.states[node] = \
+                    self_reported(report) or RaftState("starting")
+        for node in self._reports.keys() - reports.keys():
+            self.states[node] = replace(self.states[node], role="down")
+        self._reports = reports
+
+    def _add(self, frame: Frame, age_us: int) -> None:
+        fields = frame.msg or {}
+        call = frame.stream, frame.call_id
+        is_reply = frame.type == "REPLY"
+        if not is_reply:
+            self._deadlines_us[call] = (
+                self.clocks_us.get(frame.frm, 0) - age_us
+                + 1000 * fields.get("budget_ms", 0))
+        kind = KINDS[2 * _METHODS.index(frame.method) + is_reply] \
+            if frame.method in _METHODS else KINDS[-1]
+        self.sent[frame.n] = Message(frame, kind, fields.get("term", 0),
+                                     self._deadlines_us.get(call, 0))
+
+    def is_late(self, message: Message) -> bool:
+        """Whether the call's deadline has passed for its caller."""
+        caller = message.link[not message.is_request]
+        return self.clocks_us.get(caller, 0) >= message.deadline_us
+
+    def matching(self, pattern: Pattern) -> List[Message]:
+        return [one for one in self.held if one.kind in pattern.kinds
+                and pattern.term in (None, one.term)
+                and (not pattern.is_late or self.is_late(one))]
+
+    def find(self, link: Tuple[int, int],
+             pattern: Pattern) -> Optional[Message]:
+        found = [one for one in self.matching(pattern)
+                 if one.link == link and self.is_late(one) == pattern.is_late]
+        return found[pattern.skip] if pattern.skip < len(found) else None
+
+    def reply_to(self, request: Message) -> Optional[Message]:
+        return next((one for one in reversed(self.held)
+                     if not one.is_request and one.call == request.call), None)
+
+    def tick_until(self, node: int, limit_ms: int,
+                   is_done: Callable[[], object] = bool) -> bool:
+        """Runs one clock, or all, until a condition holds or the limit is
+        reached. Returns whether the condition holds."""
+        watched = min(self.clocks_us, default=0) if node == ALL_CLOCKS \
+            else node
+        until_us = self.clocks_us.get(watched, 0) + 1000 * limit_ms
+        while not is_done():
+            left_us = until_us - self.clocks_us.get(watched, until_us)
+            if left_us <= 0 or self.world.sim.has_ended:
+                return False
+            self.command("tick", left_us, node)
+        return True
+
+
+def last_index(state: RaftState) -> int:
+    return state.log[-1].last if state.log else state.base
+
+
+def term_at(state: RaftState, index: int) -> Optional[int]:
+    return next((run.term for run in state.log
+                 if run.first <= index <= run.last), None)
