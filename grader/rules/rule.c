@@ -87,7 +87,7 @@ static const struct rule elections[] = {
      "not end the promise."},
     {"released",
      "a voter without an active promise adopts a candidate's higher term",
-     "labs/6-lease/README.md, Part A, Task 3",
+     "labs/6-lease/README.md, Part A, Task 1",
      "A voter's promise lasts for election_min_ms after the voter last heard "
      "from the leader. A leader's own promise lasts as long as its lease. The "
      "lease ends when the leader's term changes."},
@@ -213,7 +213,7 @@ static const struct rule trials[] = {
     {"voter-stands",
      "a node starts an election only if it is a voter, or does not yet know "
      "that its removal is committed",
-     "labs/9-membership/README.md, Task 3",
+     "labs/9-membership/README.md, Task 2",
      "Check what members_may_lead returns for a node that was never a voter, "
      "and for a node that has applied its own removal."},
     {"one-change",
@@ -276,7 +276,7 @@ static const struct rule trials[] = {
      FIGURE_2 "RequestVote, Receiver 2",
      "Clear voted_for when the term increases. An equal log is up to date."},
     {"voters-of-log", "a node's voters are the latest configuration in its log",
-     "labs/9-membership/README.md, Tasks 2 and 4",
+     "labs/9-membership/README.md, Tasks 1 and 3",
      "Check when a cached configuration becomes stale: entries are truncated, "
      "replaced and compacted, and a leader's snapshot can replace the whole "
      "log."},
