@@ -25,12 +25,12 @@ static const struct rule elections[] = {
      "down must not send a leader's request with its new term."},
     {"term-kept", "a node's term never decreases, even across restarts",
      FIGURE_2 "persistent state, and section 5.1",
-     "A term survives a restart only if it was synced before a message carried "
-     "it, and if nothing stored a lower term afterward."},
+     "Sync a term before a message carries it. Check that nothing stores a "
+     "lower term afterward, and that the term is read back at startup."},
     {"vote-kept", "a node remembers its vote after a restart",
      FIGURE_2 "persistent state, and section 5.2",
-     "Check that the term and the vote are stored together, are synced before "
-     "the vote is sent, and are both read back at startup."},
+     "Check that the term and the vote are stored together, and are both read "
+     "back at startup. They must be synced before the vote is sent."},
     {"log-check",
      "a node votes only for a candidate whose log is at least as up to date as "
      "its own",

@@ -41,8 +41,15 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
                                                  change.stack))
 
     unsynced = [history.changes[key] for key in moment.unsynced if is_demanded]
-    result.disk = disk_text.summary(history, scene.ends, scene.culprit,
-                                    unsynced, stack_text, can_explain)
+    # If the check saw a missing sync, a harmless crash explains nothing.
+    is_about_sync = "sync" in demand or bool(unsynced)
+    result.disk = disk_text.summary(
+        history, scene.ends, scene.culprit, unsynced, stack_text,
+        lambda crash: can_explain(crash) and (
+            disk_text.is_harmful(crash) or not is_about_sync))
+    result.evidence.lost_nothing = bool(result.disk) and not unsynced and \
+        not any(map(disk_text.is_harmful,
+                    disk_text.faults_in(history, can_explain)))
     if not (result.disk or is_demanded) or not history.is_complete:
         return
     lines = disk_text.timed_lines(history)

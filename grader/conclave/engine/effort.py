@@ -7,9 +7,9 @@ from ..observed.disk_events import DiskHistory, Error, Sync
 from ..observed.record import Moment, Record
 
 # By the first word of a command or a note.
-_FAULTS = {"partition": "network", "link": "network", "bridge": "network",
-           "star": "network", "reset": "network", "kill": "crash",
-           "crash": "crash", "pause": "pause"}
+FAULTS = {"partition": "network", "link": "network", "bridge": "network",
+          "star": "network", "reset": "network", "kill": "crash",
+          "crash": "crash", "pause": "pause"}
 
 
 def measure(evidence: Evidence, record: Record, until: Moment) -> None:
@@ -17,7 +17,7 @@ def measure(evidence: Evidence, record: Record, until: Moment) -> None:
     events = [text for time_us, text in record.orders
               if time_us <= until.time_us]
     events += [text for _, _, text in record.notes[:until.notes]]
-    faults = {_FAULTS.get(text.partition(" ")[0], "") for text in events}
+    faults = {FAULTS.get(text.partition(" ")[0], "") for text in events}
     disks = DiskHistory(record.disk_lines[:until.disk_lines])
     if any(isinstance(one, Error) or isinstance(one, Sync) and one.has_failed
            for one in disks.events):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Awaitable, Deque, Dict, List, \
     Optional, Sequence, Tuple, Type, TypeVar
 
 from ..common.failure import CRASHED, Failure
+from ..common.literals import plain
 from ..common.patience import COMMAND_LIMIT_S, POLL_S, Patience, within
 from ..common.resp import (BadReply, Connection, RespError, Word,
                            encode_command)
@@ -257,7 +258,7 @@ def describe(words: Any) -> str:
 
 def describe_reply(reply: Any) -> str:
     """A reply for people, not too long."""
-    text = repr(_as_text(reply))
+    text = plain(repr(_as_text(reply)))
     return text if len(text) <= 80 else text[:72] + "..."
 
 

@@ -1,6 +1,15 @@
 """The settings of a simulated disk, as the steps of a report describe them."""
 
 
+def is_fault(word: str) -> bool:
+    """Whether a setting makes operations fail."""
+    name, _, value = word.partition("=")
+    if name in ("full", "room"):
+        return int(value) < 1 << 30
+    return name in ("fail", "fail_at", "fail_shared", "error_at") and \
+        all(map(float, value.split(",")))
+
+
 def setting_text(word: str) -> str:
     """One setting of grader/sim/world/disk.h, such as "fail_at=2"."""
     name, _, value = word.partition("=")
@@ -16,6 +25,7 @@ def setting_text(word: str) -> str:
             + " directory sync that covers several new files will fail"
     if name == "error_at":
         return "no operation will fail" if "0" in (first, second) \
+            else f"operation #{first} from now will fail" if second == "1" \
             else f"{second} operations in a row will fail, starting at " \
                  f"#{first}"
     if name == "torn_at":

@@ -52,7 +52,7 @@ async def start_crashing(c: "Cluster", node: int, point: str,
     await c.proxy.command("note", node, "start", place.lives + 1)
     await c.proxy.command("crash", node, point, count)
     place.launch(0, c.spec.clocks.get(node, 1.0))
-    c.note(f"node {node} starts, and will crash at {point} number {count}")
+    c.note(f"node {node} starts, and will crash at {point} number {count}", "crash")
     place.running().ending = True
     try:
         await _leads_or_ends(c, node)

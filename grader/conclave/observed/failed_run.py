@@ -55,14 +55,15 @@ class Call:
         return tuple(one.n for one in (self.request, self.reply) if one)
 
     def fate(self) -> str:
-        """What the network did to the call, if it did not complete."""
+        """What the network did to the call, if it did not complete. Of a
+        reply that cannot be decoded, only the size is known."""
         if not self.request.delivered_us:
             return "request lost" if self.request.lost else "not delivered yet"
         if self.reply is None:
             return "no reply"
         if not self.reply.delivered_us:
             return "reply lost" if self.reply.lost else "reply in flight"
-        return ""
+        return "" if self.reply.msg else f"a reply of {self.reply.size} bytes"
 
 
 @dataclass

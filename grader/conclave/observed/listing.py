@@ -51,15 +51,16 @@ def evidence_lines(frames: Sequence[Frame], proof: Iterable[int]) -> List[str]:
         count = alike[kinds.get(one.n, ())]
         lines.append(f"{mark}{one.n:4} {one.time_us / 1e6:8.3f}  "
                      f"{describe(one)}"
-                     + (f"  (one of {count} identical)" if count > 1 else ""))
+                     + (f"  (one of {count} similar)" if count > 1 else ""))
     return lines
 
 
 def _kind(frame: Frame) -> Tuple[Any, ...]:
-    """Equal for frames that say the same, whenever and in whichever call."""
+    """Equal for frames that say the same, whenever and in whichever call,
+    and that had the same fate."""
     said = frame.msg and {**frame.msg, "budget_ms": 0}
-    return (frame.frm, frame.to, frame.type, frame.method,
-            repr(said) if said else frame.payload)
+    return (frame.frm, frame.to, frame.type, frame.method, frame.size,
+            frame.lost, len(frame.delivered_us), repr(said) if said else frame.payload)
 
 
 def describe(frame: Frame) -> str:

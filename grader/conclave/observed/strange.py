@@ -13,7 +13,7 @@ from .record import Garbage
 
 SHOWN = 2         # streams whose bytes are shown
 LENGTH_BYTES = 4  # of a frame: its length
-_PAYLOAD_ALONE = ("its length field counts only the payload, but must also count "
+_PAYLOAD_ALONE = ("The length must count not only the payload, but also "
                   "the magic byte, type, method and call ID")
 
 
@@ -57,14 +57,14 @@ def fault(one: Garbage) -> str:
     head, size = one.head, one.size
     length = int.from_bytes(head[:4], "little")
     if len(head) > 1 and head[0] == MAGIC and head[1] in TYPES:
-        return ("the bytes begin with a magic byte, so the previous frame's "
+        return ("the bytes begin with a magic byte. Check whether the previous frame's "
                 "length was four bytes too large. The length field must not "
                 "count its own four bytes")
     rest = HEAD_BYTES - LENGTH_BYTES
     if size == rest or (head[HEAD_BYTES:HEAD_BYTES + 1] == bytes([MAGIC])
                         and head[LENGTH_BYTES] != MAGIC):
-        return (f"the previous frame's length was {rest} bytes too small: "
-                + _PAYLOAD_ALONE)
+        return (f"they do not begin with a header. Check whether the previous frame's "
+                f"length was {rest} bytes too small. {_PAYLOAD_ALONE}")
     if size < HEAD_BYTES:
         return (f"a frame has at least {HEAD_BYTES} bytes. These bytes may be "
                 "the end of the previous frame, if the length of that frame "
@@ -83,7 +83,7 @@ def fault(one: Garbage) -> str:
         return (f"the length is {length}, which includes the length field "
                 "itself; it must count only the bytes after that field")
     if length + HEAD_BYTES == size:
-        return f"the length is {length}: " + _PAYLOAD_ALONE
+        return f"the length is {length}, but {size - 4} bytes follow. {_PAYLOAD_ALONE}"
     if length < MIN_LENGTH:
         return (f"the length is {length}, but it must count all bytes after "
                 f"the length field, so it must be at least {MIN_LENGTH}")

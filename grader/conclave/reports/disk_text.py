@@ -154,10 +154,8 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
     """
     if not history.is_complete:
         return []
-    faults = [event for event in history.events if _is_fault(event)
-              and (not isinstance(event, Crash) or is_shown(event))]
     lines: List[str] = []
-    chosen = _chosen_faults(faults, culprit)
+    chosen = _chosen_faults(faults_in(history, is_shown), culprit)
     overdue = _overdue([event for event, _ in chosen], history)
     site = stack_text(overdue) if overdue else ""
     for event, count in chosen:
@@ -171,6 +169,12 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
         lines.append(f"not yet durable on node {node}: " + _changes(
             [Loss(one, 0) for one in unsynced if one.node == node], True))
     return lines
+
+
+def faults_in(history: DiskHistory, is_shown: Callable[[Crash], bool]
+              ) -> List[Event]:
+    return [event for event in history.events if _is_fault(event)
+            and (not isinstance(event, Crash) or is_shown(event))]
 
 
 def _time_of(event: Event) -> int:
@@ -189,7 +193,7 @@ def _chosen_faults(all_faults: Sequence[Event], culprit: Optional[int]
         similar.setdefault((event.node, describe(event)), []).append(event)
     faults = sorted(((events[-1], len(events)) for events in similar.values()),
                     key=lambda one: -_time_of(one[0]))
-    latest_first = [one for one in faults if _is_harmful(one[0])]
+    latest_first = [one for one in faults if is_harmful(one[0])]
     if not latest_first:  # it helps to know that a crash lost nothing
         return [one for one in faults if culprit in (None, one[0].node)][:1]
     wanted: Sequence[Callable[[Event], bool]] = (
@@ -206,7 +210,7 @@ def _chosen_faults(all_faults: Sequence[Event], culprit: Optional[int]
                   key=lambda one: _time_of(one[0]))
 
 
-def _is_harmful(fault: Event) -> bool:
+def is_harmful(fault: Event) -> bool:
     return not isinstance(fault, Crash) or not fault.loses_power or any(
         loss.change.kind != "remove" for loss in fault.losses)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 
 from ..course.results import TestResult
+from ..course.verdicts import Evidence
 
 # A pattern for what was observed, followed by the lines of the cause.
 _HINTS = (
@@ -25,6 +26,17 @@ _HINTS = (
      "Check that each argument matches its conversion in the format, and that "
      "every pointer on this line is valid. %s needs a pointer to a string."),
 )
+_ABOUT_SYNCS = re.compile(r"sync|durabl", re.IGNORECASE)
+_NOTHING_LOST = ("No crash undid a write. Check that the node wrote this data "
+                 "before the crash, and that it reads the data back.")
+
+
+def consistent(hint: str, evidence: Evidence) -> str:
+    """Removes a hint's advice about syncs if the run rules that cause out."""
+    if not (evidence.lost_nothing and _ABOUT_SYNCS.search(hint)):
+        return hint
+    return " ".join(one for one in re.split(r"(?<=[.?]) +", hint)
+                    if not _ABOUT_SYNCS.search(one)) or _NOTHING_LOST
 
 
 def hint_of(test: TestResult) -> str:

@@ -140,7 +140,7 @@ class TheRecord(unittest.TestCase):
         self.assertIn('"seldom"', seldom)
         self.assertIn("(95 more)", between)
         self.assertTrue(often.endswith('body "often"  (not delivered)  '
-                                       "(one of 98 identical)"), often)
+                                       "(one of 98 similar)"), often)
 
     def test_streams_come_and_go(self):
         self.record.feed("S 10 5 1 2 up 1")
