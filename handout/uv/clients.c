@@ -190,14 +190,17 @@ static void on_connection(uv_stream_t *listener, int error)
     if (error)
         return;
     bool is_text = listener == (uv_stream_t *)&host->clients.text_listener;
-    struct conn *conn = conn_accept(
-        host, listener, is_text ? &text_events : &client_events, NULL);
-    if (!conn)
-        return;
-    conn->keep_bytes = CLIENT_KEEP_BYTES;
-    host->clients.count++;
-    if (host->clients.count > MAX_CLIENTS || free_files(host) < KEPT_FILES)
-        turn_away(conn);
+    const struct conn_events *events = is_text ? &text_events : &client_events;
+    for (int i = 0; i < CONN_BACKLOG; i++) {
+        struct conn *conn = (i == 0 ? conn_accept : conn_accept_next)(
+            host, listener, events, NULL);
+        if (!conn)
+            return;
+        conn->keep_bytes = CLIENT_KEEP_BYTES;
+        host->clients.count++;
+        if (host->clients.count > MAX_CLIENTS || free_files(host) < KEPT_FILES)
+            turn_away(conn);
+    }
 }
 
 long clients_write(struct host *host, uint64_t id, const void *data, size_t len)

@@ -373,6 +373,23 @@ struct conn *conn_accept(struct host *host, uv_stream_t *listener,
     return NULL;
 }
 
+struct conn *conn_accept_next(struct host *host, uv_stream_t *listener,
+                              const struct conn_events *events, void *owner)
+{
+    uv_os_fd_t fd;
+
+    if (uv_fileno((uv_handle_t *)listener, &fd) != 0 ||
+        (fd = accept4(fd, NULL, NULL, SOCK_CLOEXEC)) < 0)
+        return NULL;
+    struct conn *conn = conn_new(host, events, owner);
+    if (uv_tcp_open(&conn->tcp, fd) != 0)
+        close(fd);
+    else if (begin_reading(conn) == 0)
+        return conn;
+    discard(conn);
+    return NULL;
+}
+
 int conn_listen(struct host *host, uv_tcp_t *listener, const char *address,
                 uv_connection_cb on_connection)
 {

@@ -113,6 +113,11 @@ struct conn *conn_dial(struct host *host, const struct sockaddr_storage *to,
 struct conn *conn_accept(struct host *host, uv_stream_t *listener,
                          const struct conn_events *events, void *owner);
 
+/* Takes a further connection, or returns NULL if none waits. Since version 1.45,
+ * libuv announces only one in each turn of the loop. */
+struct conn *conn_accept_next(struct host *host, uv_stream_t *listener,
+                              const struct conn_events *events, void *owner);
+
 /*
  * Queues bytes; they are sent when the next upcall ends. Returns 0, or
  * TOO_LARGE, queueing nothing, if more than max_bytes would then be unsent.

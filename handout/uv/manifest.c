@@ -98,9 +98,27 @@ void manifest_remove(int folder_fd)
     (void)unlinkat(folder_fd, MANIFEST, 0);
 }
 
+/* Whether a file is the program, its output or its configuration (may be NULL). */
+static bool is_operators(int folder_fd, const char *name,
+                         const char *config_path)
+{
+    const char *paths[] = {"/proc/self/exe", "/dev/stdout", "/dev/stderr",
+                           config_path, NULL};
+    struct stat file, other;
+
+    if (fstatat(folder_fd, name, &file, 0) != 0)
+        return false;
+    for (int i = 0; paths[i]; i++)
+        if (stat(paths[i], &other) == 0 && other.st_dev == file.st_dev &&
+            other.st_ino == file.st_ino)
+            return true;
+    return false;
+}
+
 /* Checks the file that one line names. */
 static enum manifest_verdict check_file(int folder_fd, const char *line,
-                                        char *reason, size_t reason_bytes)
+                                        const char *config_path, char *reason,
+                                        size_t reason_bytes)
 {
     struct summary listed, found;
     char name[256], end;
@@ -109,6 +127,8 @@ static enum manifest_verdict check_file(int folder_fd, const char *line,
                &listed.checksum, name, &end) != 4 ||
         end != '\n')
         return MANIFEST_UNKNOWN;
+    if (is_operators(folder_fd, name, config_path))
+        return MANIFEST_COMPLETE;
     if (!summarize(folder_fd, name, &found))
         snprintf(reason, reason_bytes, "cannot read %.64s: %s", name,
                  strerror(errno));
@@ -125,7 +145,8 @@ static enum manifest_verdict check_file(int folder_fd, const char *line,
 }
 
 static enum manifest_verdict check_lines(int folder_fd, FILE *manifest,
-                                         char *reason, size_t reason_bytes)
+                                         const char *config_path, char *reason,
+                                         size_t reason_bytes)
 {
     char line[LINE_BYTES];
     uint64_t incarnation;
@@ -138,23 +159,47 @@ static enum manifest_verdict check_lines(int folder_fd, FILE *manifest,
     while (fgets(line, sizeof line, manifest)) {
         if (strcmp(line, LAST_LINE) == 0)
             return MANIFEST_COMPLETE;
-        enum manifest_verdict verdict = check_file(folder_fd, line, reason,
-                                                   reason_bytes);
+        enum manifest_verdict verdict = check_file(folder_fd, line, config_path,
+                                                   reason, reason_bytes);
         if (verdict != MANIFEST_COMPLETE)
             return verdict;
     }
     return MANIFEST_UNKNOWN;
 }
 
-enum manifest_verdict manifest_check(int folder_fd, char *reason,
-                                     size_t reason_bytes)
+static enum manifest_verdict check(int folder_fd, const char *config_path,
+                                   char *reason, size_t reason_bytes)
 {
     FILE *manifest = open_file(folder_fd, MANIFEST, O_RDONLY);
 
     if (!manifest)
         return MANIFEST_UNKNOWN;
-    enum manifest_verdict verdict = check_lines(folder_fd, manifest, reason,
-                                                reason_bytes);
+    enum manifest_verdict verdict = check_lines(
+        folder_fd, manifest, config_path, reason, reason_bytes);
     fclose(manifest);
     return verdict;
+}
+
+enum manifest_verdict manifest_check(int folder_fd, char *reason,
+                                     size_t reason_bytes)
+{
+    return check(folder_fd, NULL, reason, reason_bytes);
+}
+
+int manifest_admit(int folder_fd, const char *config_path, char *error,
+                   size_t error_bytes)
+{
+    char reason[LINE_BYTES];
+
+    if (check(folder_fd, config_path, reason, sizeof reason) !=
+        MANIFEST_INCOMPLETE)
+        return 0;
+    snprintf(
+        error, error_bytes,
+        "the data directory is incomplete or damaged: %s. Copy it again, or "
+        "start this node on a new directory while the others run. If no "
+        "other node has the data, use --restore with --allow-incomplete. If "
+        "the file is not the node's, delete its line from " MANIFEST,
+        reason);
+    return -1;
 }

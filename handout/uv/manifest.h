@@ -30,4 +30,9 @@ void manifest_remove(int folder_fd);
 enum manifest_verdict manifest_check(int folder_fd, char *reason,
                                      size_t reason_bytes);
 
+/* The check of a node that starts. It ignores the node's program, output and
+ * configuration, which may be in the directory. Returns 0, or -1 and a message. */
+int manifest_admit(int folder_fd, const char *config_path, char *error,
+                   size_t error_bytes);
+
 #endif

@@ -33,6 +33,8 @@ static const volatile unsigned long *upcalls;   /* odd inside of one */
 static pthread_t node_thread;                   /* the one that is watched */
 static unsigned long seen_upcall;               /* at the latest tick */
 static int seen_ticks;                          /* ticks it has lasted */
+static bool only_reports;                       /* see watch_only_report */
+static volatile sig_atomic_t is_stuck;          /* this upcall was reported */
 static char handler_stack[HANDLER_STACK_BYTES]; /* of the handlers */
 
 /* Signals that end a process, and what they did before. */
@@ -76,6 +78,32 @@ static void say_backtrace(void)
     say("(addr2line -fpie PROGRAM +0x... turns an address into a line)\n");
 }
 
+/* The event loop cannot handle signals during an upcall. One call gives SIGINT and
+ * SIGTERM their default actions, and the next one restores the loop's. */
+static void swap_stop_actions(void)
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+    static struct sigaction others[] = {{.sa_handler = SIG_DFL},
+                                        {.sa_handler = SIG_DFL}};
+
+    for (int i = 0; i < 2; i++) {
+        struct sigaction next = others[i];
+        sigaction(numbers[i], &next, &others[i]);
+    }
+}
+
+void watch_only_report(void)
+{
+    only_reports = true;
+}
+
+void watch_upcall_ended(void)
+{
+    if (is_stuck)
+        swap_stop_actions();
+    is_stuck = false;
+}
+
 /* TICK_MS more of CPU time have been used. */
 static void on_tick(int number)
 {
@@ -93,14 +121,20 @@ static void on_tick(int number)
         say_coroutine();
         say(" has run for " TEXT(WATCH_SLOW_MS) " ms without waiting\n");
     }
-    if (seen_ticks < WATCH_LIMIT_S * 1000 / TICK_MS)
+    if (seen_ticks != WATCH_LIMIT_S * 1000 / TICK_MS)
         return;
-    trace_flush();
-    say("endless loop: ");
+    if (only_reports) {
+        is_stuck = true;
+        swap_stop_actions();
+    } else {
+        trace_flush();
+    }
+    say(only_reports ? "slow, or in a loop: " : "endless loop: ");
     say_coroutine();
     say(" has run for " TEXT(WATCH_LIMIT_S) " s without waiting\n");
     say_backtrace();
-    _exit(EXIT_ENDLESS);
+    if (!only_reports)
+        _exit(EXIT_ENDLESS);
 }
 
 static void on_crash(int number, siginfo_t *info, void *context)

@@ -3,7 +3,7 @@
  * refused a system call.
  *
  * A node is one thread that runs inside upcalls, and an upcall returns soon.
- * One that has used WATCH_LIMIT_S seconds of CPU time never will:
+ * In grading, one that has used WATCH_LIMIT_S seconds of CPU time ends the node:
  *
  *     endless loop: coroutine 'ticker' has run for 5 s without waiting
  *
@@ -40,5 +40,13 @@
  */
 void watch_start(const struct node_ops *node,
                  const volatile unsigned long *upcall_count);
+
+/* Outside grading, the work may be slow but advancing, and a restart would only
+ * repeat it. After this call, the limit causes a report and the node continues.
+ * Until that upcall returns, SIGINT and SIGTERM end the process at once. */
+void watch_only_report(void);
+
+/* Must be called after each upcall. */
+void watch_upcall_ended(void);
 
 #endif
