@@ -63,15 +63,15 @@ struct client_address client_address(const struct config_node *node,
     return address;
 }
 
-/* CRC-16 as XMODEM has it, bit by bit: only refusals need it. */
+/* CRC-16 as XMODEM has it (x^16 + x^12 + x^5 + 1), a byte at a time. */
 static uint16_t crc16(struct bytes bytes)
 {
     uint16_t crc = 0;
 
     for (size_t i = 0; i < bytes.len; i++) {
-        crc = (uint16_t)(crc ^ bytes.data[i] << 8);
-        for (int bit = 0; bit < 8; bit++)
-            crc = (uint16_t)(crc & 0x8000 ? crc << 1 ^ 0x1021 : crc << 1);
+        unsigned top = (unsigned)(crc >> 8 ^ bytes.data[i]);
+        top ^= top >> 4;
+        crc = (uint16_t)((unsigned)crc << 8 ^ top << 12 ^ top << 5 ^ top);
     }
     return crc;
 }

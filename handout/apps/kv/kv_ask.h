@@ -29,6 +29,13 @@
 /* Like PROPOSED_BUSY, but because the request may not be retried any longer. */
 #define PROPOSED_CONTENDED ((enum proposed)100)
 
+/* Nothing was done, because a node of the group may run an older kit. */
+#define PROPOSED_NEEDS_UPGRADE ((enum proposed)101)
+
+/* A replica group has not answered in time. Nothing was done; or that is unknown. */
+#define PROPOSED_GROUP_DOWN ((enum proposed)102)
+#define PROPOSED_GROUP_LOST ((enum proposed)103)
+
 struct kv_ask;
 
 /* Commands of the state machine: a list that grows. */
@@ -77,6 +84,7 @@ struct kv_ask {
     void (*await_alone)(struct kv_ask *ask);
 
     size_t entry_bytes; /* about what its commands add to an entry */
+    bool is_refused;    /* wrong, and Redis might not have reported it */
 };
 
 /*
@@ -109,6 +117,12 @@ struct kv_below {
     /* Adds a command that makes the next `count` ones succeed or fail together.
      * NULL: they always do. */
     void (*add_guard)(struct kv_ask *ask, struct kv_list *list, int count);
+
+    /* With shards: a node that keeps its group from upgrading, or NO_NODE. */
+    int (*find_old_node)(void);
+
+    /* With shards: the group that last made a request miss its deadline. */
+    int silent_group;
 };
 extern struct kv_below kv_below;
 

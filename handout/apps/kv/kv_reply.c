@@ -32,6 +32,20 @@ void kv_reply_wrong(const struct kv_ask *ask, struct buf *out)
     resp_error(out, ask->wrong, word);
 }
 
+/* Writes an error that an unfinished upgrade may have caused. */
+static void put_shard_error(struct buf *out, const char *error)
+{
+    int old = kv_below.find_old_node ? kv_below.find_old_node() : NO_NODE;
+
+    if (old == NO_NODE)
+        resp_error(out, "%s; nothing was done", error);
+    else
+        resp_error(out,
+                   "%s; nothing was done. Stricter limits apply until node %d "
+                   "runs kit 1.6 or later",
+                   error, old);
+}
+
 void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                       struct buf *out)
 {
@@ -52,6 +66,18 @@ void kv_reply_refusal(const struct kv_ask *ask, enum proposed proposed,
                    "BUSY other clients kept the keys busy for %d seconds; "
                    "nothing was done",
                    CLIENT_DEADLINE_MS / 1000);
+    } else if (proposed == PROPOSED_NEEDS_UPGRADE) {
+        put_shard_error(out, "CROSSSLOT the keys are in different shards");
+    } else if (proposed == PROPOSED_GROUP_DOWN) {
+        resp_error(
+            out,
+            "CLUSTERDOWN replica group %d does not answer; nothing was done",
+            kv_below.silent_group);
+    } else if (proposed == PROPOSED_GROUP_LOST) {
+        resp_error(out,
+                   "LOST replica group %d does not answer; the command may or "
+                   "may not take effect",
+                   kv_below.silent_group);
     } else {
         boot_answer_refusal(out, proposed);
     }
@@ -67,7 +93,7 @@ bool kv_reply_error(const struct kv_ask *ask, const struct kv_answer *answer,
         kv_below.put_elsewhere(ask, out);
         return true;
     case KV_SHARD_FULL:
-        resp_error(out, "OOM the key's shard is full; nothing was done");
+        put_shard_error(out, "OOM the key's shard is full");
         return true;
     case KV_NOT_A_NUMBER:
         resp_error(out, "ERR value is not an integer or out of range");

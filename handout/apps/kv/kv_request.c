@@ -60,7 +60,7 @@ const char *kv_check_limits(const struct kv_command commands[], uint32_t count,
 
 bool kv_fits_transaction(const struct kv_ask *ask, const struct kv_list *list)
 {
-    if (ask->await_alone)
+    if (ask->await_alone || (ask->word && ask->word->read == kv_rewrite_read))
         return false;
     if (!kv_below.await_together)
         return true;
@@ -104,10 +104,13 @@ static const char *read_commands(struct kv_ask *ask, struct kv_list *list)
     ask->count = list->count - ask->first;
 
     const struct kv_command *commands = &list->all[ask->first];
-    if ((wrong = kv_check_limits(commands, ask->count, &ask->entry_bytes)))
+    wrong = kv_check_limits(commands, ask->count, &ask->entry_bytes);
+    if (!wrong && kv_below.refuse)
+        wrong = kv_below.refuse(ask);
+    if (wrong) {
+        ask->is_refused = true;
         return wrong;
-    if (kv_below.refuse && (wrong = kv_below.refuse(ask)))
-        return wrong;
+    }
     /* A session remembers one answer of the state machine per request. */
     if (ask->session > 0 &&
         (ask->count > 1 || ask->await_alone || kv_has_condition(commands)))

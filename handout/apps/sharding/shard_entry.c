@@ -14,13 +14,11 @@
 
 #include "client_cluster.h"
 #include "node.h"
-#include "shard_locks.h"
 #include "sharding_app.h"
 #include "state.h"
 
-#define STEP_FORMAT     3
-#define SLOTS_A_SHARD   (16384 / SHARDS)
-#define PAIR_HEAD_BYTES 24 /* of a pair in a shard's contents */
+#define STEP_FORMAT   3
+#define SLOTS_A_SHARD (16384 / SHARDS)
 
 /* ---- Where keys belong --------------------------------------------------- */
 
@@ -46,84 +44,6 @@ uint32_t shards_of(const struct kv_command *command)
         found |= shard == NO_SHARD ? 0 : 1u << shard;
     }
     return found;
-}
-
-/* ---- Room ---------------------------------------------------------------- */
-
-/*
- * A shard must fit into one frame when it moves, and nothing may fail then: so
- * the limit stands where values come in. Each shard has a bound that its bytes
- * do not pass; only if that says no are they counted. So replicas decide alike,
- * though their bounds may differ.
- */
-static size_t bound_bytes[SHARDS];
-static size_t locks_bytes[SHARDS]; /* when they were measured last */
-
-static size_t measure_locks(int shard)
-{
-    struct buf locks = {0};
-
-    locks_put(shard, &locks);
-    locks_bytes[shard] = locks.len;
-    buf_free(&locks);
-    return locks_bytes[shard];
-}
-
-static size_t count_bytes(int shard)
-{
-    size_t count;
-    const struct pair **pairs = shard_pairs(shard, &count);
-    size_t bytes = measure_locks(shard);
-
-    for (size_t i = 0; i < count; i++)
-        bytes += PAIR_HEAD_BYTES + pairs[i]->node.key.len + pairs[i]->value.len;
-    free(pairs);
-    return bytes;
-}
-
-bool shard_ignores_limit;
-
-static bool is_within_bound(int shard, size_t more)
-{
-    return bound_bytes[shard] > 0 &&
-           bound_bytes[shard] + more <= SHARD_MAX_BYTES;
-}
-
-bool shard_would_fit(int shard, size_t more)
-{
-    return is_within_bound(shard, more) ||
-           count_bytes(shard) + 1 + more <= SHARD_MAX_BYTES;
-}
-
-bool shard_has_room(int shard, size_t more)
-{
-    if (!is_within_bound(shard, more))
-        bound_bytes[shard] = count_bytes(shard) + 1;
-    if (!is_within_bound(shard, more))
-        return false;
-    bound_bytes[shard] += more;
-    return true;
-}
-
-void shard_count_anew(int shard)
-{
-    bound_bytes[shard] = 0;
-}
-
-void shard_count_locks(int shard)
-{
-    size_t before = locks_bytes[shard];
-    size_t now = measure_locks(shard);
-
-    if (bound_bytes[shard] > 0 && now > before)
-        bound_bytes[shard] += now - before;
-}
-
-static bool has_room(const struct shard_part *part)
-{
-    return shard_ignores_limit || part->shard < 0 || KV_IS_READ(part->op) ||
-           part->op == KV_DEL ||
-           shard_has_room(part->shard, PAIR_HEAD_BYTES + part->bytes.len);
 }
 
 /* ---- Commands ------------------------------------------------------------ */
@@ -160,7 +80,7 @@ void shard_execute(const struct shard_part *part, struct buf *answers)
         put_kv_answer(answers, &given);
         return;
     }
-    if (!has_room(part)) {
+    if (!shard_admits(part)) {
         shard_refuse(part, KV_SHARD_FULL, answers);
         return;
     }
@@ -252,7 +172,7 @@ static void gather(const struct map_node *node, void *arg)
 {
     struct gathered *to = arg;
 
-    if (shard_of(node->key) != to->shard)
+    if (list_entry(node, struct pair, node)->key_class != to->shard)
         return;
     if (to->count == to->room) {
         to->room = to->room > 0 ? 2 * to->room : 64;

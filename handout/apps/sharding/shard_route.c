@@ -11,7 +11,10 @@
 #include "client_health.h"
 #include "kv_ask.h"
 #include "node.h"
+#include "raft.h"
 #include "shard.h"
+#include "shard_deadline.h"
+#include "shard_upgrade.h"
 #include "sharding_app.h"
 
 #define PADDING_BYTES 18 /* a pair counts 24 bytes, and a KV_SET at least 6 */
@@ -78,8 +81,8 @@ static const char *refuse(const struct kv_ask *ask)
         return "ERR each session belongs to one shard; use SESSION key";
     if (names_map(ask))
         return KV_KEY_TOO_LONG;
-    if (has_many &&
-        (ask->await_alone || (ask->count > 1 && !kv_below.await_together)))
+    if (has_many && !ask->await_alone && ask->count > 1 &&
+        !kv_below.await_together)
         return CROSSSLOT;
     return NULL;
 }
@@ -145,16 +148,55 @@ static int ranges(struct client_range found[], int room)
     return count;
 }
 
+/* Whether the commands start with a KV_CHECK that ties several shards together. */
+static bool spans_shards(const struct kv_command commands[], uint32_t count)
+{
+    uint32_t named = 0;
+
+    if (commands[0].op != KV_CHECK)
+        return false;
+    for (uint32_t i = 0; i < count && i <= commands[0].amount; i++)
+        named |= shards_of(&commands[i]);
+    return (named & (named - 1)) != 0;
+}
+
 enum proposed await_own_shards(const struct kv_command commands[],
                                uint32_t count, struct buf *answers)
 {
-    return app_is_recovering() ? PROPOSED_NOT_LEADER
-                               : await_shard_kv(commands, count, answers);
+    if (app_is_recovering())
+        return PROPOSED_NOT_LEADER;
+    if (!shard_is_upgraded() && !kv_is_read(commands, count)) {
+        /* The older rules would charge such a write to its first shard only. */
+        bool needs_upgrade = spans_shards(commands, count);
+        size_t len = SHARD_MAX_BYTES;
+
+        if (!needs_upgrade)
+            (void)kv_check_limits(commands, count, &len);
+        await_shard_upgrade(len);
+        if (needs_upgrade && !shard_is_upgraded())
+            return raft.role == LEADER && kv_below.find_old_node() != NO_NODE
+                       ? PROPOSED_NEEDS_UPGRADE
+                       : PROPOSED_NOT_LEADER;
+    }
+    return await_shard_kv(commands, count, answers);
+}
+
+static enum proposed await_with_deadline(const struct kv_command commands[],
+                                         uint32_t count, struct buf *answers)
+{
+    struct shard_deadline deadline;
+
+    shard_deadline_open(&deadline);
+    enum proposed proposed = await_own_shards(commands, count, answers);
+    return shard_deadline_close(&deadline, proposed,
+                                !kv_is_read(commands, count));
 }
 
 void shard_route_start(void)
 {
-    kv_below.await = await_own_shards;
+    shard_upgrade_start();
+    shard_deadline_start();
+    kv_below.await = await_with_deadline;
     kv_below.refuse = refuse;
     kv_below.add_guard = add_guard;
     kv_below.put_elsewhere = put_elsewhere;

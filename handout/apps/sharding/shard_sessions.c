@@ -158,21 +158,8 @@ void get_shard_sessions(int shard, struct wire_in *in)
         put_bytes(&writer->told, told);
     }
     locks_get(shard, &locks);
+    shard_count_locks(shard);
     in->bad |= table.bad || locks.bad;
-}
-
-static bool is_whole(struct bytes start)
-{
-    (void)start;
-    return false;
-}
-
-struct machine shard_machine_of(const struct machine *machine)
-{
-    struct machine with = *machine;
-
-    with.is_whole = is_whole;
-    return with;
 }
 
 void shard_drop_sessions(int shard)
@@ -180,5 +167,6 @@ void shard_drop_sessions(int shard)
     while (!list_empty(writers_of(shard)))
         drop_first(shard);
     locks_drop(shard);
+    shard_uncount_locks(shard);
     txn_lanes_get(shard, bytes_of(NULL, 0));
 }

@@ -34,6 +34,7 @@ struct claim {
     bool uses_lane;      /* fixed for all Prepares of the current attempt */
     int shard;           /* of the attempt's latest Prepare */
     bool is_ascending; /* if not, it may be deadlocked and must be abortable */
+    bool may_commit;   /* false from an attempt's first Prepare to its commit */
 };
 
 static struct list claims;
@@ -53,15 +54,34 @@ static struct claim *own_claim(void)
 enum transacted await_claimed_transaction(const struct kv_command commands[],
                                           uint32_t count, struct buf *answers)
 {
+    bool ignored;
+
+    return await_tracked_transaction(commands, count, answers, &ignored);
+}
+
+enum transacted await_tracked_transaction(const struct kv_command commands[],
+                                          uint32_t count, struct buf *answers,
+                                          bool *may_commit)
+{
     struct claim claim = {.owner = co_self(),
                           .started_us = node_now_us(),
-                          .lane = txn_lane_acquire()};
+                          .lane = txn_lane_acquire(),
+                          .may_commit = true};
 
     list_add(&claims, &claim.link);
     enum transacted transacted = await_transaction(commands, count, answers);
     list_remove(&claim.link);
     txn_lane_release(claim.lane);
+    *may_commit = claim.may_commit;
     return transacted;
+}
+
+static void note_commit(struct stamp stamp)
+{
+    list_each(at, &claims) {
+        struct claim *claim = list_entry(at, struct claim, link);
+        claim->may_commit |= stamp_compare(claim->stamp, stamp) == 0;
+    }
 }
 
 struct txn_request txn_claim_request(const struct txn_entry *step)
@@ -69,6 +89,8 @@ struct txn_request txn_claim_request(const struct txn_entry *step)
     struct txn_request request = {.step = *step, .lane = NO_LANE};
     struct claim *claim = step->act == TXN_PREPARE ? own_claim() : NULL;
 
+    if (step->act == TXN_END && step->commits)
+        note_commit(step->stamp);
     if (!claim)
         return request;
     if (stamp_compare(claim->stamp, step->stamp) != 0) {
@@ -76,6 +98,7 @@ struct txn_request txn_claim_request(const struct txn_entry *step)
         claim->renewed_us = node_now_us();
         claim->uses_lane = txn_lanes_are_enabled();
         claim->is_ascending = true;
+        claim->may_commit = false;
     } else if (step->shard < claim->shard) {
         claim->is_ascending = false;
     }

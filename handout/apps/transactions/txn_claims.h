@@ -24,6 +24,11 @@ void txn_claims_start(void);
 enum transacted await_claimed_transaction(const struct kv_command commands[],
                                           uint32_t count, struct buf *answers);
 
+/* The same. *may_commit is false if no shard was asked to commit the last attempt. */
+enum transacted await_tracked_transaction(const struct kv_command commands[],
+                                          uint32_t count, struct buf *answers,
+                                          bool *may_commit);
+
 /* Returns the request that carries a step. A Prepare of the calling coroutine's
  * transaction gets that transaction's age and lane, and is claimed from now on. */
 struct txn_request txn_claim_request(const struct txn_entry *step);

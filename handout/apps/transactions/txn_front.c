@@ -13,9 +13,12 @@
 #include "node.h"
 #include "raft.h"
 #include "shard.h"
+#include "shard_deadline.h"
+#include "shard_upgrade.h"
 #include "sharding_app.h"
 #include "txn_app.h"
 #include "txn_claims.h"
+#include "txn_lanes.h"
 #include "txn_queue.h"
 #include "txn_room.h"
 
@@ -81,11 +84,15 @@ static enum proposed await_unlocked(const struct kv_command commands[],
     enum proposed proposed = PROPOSED_OK;
     struct place *place = NULL; /* of commands[done] */
     uint32_t done = 0;
+    bool is_unanswered = false;
+    struct shard_deadline deadline;
 
+    shard_deadline_open(&deadline);
     while (done < count && proposed == PROPOSED_OK) {
         struct buf told = {0};
         uint32_t before = done;
         proposed = await_own_shards(commands + done, count - done, &told);
+        is_unanswered = proposed != PROPOSED_OK;
         if (proposed == PROPOSED_OK)
             done += take(commands + done, count - done, buf_span(&told),
                          answers);
@@ -106,8 +113,11 @@ static enum proposed await_unlocked(const struct kv_command commands[],
     }
     txn_queue_leave(place);
     /* What was done before may not be called undone. */
-    bool is_partly_done = done > 0 && !kv_is_read(commands, count);
-    return proposed != PROPOSED_OK && is_partly_done ? PROPOSED_LOST : proposed;
+    bool writes = !kv_is_read(commands, count);
+    if (proposed != PROPOSED_OK && writes && done > 0)
+        proposed = PROPOSED_LOST;
+    return shard_deadline_close(&deadline, proposed,
+                                writes && (done > 0 || is_unanswered));
 }
 
 /* ---- Several shards ------------------------------------------------------ */
@@ -168,6 +178,8 @@ static enum proposed await_together(const struct kv_command commands[],
                                     bool *is_refused)
 {
     struct kv_command *all = calloc(count, sizeof *all);
+    struct shard_deadline deadline;
+    bool may_commit = false;
 
     if (!all)
         node_fatal("out of memory for %u commands", (unsigned)count);
@@ -180,22 +192,29 @@ static enum proposed await_together(const struct kv_command commands[],
         free(all);
         return PROPOSED_TOO_LARGE;
     }
-    enum transacted transacted =
-        await_app_begun() == OK ? await_claimed_transaction(all, count, answers)
-                                : TRANSACTED_LOST;
+    shard_deadline_open(&deadline);
+    enum transacted transacted = await_app_begun() == OK
+                                     ? await_tracked_transaction(
+                                           all, count, answers, &may_commit)
+                                     : TRANSACTED_LOST;
     free(all);
     if (transacted == TRANSACTED_OK)
         check_answers(buf_span(answers), count);
     *is_refused = transacted == TRANSACTED_REFUSED;
-    return transacted == TRANSACTED_LOST ? PROPOSED_LOST : PROPOSED_OK;
+    return shard_deadline_close(
+        &deadline, transacted == TRANSACTED_LOST ? PROPOSED_LOST : PROPOSED_OK,
+        may_commit && !kv_is_read(commands, count));
 }
 
 static bool is_valid_entry(struct bytes entry)
 {
     struct txn_request request;
 
-    return get_txn_request(entry, &request) ? txn_step_is_valid(&request.step)
-                                            : shard_entry_is_valid(entry);
+    if (!get_txn_request(entry, &request))
+        return shard_entry_is_valid(entry);
+    return txn_step_is_valid(&request.step) &&
+           (!request.is_overdraft || shard_is_upgraded()) &&
+           (request.lane == NO_LANE || txn_lanes_are_enabled());
 }
 
 void txn_front_start(void)

@@ -28,10 +28,14 @@ static struct stamp *voted[SHARDS][MAX_NODES];
 /* The ID of the Prepare that is being applied, if it is a first one. */
 static struct stamp first_prepare;
 
+static bool supports[MAX_NODES]; /* by node id: it has served Lanes */
+static bool is_enabled;          /* never reset */
+
 static struct stamp *highest_voted(int shard, int lane)
 {
     struct stamp **lanes = &voted[shard][lane / LANES_PER_NODE];
 
+    is_enabled = txn_uses_lanes(); /* some node has enabled them */
     if (!*lanes && !(*lanes = calloc(LANES_PER_NODE, sizeof **lanes)))
         node_fatal("out of memory for the lanes of shard %d", shard);
     return &(*lanes)[lane % LANES_PER_NODE];
@@ -122,41 +126,20 @@ void txn_lane_release(int lane)
 
 /* ---- Upgrades ------------------------------------------------------------ */
 
-enum support { SUPPORT_UNKNOWN = 0, SUPPORT_NO, SUPPORT_YES };
-
-static enum support supports[MAX_NODES]; /* by node id */
-static bool is_enabled;                  /* never reset */
-
 /* For labs whose participant.c does not define it. */
 __attribute__((weak)) bool txn_uses_lanes(void)
 {
     return false;
 }
 
-static bool has_supporting_majority(int group)
-{
-    const struct config *all = node_directory();
-    int lead = 0;
-
-    for (int i = 0; i < all->node_count; i++)
-        if (all->nodes[i].group == group)
-            lead += supports[all->nodes[i].id] == SUPPORT_YES ? 1 : -1;
-    return lead > 0;
-}
-
-/* A minority that has been unreachable since this node started is not waited for.
- * If such a node is old, it exits at the first lane and must be upgraded. */
+/* A node that has never been reached might be old, and would exit at a lane. */
 bool txn_lanes_are_enabled(void)
 {
     const struct config *all = node_directory();
 
-    for (int i = 0; i < all->node_count && !is_enabled; i++) {
-        const struct config_node *node = &all->nodes[i];
-        if (!has_supporting_majority(node->group) ||
-            supports[node->id] == SUPPORT_NO ||
-            (supports[node->id] == SUPPORT_UNKNOWN && rpc_is_up(node->id)))
+    for (int i = 0; i < all->node_count && !is_enabled; i++)
+        if (!supports[all->nodes[i].id])
             return false;
-    }
     is_enabled = true;
     return true;
 }
@@ -175,12 +158,10 @@ static void probe(void *arg)
         buf_clear(&reply);
         int outcome = await_call(&call, &reply);
         if (outcome == OK && reply.len == 1) {
-            supports[call.peer] = SUPPORT_YES;
+            supports[call.peer] = true;
             is_enabled |= reply.data[0] == 1;
             break;
         }
-        if (outcome == RPC_NO_METHOD)
-            supports[call.peer] = SUPPORT_NO;
         gap_ms = 2 * gap_ms < PROBE_MS ? 2 * gap_ms : PROBE_MS;
     }
     buf_free(&reply);
@@ -197,7 +178,7 @@ void txn_lanes_start(void)
 {
     const struct config *all = node_directory();
 
-    supports[node_id()] = txn_uses_lanes() ? SUPPORT_YES : SUPPORT_NO;
+    supports[node_id()] = txn_uses_lanes();
     if (!txn_uses_lanes())
         return;
     rpc_handle(METHOD_LANES, await_serve_probe, NULL);

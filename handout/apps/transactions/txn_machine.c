@@ -50,6 +50,7 @@ static void take_step(const struct txn_request *request, struct buf *answer)
     put_u8(answer, is_here);
     if (!is_here)
         return;
+    shard_uncount_locks(step->shard);
     switch (step->act) {
     case TXN_PREPARE:
         vote_on(request, answer);
@@ -132,7 +133,8 @@ const struct machine *txn_machine(void)
     static struct machine machine;
 
     /* Its snapshots hold locks, too: shard_locks.h. */
-    machine = shard_machine_of(&shard_machine);
+    machine = shard_machine;
     machine.await_apply = await_apply;
+    machine = shard_machine_of(&machine);
     return &machine;
 }

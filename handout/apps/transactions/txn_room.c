@@ -8,6 +8,8 @@
 #include "node.h"
 #include "raft.h"
 #include "shard.h"
+#include "shard_growth.h"
+#include "shard_upgrade.h"
 #include "sharding_app.h"
 
 #define KEPT_KEY_BYTES    40 /* of a key that is kept, besides it and its value */
@@ -73,15 +75,15 @@ bool txn_is_prepared(const struct txn_entry *prepare)
 
 /* Upper bounds on what a Prepare needs. */
 struct needs {
-    size_t kept_bytes;   /* until its End: the old values and the answers */
+    size_t kept_bytes;   /* until its End, unless it is an overdraft */
     size_t growth_bytes; /* after it has committed */
     size_t vote_bytes;   /* of a Yes */
     size_t keys;
 };
 
-static struct needs needs_of(struct bytes commands)
+static struct needs needs_of(const struct txn_entry *step)
 {
-    struct wire_in in = wire_in(commands);
+    struct wire_in in = wire_in(step->commands);
     struct needs needs = {0};
     size_t written = 0;
 
@@ -107,13 +109,19 @@ static struct needs needs_of(struct bytes commands)
                                       command.value.len;
         }
     }
+    if (shard_is_upgraded()) {
+        int64_t growth = shard_growth_of(step->commands).bytes[step->shard];
+        needs.growth_bytes = growth > 0 ? (size_t)growth : 0;
+        needs.kept_bytes += needs.growth_bytes + needs.keys * ANSWER_BYTES;
+    }
     return needs;
 }
 
+/* The older rules keep one byte free. */
 static bool has_space_to_grow(int shard, const struct needs *needs)
 {
     return needs->growth_bytes == 0 ||
-           shard_would_fit(shard, needs->growth_bytes);
+           shard_would_fit(shard, needs->growth_bytes + !shard_is_upgraded());
 }
 
 static void refuse(enum kv_kind kind, struct buf *answer)
@@ -122,16 +130,19 @@ static void refuse(enum kv_kind kind, struct buf *answer)
     put_kv_answer(answer, &(struct kv_answer){.kind = kind});
 }
 
-static void prepare(const struct txn_entry *step, struct buf *answer)
+/* With is_charged, the shard is known to have space for all of the commands. */
+static void prepare(const struct txn_entry *step, bool is_charged,
+                    struct buf *answer)
 {
     kv_keeps_answers = true;
+    shard_ignores_limit = is_charged;
     txn_prepare(step, answer);
-    kv_keeps_answers = false;
+    kv_keeps_answers = shard_ignores_limit = false;
 }
 
 static void prepare_overdraft(const struct txn_entry *step, struct buf *answer)
 {
-    struct needs needs = needs_of(step->commands);
+    struct needs needs = needs_of(step);
     size_t vote_at = answer->len;
 
     shard_count_anew(step->shard);
@@ -140,9 +151,7 @@ static void prepare_overdraft(const struct txn_entry *step, struct buf *answer)
     } else if (!has_space_to_grow(step->shard, &needs)) {
         refuse(KV_SHARD_FULL, answer);
     } else {
-        shard_ignores_limit = true;
-        prepare(step, answer);
-        shard_ignores_limit = false;
+        prepare(step, true, answer);
     }
     if (answer->len > vote_at && answer->data[vote_at] == VOTE_YES)
         txn_overdraft_set(step->shard,
@@ -155,15 +164,15 @@ void txn_room_prepare(const struct txn_request *request, struct buf *answer)
     const struct lock *overdraft = txn_overdraft(step->shard);
 
     if (txn_is_prepared(step)) {
-        prepare(step, answer); /* it repeats its vote, which takes no space */
+        prepare(step, false,
+                answer); /* it repeats its vote, which takes no space */
     } else if (overdraft) {
         put_vote(answer, VOTE_LOCKED);
         put_lock(answer, overdraft);
     } else if (request->is_overdraft) {
         prepare_overdraft(step, answer);
-    } else if (shard_has_room(step->shard,
-                              needs_of(step->commands).kept_bytes)) {
-        prepare(step, answer);
+    } else if (shard_has_room(step->shard, needs_of(step).kept_bytes)) {
+        prepare(step, shard_is_upgraded(), answer);
     } else {
         refuse(KV_SHARD_FULL, answer);
     }
@@ -228,21 +237,28 @@ static bool is_refused_for_space(struct bytes answer)
            get_kv_answer(&in).kind == KV_SHARD_FULL;
 }
 
-/* Nodes of older kits cannot apply an overdraft, so it is the last resort. */
+/* An overdraft locks its whole shard, so it is the last resort. */
 static enum proposed await_prepare(struct txn_request *request,
                                    struct bytes entry, struct buf *answer)
 {
     const struct txn_entry *step = &request->step;
-    struct needs needs = needs_of(step->commands);
     struct buf overdraft = {0};
     enum proposed proposed;
 
+    if (!shard_is_upgraded())
+        await_shard_upgrade(entry.len + needs_of(step).kept_bytes);
+    if (!shard_is_upgraded())
+        return await_shard_entry(entry, answer);
+
+    struct needs needs = needs_of(step);
     if (txn_is_prepared(step) ||
         shard_would_fit(step->shard, needs.kept_bytes) ||
         !has_space_to_grow(step->shard, &needs)) {
         proposed = await_shard_entry(entry, answer);
-        if (!is_refused_for_space(buf_span(answer)) ||
-            !has_space_to_grow(step->shard, &needs))
+        if (!is_refused_for_space(buf_span(answer)))
+            return proposed;
+        needs = needs_of(step);
+        if (!has_space_to_grow(step->shard, &needs))
             return proposed;
         buf_clear(answer);
     }

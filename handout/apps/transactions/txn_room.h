@@ -4,12 +4,12 @@
  * A shard must fit in one frame when it moves, with its prepared transactions. These
  * keep copies of the values that they touch, so even a read or a delete needs space.
  * If there is none, the leader proposes the Prepare as an overdraft. An overdraft
- * needs space only for what it writes. In exchange it locks the whole shard until
+ * needs space only for its growth. In exchange it locks the whole shard until
  * its End: other Prepares, writes that need space, and a Freeze wait for it.
  *
  * Safety: a shard exceeds its limit only while it cannot move, and nothing else
  * grows meanwhile. The entry itself says that it is an overdraft, so the logs of
- * older kits are applied as before.
+ * older kits are applied as before. Only an upgraded group gets one (shard_upgrade.h).
  *
  * Progress: the lock is taken with the shard's other locks, in the same order of
  * shards, and is resolved like them if the coordinator dies.

@@ -281,5 +281,5 @@ void txn_words_start(void)
                                         .min_argc = 2,
                                         .is_abandonable = true,
                                         .parts = parts,
-                                        .fn = client_run_part});
+                                        .fn = await_part_with_deadline});
 }

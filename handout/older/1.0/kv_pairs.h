@@ -9,7 +9,7 @@
 
 static inline struct pair *pair_find_1_0(struct bytes key)
 {
-    return (struct pair *)pair_find(key);
+    return pair_find(key) ? pair_change(key) : NULL;
 }
 
 static inline struct pair *pair_make_1_0(struct bytes key)
