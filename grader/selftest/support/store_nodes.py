@@ -1,19 +1,24 @@
-"""A plain, sharded or transactional store with one real node per group."""
+"""A plain, sharded or transactional store of real nodes.
 
+The test chooses each group's leader: only that node has a short election
+timeout. Leaders therefore do not change because the machine is slow.
+"""
+
+import collections
+import contextlib
 import hashlib
-import pathlib
+import subprocess
 import threading
 
-from cluster_bench import Cluster
 from command_table import MAX_KEY, shard_of
 from conclave.common import ports
 from redis_oracle import Connection
 from redis_words import as_array
 from store_client import wait_until
 
-CONFIG = {"heartbeat_ms": 10, "election_min_ms": 30, "election_max_ms": 60,
-          "rpc_timeout_ms": 9, "lock_ms": 20}
-PORTS = 6
+NEVER_MS = 3_000_000
+PAIR_BYTES = 24
+SHARD_BYTES = 900_000
 NIL = ("$", b"-1")
 
 
@@ -44,32 +49,115 @@ def digest(value):
         len(value), hashlib.sha1(value).hexdigest())
 
 
-class Nodes(Cluster):
-    def __init__(self, binary, where, block, groups, **config):
-        super().__init__(binary, where, block, groups, has_leader=False,
-                         **{**CONFIG, **config})
-        self.is_sharded = groups > 1
-        self.text = {node: block[3 + node] for node in self.clients}
+def size_of(key, value):
+    return 0 if value is None else PAIR_BYTES + len(key) + len(value)
+
+
+class Nodes:
+    """Clients address a group, which stands for its leader. The nodes of group
+    g are g, g + groups, and so on."""
+
+    def __init__(self, binary, where, groups, size=1):
+        self.where, self.is_sharded = where, groups > 1
+        self.binaries = dict.fromkeys(range(1, groups * size + 1), binary)
+        self.leaders = {group: group for group in range(1, groups + 1)}
+        self.heartbeat_ms = 10 if size == 1 else 100
+        self.cluster = 1
         self.owners = [1] * 16
-        self.connections = {}
-        text = (where / "cluster.conf").read_text()
-        for node, port in self.clients.items():
-            client = f"client={ports.address(port)}\n"
-            text = text.replace(client, f"group={node} text="
-                                f"{ports.address(self.text[node])} {client}")
-        (where / "cluster.conf").write_text(text)
+        self.connections, self.processes = {}, {}
+        # The sizes of the pairs as they were last read, and of their shards.
+        self.sizes, self.shard_sizes = {}, collections.Counter()
 
     def __enter__(self):
-        super().__enter__()
-        for node in self.clients:
-            wait_until(lambda: self.ask(node, b"dbsize")[0] == ":",
-                       f"node {node} leads")
+        self.where.mkdir(exist_ok=True)
+        self.block = ports.claim(3 * len(self.binaries))
+        self.ports = self.block.__enter__().ports
         return self
 
-    def __exit__(self, *unused):
-        for node in list(self.connections):
-            self.disconnect(node)
-        super().__exit__()
+    def __exit__(self, *error):
+        self.stop()
+        self.block.__exit__(*error)
+
+    def group_of(self, node):
+        return (node - 1) % len(self.leaders) + 1
+
+    def members(self, group):
+        return list(self.binaries)[group - 1::len(self.leaders)]
+
+    def port(self, node, kind="client"):
+        return self.ports[3 * node - 1
+                          - ("listen", "client", "text").index(kind)]
+
+    @property
+    def clients(self):
+        return {group: self.port(node) for group, node in self.leaders.items()}
+
+    def write_config(self, node):
+        timeout_ms = 3 * self.heartbeat_ms \
+            if node in self.leaders.values() else NEVER_MS
+        lines = [f"cluster {self.cluster}", "lock_ms 20",
+                 f"heartbeat_ms {self.heartbeat_ms}",
+                 f"rpc_timeout_ms {self.heartbeat_ms - 1}",
+                 f"election_min_ms {timeout_ms}",
+                 f"election_max_ms {timeout_ms + 3 * self.heartbeat_ms}"]
+        lines += [f"node {one} group={self.group_of(one)} " + " ".join(
+            f"{kind}={ports.address(self.port(one, kind))}"
+            for kind in ("listen", "client", "text")) for one in self.binaries]
+        (self.where / f"{node}.conf").write_text("\n".join(lines) + "\n")
+
+    def start(self, *nodes):
+        for node in nodes or self.binaries:
+            self.write_config(node)
+            with open(self.where / f"{node}.log", "ab") as log:
+                self.processes[node] = subprocess.Popen(
+                    [self.binaries[node], "--config", f"{node}.conf", "--id",
+                     str(node), "--data", str(node)], cwd=self.where,
+                    stdout=subprocess.PIPE, stderr=log)
+            with self.processes[node].stdout as output:
+                assert output.readline() == b"ready\n", f"node {node} exited"
+        for group in self.leaders:
+            wait_until(lambda: self.has_leader(group),
+                       f"group {group} has a leader")
+
+    def has_leader(self, group):
+        """Replaces a candidate that was killed with too short a log."""
+        if self.ask(group, b"dbsize")[0] == ":":
+            return True
+        chosen = self.leaders[group]
+        others = {self.last_index(node): node for node in self.members(group)
+                  if node != chosen and node in self.processes}
+        if others and min(others) > self.last_index(chosen):
+            self.elect(others[max(others)])
+        return False
+
+    def stop(self, *nodes):
+        for group in list(self.connections):
+            self.disconnect(group)
+        for node in nodes or list(self.processes):
+            process = self.processes.pop(node)
+            process.kill()
+            process.wait()
+
+    def restart(self, node, binary):
+        self.stop(node)
+        self.binaries[node] = binary
+        self.start(node)
+
+    def elect(self, node):
+        """Kills a follower and its leader, and swaps their roles."""
+        group = self.group_of(node)
+        former, self.leaders[group] = self.leaders[group], node
+        self.stop(former, node)
+        self.start(former, node)
+
+    def last_index(self, node):
+        with contextlib.closing(Connection(self.port(node))) as connection:
+            _, (_, first, *entry) = pipeline(connection, [[b"tail", b"1"]])[0]
+        return first[1] - (not entry)
+
+    def note_size(self, key, size):
+        self.shard_sizes[shard_of(key)] += size - self.sizes.get(key, 0)
+        self.sizes[key] = size
 
     def connection(self, node):
         if node not in self.connections:
@@ -108,6 +196,7 @@ class Nodes(Cluster):
                     f"cannot read {key!r}: {got}"
                 if got != NIL:
                     found[key] = got[1][0][1], got[1][1][1], ttl[1]
+                self.note_size(key, size_of(key, found.get(key, [None])[0]))
         return found
 
     def commit_indexes(self):
@@ -115,6 +204,6 @@ class Nodes(Cluster):
 
     def exits(self):
         """The last output of each node that has exited."""
-        return [pathlib.Path(self.log(node)).read_text("latin1")[-3000:]
+        return [(self.where / f"{node}.log").read_text("latin1")[-3000:]
                 for node, process in self.processes.items()
                 if process.poll() is not None]
