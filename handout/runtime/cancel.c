@@ -151,11 +151,13 @@ void cancel_open(struct cancel *scope)
 
 void cancel_close(struct cancel *scope)
 {
-    REQUIRE(co_token(), "after co_use(NULL), restore the previous token with "
-                        "co_use before you close a scope or return");
+    REQUIRE(co_token(),
+            "no token is current; after co_use(NULL), restore the previous "
+            "token with co_use, and use cancel_close only after cancel_open");
     REQUIRE(co_token() == scope,
-            "the scope is not the current token; close each scope once, "
-            "innermost first and on every return path, and undo each co_use");
+            "a scope was left open or closed twice; call cancel_close on each "
+            "scope once, innermost first and on every return path, and undo "
+            "each co_use");
     co_use(scope->parent);
     cancel_fire(scope, CANCELLED);
     cancel_release(scope);

@@ -18,9 +18,10 @@
 #define MAX_CONTRACT_BYTES 200 /* of a message */
 
 /* Fails like assert, with a printf-style message. */
-#define REQUIRE(condition, ...) \
-    ((condition) ? (void)0      \
-                 : contract_fail(__FILE__, __LINE__, __func__, __VA_ARGS__))
+#define REQUIRE(condition, ...)                                           \
+    ((condition) ? (void)0                                                \
+                 : __assert_fail(contract_message(__VA_ARGS__), __FILE__, \
+                                 __LINE__, __func__))
 
 /* Checks an object through one of its list heads, which only the object's init
  * function links. This finds zeroed objects, copies and most garbage. */
@@ -39,17 +40,16 @@ static inline bool contract_is_linked(const struct list *head)
            head->next->prev == head;
 }
 
-__attribute__((cold, format(printf, 4, 5))) static inline _Noreturn void
-contract_fail(const char *file, unsigned line, const char *function,
-              const char *format, ...)
+__attribute__((cold, format(printf, 1, 2))) static inline const char *
+contract_message(const char *format, ...)
 {
-    char message[MAX_CONTRACT_BYTES];
+    static char message[MAX_CONTRACT_BYTES];
     va_list args;
 
     va_start(args, format);
     vsnprintf(message, sizeof message, format, args);
     va_end(args);
-    __assert_fail(message, file, line, function);
+    return message;
 }
 
 #endif

@@ -7,6 +7,7 @@
 #ifndef CONCLAVE_LIST_H
 #define CONCLAVE_LIST_H
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -29,6 +30,7 @@ static inline bool list_empty(const struct list *head)
 /* Puts a member last. */
 static inline void list_add(struct list *head, struct list *member)
 {
+    assert(head->prev && "call list_init on the head first");
     member->prev = head->prev;
     member->next = head;
     head->prev->next = member;
@@ -37,6 +39,7 @@ static inline void list_add(struct list *head, struct list *member)
 
 static inline void list_remove(struct list *member)
 {
+    assert(member->prev && "call list_init or list_add on the member first");
     member->prev->next = member->next;
     member->next->prev = member->prev;
     list_init(member);
