@@ -1,7 +1,7 @@
 """Copies the signatures in docs/reference.md from the headers.
 
-A section `### name.h` starts with a code block that declares the functions which
-the section's list describes.
+A section `### name.h` starts with a code block that declares the functions
+which the section's list describes.
 """
 
 from __future__ import annotations
@@ -13,7 +13,8 @@ from typing import Dict, List
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs" / "reference.md"
-_SECTION = re.compile(r"^### (\S+)\n\n(?:```c\n.*?```\n\n)?(.*?)(?=^##|\Z)", re.S | re.M)
+_SECTION = re.compile(
+    r"^### (\S+)\n\n(?:```c\n.*?```\n\n)?(.*?)(?=^##|\Z)", re.S | re.M)
 _FUNCTION = re.compile(
     r"^(?:static inline )?(?!typedef)"
     r"((?:#define |\w[\w *]*[ *])(\w+)\((?:[^()]|\([^()]*\))*\))", re.M)
@@ -45,7 +46,8 @@ def added_to(page: str) -> str:
         declared = _declarations(found[1])
         items = " ".join(re.findall(r"^- (.*?`): ", found[2], re.M))
         block = "".join(declared[name] + "\n"
-                        for name in re.findall(r"`(\w+)`", items) if name in declared)
+                        for name in re.findall(r"`(\w+)`", items)
+                        if name in declared)
         return f"### {found[1]}\n\n```c\n{block}```\n\n{found[2]}"
 
     return _SECTION.sub(section, page)

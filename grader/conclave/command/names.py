@@ -15,7 +15,8 @@ import difflib
 import fnmatch
 import pathlib
 import re
-from typing import Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import (Callable, Dict, Iterable, List, Optional, Sequence, Set,
+                    Tuple)
 
 from ..course import discover, tasks
 from ..course.discover import Course, test_id
@@ -105,8 +106,8 @@ def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
 def _find_anywhere(courses: Sequence[Course], name: str,
                    is_started: Callable[[Lab], bool]
                    ) -> List[Tuple[Course, Test]]:
-    """The tests of a name without a lab: in all core labs and started electives,
-    or else in the other electives."""
+    """The tests of a name without a lab: in all core labs and started
+    electives, or else in the other electives."""
     found = _find(courses, name, False)
     return [(course, test) for course, test in found
             if not course.lab.elective or is_started(course.lab)] or found
@@ -116,7 +117,8 @@ def left_out(courses: Sequence[Course], names: Sequence[str],
              chosen: Sequence[Course]) -> List[str]:
     """Returns a note for each name that also fits a lab that was not chosen.
     A lab among the names says which lab is meant."""
-    parsed = [split(name, [one.lab.folder for one in courses]) for name in names]
+    parsed = [split(name, [one.lab.folder for one in courses])
+              for name in names]
     if any(folder and not rest for folder, rest in parsed):
         return []
     graded = {one.lab.name for one in chosen}
@@ -204,9 +206,10 @@ def replayed(courses: Sequence[Course], names: Sequence[str], what: str
     found = [(course, test) for course in choose(labs, [name])[0]
              for test in course.tests]
     if len(found) > 1:
+        first, second = (test_id(one.lab, test) for one, test in found[:2])
         raise UsageError(f"--replay takes one test as TEST:SEED, but '{name}' "
-                         f"selects {len(found)} tests, such as " + " and ".join(
-                             test_id(one.lab, test) for one, test in found[:2]))
+                         f"selects {len(found)} tests, such as {first} and "
+                         f"{second}")
     course, test = found[0]
     try:
         _, _, seed, stack = discover.find(

@@ -81,7 +81,8 @@ class Tasks(unittest.TestCase):
     def test_damaged_files_give_tasks_or_an_error(self):
         rng = random.Random(1)
         for _ in range(300):
-            for path, text in (self.readme, README), (self.lab / tasks.TABLE, TABLE):
+            for path, text in ((self.readme, README),
+                               (self.lab / tasks.TABLE, TABLE)):
                 start = rng.randrange(len(text))
                 path.write_text(text[:start] + rng.choice("[]=\n *%(1\0")
                                 + text[start + rng.randrange(9):])
@@ -91,8 +92,10 @@ class Tasks(unittest.TestCase):
             except GraderError as error:
                 self.assertIn(tasks.TABLE, str(error))
                 continue
-            self.assertIn(tasks.checked_by(self.lab, "late", "A"), found or [None])
-            self.assertLessEqual(*tasks.positions(self.readme, "fake/late", "A"))
+            self.assertIn(tasks.checked_by(self.lab, "late", "A"),
+                          found or [None])
+            self.assertLessEqual(
+                *tasks.positions(self.readme, "fake/late", "A"))
 
     def test_a_test_can_need_a_later_task(self):
         for name, wanted in ("late", (0, 1)), ("plain", (0, 0)), ("x", (2, 2)):

@@ -14,13 +14,15 @@ from task_cuts import Tasks
 
 COURSES = discover.load_all(ROOT / "labs")
 LABS = [(one, ROOT / "labs" / one.lab.folder) for one in COURSES]
-TASKS = [(directory, task) for _, directory in LABS for task in tasks.of_lab(directory)]
+TASKS = [(directory, task) for _, directory in LABS
+         for task in tasks.of_lab(directory)]
 MAX_ROWS = 28
 
 
 def chosen(*args, **more):
     return [discover.test_id(one.lab, test)
-            for one in names.choose(COURSES, args, **more)[0] for test in one.tests]
+            for one in names.choose(COURSES, args, **more)[0]
+            for test in one.tests]
 
 
 def rows(text):
@@ -41,37 +43,45 @@ class Tables(unittest.TestCase):
             found = tasks.of_lab(directory)
             self.assertEqual(table.sections(), [one.label for one in found])
             self.assertEqual(
-                re.findall(r"^Check: (.*)", (directory / "README.md").read_text(), re.M),
-                [f"`grader/grade {one.id}`" for one in found if not one.optional])
+                re.findall(r"^Check: (.*)",
+                           (directory / "README.md").read_text(), re.M),
+                [f"`grader/grade {one.id}`"
+                 for one in found if not one.optional])
 
     def test_each_listed_test_exists_and_is_listed_once(self):
         for course, directory in LABS:
-            listed = [name for one in tasks.of_lab(directory) for name, _ in one.tests]
+            listed = [name for one in tasks.of_lab(directory)
+                      for name, _ in one.tests]
             self.assertCountEqual(
-                listed, [one.name for one in course.tests if one.name in listed])
+                listed, [one.name for one in course.tests
+                         if one.name in listed])
 
     def test_the_first_task_that_lists_a_stub_names_it(self):
         for _, directory in LABS:
             first = {code: task for task in reversed(tasks.of_lab(directory))
                      for code in task.code}
-            self.assertCountEqual([name for _, name in first], stubs(directory.name))
+            self.assertCountEqual([name for _, name in first],
+                                  stubs(directory.name))
             for (_, name), task in first.items():
                 self.assertIn(f"`{name}`", task.text, task.id)
 
     def test_each_function_is_found_in_the_skeleton(self):
         for directory, task in TASKS:
             self.assertEqual([(file, name) for file, _, name
-                              in tasks.locations(task, directory)], list(task.code))
+                              in tasks.locations(task, directory)],
+                             list(task.code))
 
-    def test_the_reference_solution_changes_in_exactly_the_tasks_with_code(self):
+    def test_the_solution_changes_in_exactly_the_tasks_with_code(self):
         for _, directory in LABS:
             solution = ROOT / "solution" / directory.name
             cuts = Tasks(solution)
-            files = {path.name: path.read_text() for path in directory.glob("*.c")}
+            files = {path.name: path.read_text()
+                     for path in directory.glob("*.c")}
             for task in tasks.of_lab(directory):
                 before, files = files, cuts.after(task.label)
                 self.assertEqual(before != files, bool(task.code), task.id)
-                self.assertEqual("needs no new code" in task.text, not task.code, task.id)
+                self.assertEqual("needs no new code" in task.text,
+                                 not task.code, task.id)
             self.assertEqual(files, {path.name: path.read_text()
                                      for path in solution.glob("*.c")})
 
@@ -81,7 +91,7 @@ class Tables(unittest.TestCase):
 
 
 class Hints(unittest.TestCase):
-    def test_each_core_task_has_two_that_quote_only_names_that_students_have(self):
+    def test_each_core_task_has_two_that_quote_only_given_names(self):
         given = "".join(path.read_text() for pattern in (
             "labs/*/*.[ch]", "labs/*/README.md", "handout/[rt]*/*.h")
             for path in ROOT.glob(pattern))
@@ -92,7 +102,8 @@ class Hints(unittest.TestCase):
                 self.assertEqual(len(hints), 2, task.id)
                 self.assertNotRegex("".join(hints), r"```|[{}=]|\w\(", task.id)
                 for name in re.findall(r"`([^`]*)`", "".join(hints)):
-                    self.assertLessEqual(set(re.split(r"[.\s]", name)), words, task.id)
+                    self.assertLessEqual(set(re.split(r"[.\s]", name)),
+                                         words, task.id)
 
 
 class Names(unittest.TestCase):
@@ -122,8 +133,11 @@ class Names(unittest.TestCase):
         self.assertIn("asks_again", shared)
         for name, ids in shared.items():
             self.assertEqual(chosen(name), ids)
-            run, _ = names.choose(COURSES, [name], is_started=lambda lab: False)
-            mentioned = re.findall(r"\w+/\w+", "".join(names.left_out(COURSES, [name], run)))
-            self.assertEqual([f"{one.lab.name}/{name}" for one in run] + mentioned, ids)
+            run, _ = names.choose(COURSES, [name],
+                                  is_started=lambda lab: False)
+            mentioned = re.findall(
+                r"\w+/\w+", "".join(names.left_out(COURSES, [name], run)))
+            self.assertEqual(
+                [f"{one.lab.name}/{name}" for one in run] + mentioned, ids)
             with self.assertRaisesRegex(UsageError, ids[1]):
                 names.replayed(COURSES, [], f"{name}:1")

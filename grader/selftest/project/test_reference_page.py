@@ -53,7 +53,8 @@ class ReferencePage(unittest.TestCase):
                          ["disk.h: await_disk_list"])
 
     def test_every_function_has_a_signature(self):
-        declared = FUNCTION.findall("".join(re.findall(r"```c\n(.*?)```", PAGE, re.S)))
+        declared = FUNCTION.findall(
+            "".join(re.findall(r"```c\n(.*?)```", PAGE, re.S)))
         self.assertCountEqual(declared, [
             name for names in listed(PAGE).values() for name in names
             if " " not in name and name != "raft"])

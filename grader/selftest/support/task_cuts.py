@@ -7,9 +7,9 @@ says what the code is before that task:
     7 serve.c cut_text: return text;
     9 execute.c proposed == PROPOSED_LOST => false
 
-The first form gives a function's body; of several, the next task's applies. The
-second replaces text that occurs once in the file, whatever its line breaks.
-An indented line continues the line before it.
+The first form gives a function's body; of several, the next task's applies.
+The second replaces text that occurs once in the file, whatever its line
+breaks. An indented line continues the line before it.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ class Tasks:
     """One lab's reference solution, divided into tasks."""
 
     def __init__(self, directory: pathlib.Path):
-        self._tasks = tasks.of_lab(directory.parents[1] / "labs" / directory.name)
+        self._tasks = tasks.of_lab(
+            directory.parents[1] / "labs" / directory.name)
         self._labels = [one.label for one in self._tasks]
         self._sources = {path.name: path.read_text(encoding="utf-8")
                          for path in directory.glob("*.c")}
@@ -81,7 +82,8 @@ class Tasks:
 
     def _cut(self, file: str, done: Sequence[tasks.Task], later: Sequence[str]
              ) -> str:
-        written = {name for task in done for one, name in task.code if one == file}
+        written = {name for task in done for one, name in task.code
+                   if one == file}
         source = self._sources[file]
         if not written:
             return make_skeleton(source, file)
@@ -90,7 +92,8 @@ class Tasks:
                 source = re.sub(pattern, new, source)
 
         def cut(match: re.Match[str]) -> str:
-            if match["name"] not in written and "BEGIN SOLUTION" in match["body"]:
+            if match["name"] not in written and \
+                    "BEGIN SOLUTION" in match["body"]:
                 return match["head"] + make_skeleton(match["body"], file)
             for label in later:
                 body = self._bodies.get((label, file, match["name"]))
