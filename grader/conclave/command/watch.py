@@ -6,6 +6,7 @@ during a grade interrupts it, because its result would already be out of date.
 
 from __future__ import annotations
 
+import glob
 import pathlib
 import subprocess
 import sys
@@ -18,6 +19,7 @@ from ..reports.explanation import short_path
 
 POLL_S = 0.2
 _SUFFIXES = (".c", ".h", ".py", ".scenario")
+_PATTERNS = "*", "*/*", f"../{own_tests.DIRECTORY}/*/*"
 _CLEAR_SCREEN = "\x1b[H\x1b[2J"
 
 Snapshot = Dict[pathlib.Path, Tuple[int, int, int]]
@@ -26,8 +28,10 @@ Snapshot = Dict[pathlib.Path, Tuple[int, int, int]]
 def snapshot(directory: pathlib.Path) -> Snapshot:
     """The state of every source file. Editors' hidden files are left out."""
     found = {}
-    for path in (*directory.glob("*"), *directory.glob("*/*"),
-                 *directory.parent.glob(f"{own_tests.DIRECTORY}/*/*")):
+    # Unlike Path.glob, this survives a directory that git is replacing.
+    top = glob.escape(str(directory))
+    for path in (pathlib.Path(name) for pattern in _PATTERNS
+                 for name in glob.glob(f"{top}/{pattern}")):
         if path.suffix in _SUFFIXES and not path.name.startswith((".", "#")):
             try:
                 status = path.stat()

@@ -30,7 +30,7 @@ def definitions(source: bytes) -> Mapping[str, str]:
     pending: List[str] = []
     depth, name = 0, ""
     text = source.decode("utf-8-sig", "replace")
-    for token in filter(None, _TOKEN.findall(text)):
+    for token in (one for one in _TOKEN.findall(text) if one):
         if token == "{" and not depth and "(" in pending:
             name = pending[pending.index("(") - 1]
         pending.append(token)

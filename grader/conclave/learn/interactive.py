@@ -40,6 +40,7 @@ class Interactive:
         try:
             while True:
                 self._schedule()
+                self._terminal.needs_redraw = False
                 self._terminal.draw(self._frame())
                 if not self._wait():
                     return
@@ -51,11 +52,13 @@ class Interactive:
         sources = [self._terminal.fileno()]
         if self._running:
             sources.append(self._running[1].fileno())
-        ready = select.select(sources, [], [], watch.POLL_S)[0]
+        ready: List[int] = []
+        while not (ready or self._terminal.needs_redraw or self._was_saved()):
+            ready = select.select(sources, [], [], watch.POLL_S)[0]
         outcome = self._running[1].read() \
             if self._running and sources[1] in ready else None
         # This comes after the read, so that no outcome is about older code.
-        if watch.snapshot(self._progress.submission) != self._files:
+        if self._was_saved():
             self._stop()
             self._files = watch.settled(self._progress.submission)
             self._session.saved()
@@ -65,6 +68,9 @@ class Interactive:
             self._session.finish(self._running[0], outcome)
         return sources[0] not in ready or \
             all(map(self._press, self._terminal.keys()))
+
+    def _was_saved(self) -> bool:
+        return watch.snapshot(self._progress.submission) != self._files
 
     # Checks
 
@@ -228,9 +234,9 @@ class Interactive:
         session = self._session
         if self._selected is not None:
             chosen = self._progress.steps[self._selected]
-            lines = [Line(line.text[:width],
-                          REVERSE if step is chosen else line.style)
-                     for step, line in screen.task_list(self._progress, chosen)]
+            listed = screen.task_list(self._progress, chosen)
+            lines = [Line(text[:width], REVERSE if step is chosen else style)
+                     for step, (text, style) in listed]
             row = [line.style for line in lines].index(REVERSE)
             return lines, row - self._height // 2
         if session.wants_score:

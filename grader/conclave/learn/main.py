@@ -117,6 +117,7 @@ def _check_all(session: Session) -> None:
 
 
 def _print_state(session: Session, options: argparse.Namespace) -> int:
+    first = session.step
     _check_all(session)
     progress, step = session.progress, session.step
     if options.list:
@@ -127,6 +128,8 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
     lines = [*screen.header(session), *screen.task_text(session, width),
              *screen.hints(session, width), *screen.result(session), Line(),
              screen.verdict(session), *screen.milestone(session)]
+    if first is not step and progress.verdict(first).passed:
+        lines[:0] = [Line(f"Done: {first.subject} ({first.id})"), Line()]
     following, count = session.following(), len(progress.hints(step))
     command = f"{progress.command} TASK={step.id}" if options.name else \
         progress.command

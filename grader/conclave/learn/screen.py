@@ -64,7 +64,7 @@ def places(progress: Progress, step: Step) -> List[Tuple[str, int, str]]:
 def _state(progress: Progress, step: Step) -> str:
     verdict = progress.verdict(step)
     if verdict.passed:
-        return "done"
+        return "done" if progress.is_checked(step) else "changed"
     if step.id in progress.skipped:
         return "skipped"
     if not (step.task.code and progress.is_started(step)
@@ -78,7 +78,9 @@ def header(session: Session) -> List[Line]:
     progress, step = session.progress, session.step
     bar = "".join("#" if progress.verdict(one).passed else
                   ">" if one is step else "." for one in progress.of_lab(step))
-    done = sum(bool(progress.verdict(one).passed) for one in progress.steps)
+    # The bar keeps its last state while the lab is checked again.
+    done = bar.count("#") + sum(_state(progress, one) == "done" for one
+                                in progress.steps if one.lab != step.lab)
     found = [f"{path}:{line}  {name}"
              for path, line, name in places(progress, step)]
     if len(found) > _MAX_PLACES:
@@ -125,7 +127,7 @@ def no_hint(progress: Progress) -> str:
 
 def result(session: Session) -> List[Line]:
     """Missing files, the compiler's errors or the failure, and warnings."""
-    lines, outcome = _missing_files(session), session.outcome
+    lines, outcome = _missing_code(session), session.outcome
     if outcome and (session.shows_failure or not outcome.passed):
         problem = "\n".join(outcome.problem).strip("\n").splitlines()
         for texts, first, rest in ((problem, RED, PLAIN),
@@ -136,7 +138,7 @@ def result(session: Session) -> List[Line]:
     return lines
 
 
-def _missing_files(session: Session) -> List[Line]:
+def _missing_code(session: Session) -> List[Line]:
     progress = session.progress
     labs = shlex.quote(short_path(progress.submission))
     own = {one.folder for one in progress.steps}
@@ -148,14 +150,21 @@ def _missing_files(session: Session) -> List[Line]:
         if (progress.root / kit.ORIGINALS).is_file():
             lines.append(Line(
                 f"To start over: tar xf {kit.ORIGINALS} -C {labs} {name}"))
+    for folder in session.step.stack[:-1]:
+        if folder in own and not progress.code(folder).is_started and \
+                not (progress.root / "solution").is_dir():
+            lines += [Line(), Line(
+                f"This lab runs on your code for {folder}, which is not "
+                "written yet. Write it first, or get its solution "
+                "(docs/student.md).", YELLOW)]
+            break
     return [] if session.is_done else lines
 
 
 def verdict(session: Session) -> Line:
     """One sentence about the current task."""
     outcome = session.outcome
-    is_pending = outcome is None or session.is_outdated
-    if outcome and not is_pending:
+    if outcome and not session.is_outdated:
         if session.is_done:
             return Line(f"Done: {outcome.tally}.", GREEN)
         if not outcome.builds:
@@ -166,6 +175,8 @@ def verdict(session: Session) -> Line:
             return Line(f"Not yet: {outcome.tally}.", RED)
     if session.shows_failure:
         return Line("Checking your code...", BOLD)
+    if not session.step.task.code:
+        return Line("Do the earlier tasks of this lab first.", BOLD)
     return Line("Your turn: edit the code and save it.", BOLD)
 
 

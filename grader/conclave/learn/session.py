@@ -104,10 +104,11 @@ class Session:
 
     def _stale(self) -> List[Step]:
         progress = self.progress
-        count = progress.steps.index(self.step)
-        # The later tasks would only repeat the current task's failure.
-        if self.is_done or not self.shows_failure:
-            count = max(count, len(progress.reached()))
+        count = max(progress.steps.index(self.step), len(progress.reached()))
+        # The later labs would only repeat the current task's failure.
+        if self.shows_failure and not self.is_done:
+            last = progress.of_lab(self.step)[-1]
+            count = min(count, progress.steps.index(last) + 1)
         return sorted((
             one for one in progress.steps[:count]
             if not progress.is_checked(one)
@@ -124,8 +125,8 @@ class Session:
             self.outcome, self.is_outdated = outcome, False
             self.progress.record(outcome.passed)
         else:  # If another lab does not build, its tasks do not pass.
-            self.progress.record({one.id: outcome.passed.get(one.id, False)
-                                  for one in job.steps})
+            self.progress.record(outcome.passed
+                                 or {one.id: False for one in job.steps})
         if self._scope:
             self._show(self.progress.first_open(self._scope)
                        or self._scope[-1])

@@ -35,8 +35,13 @@ class Terminal:
 
     def __init__(self) -> None:
         self._original = termios.tcgetattr(0)
-        self._drawn = ""
         self._is_pasting = False
+        self._invalidate()
+        signal.signal(signal.SIGWINCH, self._invalidate)
+
+    def _invalidate(self, *_: object) -> None:
+        self._drawn = ""
+        self.needs_redraw = True
 
     def __enter__(self) -> Terminal:
         mode = termios.tcgetattr(0)
@@ -48,7 +53,7 @@ class Terminal:
         mode[0] &= ~termios.IXON
         termios.tcsetattr(0, termios.TCSANOW, mode)
         signal.signal(signal.SIGTSTP, self._suspend)
-        self._drawn = ""
+        self._invalidate()
         os.write(1, _ENTER.encode())
         return self
 

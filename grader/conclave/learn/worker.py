@@ -14,12 +14,12 @@ import json
 import os
 import signal
 import sys
-from typing import Dict, Tuple
+from typing import Dict, List, Tuple
 
 from .. import cli
 from ..common.failure import GRADER_ERROR, NOT_BUILT
 from ..course import tasks
-from ..course.results import Grade, TestResult
+from ..course.results import Grade, LabResult, TestResult
 from ..engine import suspects
 from ..processes import reaper
 from ..reports import summary
@@ -53,21 +53,15 @@ class JsonReport(Report):
 
     def _outcome(self, grade: Grade) -> Outcome:
         lab, = grade.labs
-        passed: Dict[str, bool] = {}
         tests = lab.counted.tests
         builds = not (lab.counted.compile_errors
                       or any(test.status == NOT_BUILT for test in tests))
         has_verdict = builds and all(test.status != GRADER_ERROR
                                      for test in tests)
-        for test in tests if has_verdict else ():
-            task = tasks.checked_by(cli.ROOT / "labs" / lab.folder, test.name,
-                                    test.part)
-            if task:
-                passed[task.id] = passed.get(task.id, True) and test.passed
         failure, pages = suspects.reported(grade), self.workspace.pages
         page = failure[1].page if failure and builds else ""
         return Outcome(
-            passed=passed, builds=builds,
+            passed=_verdicts(lab) if has_verdict else {}, builds=builds,
             tally=f"{sum(test.passed for test in tests)} of "
                   f"{summary.plural(len(tests), 'test')} passed",
             problem=self.problem(grade)
@@ -75,6 +69,19 @@ class JsonReport(Report):
             warnings=[*grade.notes, *grade.warnings] if builds else [],
             table=summary.table(grade),
             page=str(pages / page) if pages and page else "")
+
+
+def _verdicts(lab: LabResult) -> Dict[str, bool]:
+    """Whether each task passed. A task has no verdict if only another task's
+    failure kept its tests from running, because it may pass on its own."""
+    failed: Dict[str, List[TestResult]] = {}
+    for test in lab.counted.tests:
+        task = tasks.checked_by(cli.ROOT / "labs" / lab.folder, test.name,
+                                test.part)
+        if task:
+            failed.setdefault(task.id, []).extend([test] * (not test.passed))
+    return {task: not tests for task, tests in failed.items()
+            if not (tests and all(one.needs for one in tests))}
 
 
 def main() -> int:

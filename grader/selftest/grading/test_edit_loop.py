@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from paths import ROOT
+from shared_objects import share_objects
 
 SLOW = ("grader/conclave/cli.py", "grader/conclave/command/", "grader/editor/",
         "grader/conclave/reports/", "grader/conclave/submissions/hand_in.py",
@@ -33,6 +34,7 @@ class EditLoop(unittest.TestCase):
         with tarfile.open(next(top.glob("made/**/*.tar.gz"))) as tar:
             tar.extractall(top / "student")
         cls.home, = (top / "student").iterdir()
+        share_objects(cls.home)
         cls.fresh = {path: path.read_bytes() for pattern in
                      ("labs/*/*.c", "labs/*/answers.md", "handout/raft/*.h")
                      for path in cls.home.glob(pattern)}

@@ -1,0 +1,131 @@
+"""`make learn` and a student's own tests, in a workspace that starts at lab 2.
+"""
+
+import json
+import re
+import shutil
+import unittest
+
+from learner import IDLE, Screen, Workspace
+from paths import ROOT
+from shared_objects import share_objects
+from transcripts import assert_transcript
+
+SLOW = 40
+LAB = "2-election"
+FILE = f"labs/{LAB}/election.c"
+
+
+def begin_with(function, statement):
+    return lambda text: re.sub(rf"(\n\w[\w ]* {function}\([^;{{]*{{)",
+                               rf"\1 {statement}", text)
+
+
+@unittest.skipUnless(shutil.which("git"), "git is not installed")
+class Learn(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.work = Workspace(cls.addClassCleanup, "FROM=2")
+        share_objects(cls.work.home)
+
+    def setUp(self):
+        self.work.run("git", "checkout", ".")
+        self.work.run("git", "clean", "-fd")
+        shutil.rmtree(self.work.home / "build/learn", ignore_errors=True)
+
+    def test_keys(self):
+        screen = Screen(self, self.work, EDITOR="cp -t build")
+        assert_transcript(self, "invitation", screen.wait_for(IDLE))
+        screen.press("n")
+        screen.wait_for("not done yet")
+        screen.press("h")
+        self.assertNotIn("Hint 2", screen.wait_for("Hint 1 of 2"))
+        screen.press("hh")
+        screen.wait_for("Hint 2 of 2", "no further hint")
+        screen.press("\x1b[200~pasted sequence\x1b[201~ed")
+        screen.wait_for("(election/1)", "no failed run")
+        self.assertTrue((self.work.home / "build/election.c").is_file())
+        screen.press("sl")
+        screen.wait_for("skipped  election/1", ">          election/2")
+        self.assertIn("(election/2)", self.work.run("make", "learn"))
+        screen.press("\x1b[A\r")
+        screen.wait_for("(election/1)")
+        self.work.solve(LAB, "1")
+        screen.wait_for("Done: ", "next task: Answer RequestVote", IDLE)
+        screen.press("n")
+        self.assertNotIn("FAILED", screen.wait_for("Task 2:", "turn", IDLE))
+        screen.press("c")
+        screen.wait_for("FAILED election/", "Not yet", IDLE)
+        screen.press("d")
+        page = re.search(r"browser: (\S+)", screen.wait_for("browser: "))[1]
+        self.assertTrue((self.work.home / page).is_file())
+        screen.press("g")
+        self.assertRegex(screen.wait_for("Total"), r"Total +[1-9]\d?/100")
+        screen.quit("q")
+
+    def test_slips(self):
+        self.work.solve(LAB, "2")
+        screen = Screen(self, self.work)
+        screen.wait_for("Task 3:", "Your turn", "[##>", IDLE)
+
+        self.work.solve(LAB, "2", begin_with("is_up_to_date", "oops;"))
+        text = screen.wait_for("does not build", "[##>", IDLE)
+        self.assertRegex(text, FILE + r":\d+:\d+: error: .*oops")
+        self.assertNotIn("No longer", text)
+
+        self.work.solve(LAB, "2", begin_with("is_up_to_date", "for (;;) {}"))
+        screen.wait_for("Checking your code", " tests  election/")
+        self.work.solve(LAB, "3")
+        screen.wait_for("Done: ", "[###.", IDLE)
+
+        self.work.solve(LAB, "3", begin_with("election_saw_term", "return;"))
+        screen.wait_for("No longer passing: election/1", IDLE)
+        screen.press("n")
+        screen.wait_for("Task 1:", "FAILED election/", IDLE)
+
+        screen.resize(50, 16)
+        screen.wait_for("more lines", "Not yet")
+        screen.resize(100, 40)
+        (self.work.home / FILE).unlink()
+        text = screen.wait_for(f"{FILE} is missing", IDLE)
+        self.work.run(*re.search("start over: (.*)", text)[1].split())
+        screen.wait_for("Task 1:", "Your turn", "[>...", IDLE)
+        screen.quit("\x03")
+
+    def test_a_grade_names_the_next_task(self):
+        text = self.work.run("grader/grade", "--world", "sim", status=1)
+        self.assertIn("Next: election/", text.splitlines()[-1])
+        self.work.solve(LAB, "2")
+        for name, task in ("election/2", 3), ("grants_a_vote", 2):
+            text = self.work.run("grader/grade", name, "--world", "sim")
+            self.assertRegex(text.splitlines()[-1],
+                             rf"^Next: election/{task} .*make learn$")
+
+    def test_names(self):
+        for variables, shown, status in (
+                (["LAB=kv"], "(kv/1)", 0), (["TASK=kv/3"], "(kv/3)", 0),
+                (["LAB=1", "TASK=0b"], "(rpc/0b)", 0),
+                (["TASK=kv/99"], "its tasks are 1, 2", 2),
+                (["LAB=paxos"], "the labs are 1-rpc, 2-election", 2)):
+            self.assertIn(shown, self.work.run("make", "learn", *variables,
+                                               status=status))
+
+    def test_the_guides_own_test_runs_and_adds_no_points(self):
+        name, code = re.search(r"(?s)`(my-tests/\S+\.py)`:\s+```python(.*?)``",
+                               (ROOT / "docs/student.md").read_text()).groups()
+        self.work.solve(LAB, "6")
+        grade = "grader/grade", "election/mine", "--world", "sim"
+        self.work.save(name, code.replace("points=0", "points=9"))
+        self.work.run(*grade, "--json", "build/mine.json")
+        lab, = json.loads(
+            (self.work.home / "build/mine.json").read_text())["labs"]
+        self.assertEqual([(one["status"], one["max_score"])
+                          for one in lab["tests"]], [("passed", 0)])
+        self.work.save(name, code.replace("nodes=5", "nodes=2"))
+        self.assertIn("election/my_crash", self.work.run(*grade, status=1))
+        self.work.save(name, "def (")
+        self.assertIn(name, self.work.run(*grade, status=2))
+        self.work.run("grader/grade", "election/1", "--world", "sim")
+        self.work.save(name, code)
+        self.work.save("my-tests/election/more.py", code)
+        self.assertIn("belongs to no lab", self.work.run(*grade, status=2))
