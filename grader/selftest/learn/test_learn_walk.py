@@ -3,7 +3,7 @@ at a time. Each check must fail before its task and pass after it, and `make
 learn` must invite the student to the right task each time.
 
     ONLY_LAB=election make test ARGS=learn_walk     walks through one lab
-    WALK_ALL=1 make test ARGS=learn_walk            also repeats earlier checks
+    WALK_ALL=1 make test ARGS=learn_walk            runs every test up to each task
 """
 
 import os
@@ -13,16 +13,17 @@ import tempfile
 import unittest
 from unittest import mock
 
+from conclave.course import discover, tasks
 from conclave.learn import main, screen
 from conclave.learn.check import Outcome
 from conclave.learn.code import skeletons
-from conclave.learn.session import VERIFY, Job
 from paths import ROOT
 from task_cuts import Tasks
 
 SLOW = 150
 # Other self-tests run the complete reference solution with all seeds.
-QUICK = ["--seeds", "2"]
+QUICK = ["--seeds", "2", "--world", "sim", "--no-memory-checks"]
+WALK_ALL = bool(os.environ.get("WALK_ALL"))
 
 
 class Walk(unittest.TestCase):
@@ -40,14 +41,24 @@ class Walk(unittest.TestCase):
         self.progress = self.session.progress
         self.passed = {}  # the latest verdict of each task
         self.problem = ""
+        self.simplest = {
+            task.id: discover.test_id(course.lab, min(
+                tasks.tests_of(directory, task, course.tests),
+                key=lambda one: (one.name not in dict(task.tests), one.seeds)))
+            for course in discover.load_all(ROOT / "labs")
+            for directory in [ROOT / "labs" / course.lab.folder]
+            for task in tasks.of_lab(directory) if not task.optional}
 
     def save(self, folder, files):
         for name, text in files.items():
             (self.work / folder / name).write_text(text, encoding="utf-8")
         self.session.saved()
 
-    def grade(self, steps):
-        outcome = main.grade(self.progress, Job(VERIFY, steps).args + QUICK)
+    def grade(self, steps, sampled=()):
+        """Runs only the simplest test of each task in `sampled`."""
+        args = [self.simplest[one.id] if one in sampled else one.id
+                for one in steps]
+        outcome = main.grade(self.progress, args + QUICK)
         self.problem = "\n".join(outcome.problem)
         self.assertIn(steps[0].id, outcome.passed, self.problem)
         self.passed.update({one.id: outcome.passed.get(one.id, False)
@@ -77,17 +88,21 @@ class Walk(unittest.TestCase):
         # The grader does not test a lab whose files are all unchanged.
         self.save(folder, {name: f"{content.decode()}/* Hello. */\n" for
                            name, content in skeletons(ROOT, folder).items()})
-        self.grade(steps[:1])
+        self.grade(steps[:1], steps)
         for at, step in enumerate(steps):
             if step.task.code:
+                if self.passed[step.id]:  # One failing test would be enough.
+                    self.grade([step])
                 with self.subTest(before=step.id):
                     self.assertFalse(self.passed[step.id], "passes too early")
                     self.assert_invited(step)
             self.save(folder, cuts.after(step.task.label))
-            # One grade comes after this task and before the next one.
-            self.grade([*steps[0 if os.environ.get("WALK_ALL") else at:at + 1],
-                        *(one for one in steps[at + 1:at + 2]
-                          if one.task.code)])
+            # One grade comes after this task and before the next one. After
+            # the last edit, the code is what test_reference.py grades.
+            following = [one for one in steps[at + 1:at + 2] if one.task.code]
+            is_complete = not any(one.task.code for one in steps[at + 1:])
+            self.grade(steps[0 if WALK_ALL else at:at + 1] + following,
+                       [step] if is_complete and not WALK_ALL else following)
             with self.subTest(after=step.id):
                 self.settle(self.session)
                 self.assertTrue(self.session.is_done, self.problem)
