@@ -18,7 +18,7 @@ import hashlib
 import json
 import pathlib
 import zlib
-from typing import Any, Dict, Optional, Sequence, Tuple
+from typing import Any, Dict, Optional, Sequence, Set, Tuple
 
 from ..common import contents
 from ..course import inputs
@@ -32,6 +32,7 @@ SWITCH = "CONCLAVE_REUSE"  # 0 in the environment acts like --no-reuse
 # The fields of a Trial that cannot change a passing result. Any other field,
 # including one that is added later, is part of the key.
 _IGNORED = "twin", "html", "skips"
+_HEAD_BYTES = 4096  # of a script: more than sim_script.load() needs
 
 
 class Reuse:
@@ -45,6 +46,8 @@ class Reuse:
         self._reads = reads
         self._programs: Dict[pathlib.Path, str] = {}
         self._checked: Dict[str, bool] = {}  # by the text of a list of inputs
+        self._changed: Set[str] = set()  # the labs with a missing entry
+        self._cut: Dict[str, Dict[pathlib.Path, bytes]] = {}  # by lab
         kit = inputs.of_kit(root, directory.parent / "kit.json",
                             with_sources=False)
         self._writes = reads and kit.is_stable
@@ -59,10 +62,15 @@ class Reuse:
         if entry is None:
             return None
         if entry[1] and trial.scripts is not None:
+            lab = trial.name.partition("/")[0]
+            unpacker = zlib.decompressobj()
             try:
-                _script(trial).write_bytes(entry[1])
+                _script(trial).write_bytes(unpacker.decompress(
+                    entry[1], 0 if lab in self._changed else _HEAD_BYTES))
             except OSError:
                 return None
+            if not unpacker.eof:
+                self._cut.setdefault(lab, {})[_script(trial)] = entry[1]
         return dataclasses.replace(TestResult.from_data(entry[0]), reused=True,
                                    seconds=0.0)
 
@@ -80,7 +88,24 @@ class Reuse:
                            _script(trial).read_bytes() if has_script else b"")
 
     def read(self, name: str, key: Any) -> Optional[Tuple[Any, bytes]]:
-        """The value and the data of an entry, if it has this key."""
+        """The value and the compressed data of an entry, if it has this key.
+        The name starts with the lab and a dot."""
+        entry = self._read(name, key)
+        if entry is None:
+            self._complete_scripts(name.partition(".")[0])
+        return entry
+
+    def _complete_scripts(self, lab: str) -> None:
+        """Nothing replays a lab whose tests and memory check are all reused,
+        so find() unpacks only the heads of its scripts until then."""
+        self._changed.add(lab)
+        for path, data in self._cut.pop(lab, {}).items():
+            try:
+                path.write_bytes(zlib.decompress(data))
+            except OSError:  # A full disk must not leave half a script.
+                path.unlink(missing_ok=True)
+
+    def _read(self, name: str, key: Any) -> Optional[Tuple[Any, bytes]]:
         if not self._reads:
             return None
         try:
@@ -97,7 +122,7 @@ class Reuse:
         if not self._checked[repr(used)]:
             return None
         inputs.add(used)
-        return value, zlib.decompress(data)
+        return value, data
 
     def write(self,
               name: str,
@@ -106,7 +131,7 @@ class Reuse:
               data: bytes = b"") -> None:
         if self._writes:
             rest = json.dumps([value, inputs.used()]).encode() + b"\n" + \
-                zlib.compress(data, 1)
+                (data and zlib.compress(data, 1))
             with contextlib.suppress(OSError):
                 self._directory.mkdir(parents=True, exist_ok=True)
                 (self._directory /
