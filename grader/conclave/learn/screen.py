@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import functools
 import pathlib
 import shlex
 import textwrap
 from typing import Iterable, List, NamedTuple, Optional, Tuple
 
 from ..course import kit, tasks
+from ..playground import tours
 from ..reports.explanation import printable, short_path
 from . import markdown
 from .progress import Progress
@@ -45,10 +47,11 @@ def _readme(step: Step) -> str:
     return f"labs/{step.folder}/README.md"
 
 
+@functools.lru_cache(maxsize=None)
 def tour(progress: Progress, step: Step
          ) -> Optional[Tuple[str, pathlib.Path]]:
     """The title and the page of the task's guided tour, if it has one."""
-    return None
+    return tours.tour_for(progress.root, step.id)
 
 
 def places(progress: Progress, step: Step) -> List[Tuple[str, int, str]]:

@@ -53,7 +53,12 @@ class Learn(unittest.TestCase):
         self.work.solve(LAB, "1")
         screen.wait_for("Done: ", "next task: Answer RequestVote", IDLE)
         screen.press("n")
-        self.assertNotIn("FAILED", screen.wait_for("Task 2:", "turn", IDLE))
+        self.assertNotIn("FAILED election/",
+                         screen.wait_for("Task 2:", "Your turn", IDLE))
+        screen.press("t")
+        screen.wait_for("browser: docs/tours/first-election.html")
+        screen.press("x")
+        screen.wait_for(IDLE)
         screen.press("c")
         screen.wait_for("FAILED election/", "Not yet", IDLE)
         screen.press("d")
