@@ -35,7 +35,8 @@ class Learn(unittest.TestCase):
 
     def test_keys(self):
         screen = Screen(self, self.work, EDITOR="cp -t build")
-        assert_transcript(self, "invitation", screen.wait_for(IDLE))
+        assert_transcript(self, "invitation", re.sub(
+            r"(c:|line |\(0/)\d+", r"\1N", screen.wait_for(IDLE)))
         screen.press("n")
         screen.wait_for("not done yet")
         screen.press("h")
