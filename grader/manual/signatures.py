@@ -1,7 +1,7 @@
 """Copies the signatures in docs/reference.md from the headers.
 
-A section `### name.h` starts with a code block that declares the functions
-which the section's list describes.
+A header's section starts with a code block that declares the functions which
+the section's list describes.
 """
 
 from __future__ import annotations
