@@ -16,7 +16,6 @@ from ..course import discover, raft_rules
 from ..course.results import OWN, Grade, LabResult, Run
 from ..course.spec import SIM, Test
 from ..diagnosis.sources import short_path
-from ..engine import stepping
 from ..engine.order import Order
 from ..engine.trial import Trial, run_sim
 from ..language.cluster import Cluster
@@ -26,6 +25,7 @@ from ..reports.report import Report
 from ..scenarios import as_test
 from ..scenarios.player import Player
 from ..scenarios.syntax import LABS, BadScenario, Scenario
+from ..stepping import page as stepping
 from ..submissions import begun, lean, reference
 from ..submissions.build import Builder, NotBuilt
 from ..submissions.submission import Submission

@@ -1,14 +1,15 @@
-"""Joins ES modules into one script, so that a page is one file and needs no tools.
+"""Joins ES modules into one script, so that a page is one file and needs no
+tools.
 
-Each module keeps its own scope. The entry module's exports become the page's only
-globals, for tests and the browser's console. These forms are supported, at the
-start of a line:
+Each module keeps its own scope. The entry module's exports become the
+page's only globals, for tests and the browser's console. These forms are
+supported, at the start of a line:
 
     import { a, b as c } from "./other.js";
     import * as other from "./other.js";
-    export const a = ...            (one name; also function, async function, class)
+    export const a = ...            (one name; also functions and classes)
     export { a, b };
-    // @include script.js           (a classic script, placed in this module's scope)
+    // @include script.js           (a classic script, in this module's scope)
 
 An import copies its value, so cycles and `export let` are refused.
 """
@@ -37,12 +38,13 @@ class _Module(NamedTuple):
 
 @functools.lru_cache(maxsize=None)
 def bundle(entry: pathlib.Path) -> str:
-    """Returns the text of a <script>. Raises ValueError for an unsupported module."""
+    """Returns the text of a <script>. Raises ValueError for other forms."""
     modules: Dict[pathlib.Path, _Module] = {}
     main = _load(entry.resolve(), modules, ())
     return ('"use strict";\n{\n' + "".join(
         f"const {one.variable} = (() => {{\n{one.code}"
-        f"\nreturn {{ {', '.join(one.exports)} }};\n}})();\n" for one in modules.values())
+        f"\nreturn {{ {', '.join(one.exports)} }};\n}})();\n"
+        for one in modules.values())
         + f"Object.assign(globalThis, {main.variable});\n}}\n")
 
 
@@ -60,12 +62,15 @@ def _load(path: pathlib.Path, modules: Dict[pathlib.Path, _Module],
         return modules[path]
 
     def link(found: re.Match[str]) -> str:
-        other = _load((path.parent / found[3]).resolve(), modules, (*importers, path))
+        other = _load((path.parent / found[3]).resolve(), modules,
+                      (*importers, path))
         pairs = [re.split(r"\s+as\s+", one) for one in _names(found[1] or "")]
         for name, *_ in pairs:
             if name not in other.exports:
-                raise ValueError(f"{path.name}: {found[3]} does not export {name}")
-        target = found[2] or "{ " + ", ".join(": ".join(one) for one in pairs) + " }"
+                raise ValueError(
+                    f"{path.name}: {found[3]} does not export {name}")
+        target = found[2] or "{ " \
+            + ", ".join(": ".join(one) for one in pairs) + " }"
         return f"const {target} = {other.variable};"
 
     code = _IMPORT.sub(link, path.read_text(encoding="utf-8"))
@@ -73,7 +78,8 @@ def _load(path: pathlib.Path, modules: Dict[pathlib.Path, _Module],
         + _names(",".join(_EXPORT_LIST.findall(code)))
     code = _EXPORT_LIST.sub("", _DECLARATION.sub(r"\1", code))
     code = _INCLUDE.sub(
-        lambda found: (path.parent / found[1]).read_text(encoding="utf-8"), code)
+        lambda found: (path.parent / found[1]).read_text(encoding="utf-8"),
+        code)
     unsupported = _UNSUPPORTED.search(code)
     if unsupported:
         raise ValueError(f"{path.name}: cannot inline `{unsupported[0]}`; "

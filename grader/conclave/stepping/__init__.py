@@ -1,10 +1,14 @@
 """Records a simulated run of the student's code for the step debugger.
 
-    dwarf.py, machine.py   read a node's debug information and instructions
+    page.py                decides what is recorded, and adds it to the page
+    instrument.py          compiles lab code with probes
+    dwarf.py, machine.py   read a node's debug information and stack frames
     layout.py, program.py  name its variables, functions and lines
-    recording.py           runs the recorder (grader/sim/commands/recorder.h)
+    steps.py, recording.py run the recorder (grader/sim/commands/recorder.h)
     window.py              chooses the steps to record in detail
-    trail.py, steps.py     turn the records into the page's data
+    trail.py, values.py    turn the records into lines and values
+    encoder.py             makes the page's data
+    opening.py             chooses the line at which the page opens
 
-engine/stepping.py decides what is recorded, and reports/page/ shows it.
+reports/page/debugger/ shows the data.
 """

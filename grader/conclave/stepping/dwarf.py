@@ -5,12 +5,13 @@ from __future__ import annotations
 
 import struct
 from typing import (Any, Callable, Dict, Iterator, List, NamedTuple, Optional,
-                    Tuple)
+                    Sequence, Tuple)
 
 # Tags
 ARRAY, ENUM, PARAMETER, BLOCK, MEMBER, POINTER = 0x01, 0x04, 0x05, 0x0b, \
     0x0d, 0x0f
 STRUCT, TYPEDEF, UNION, BASE, CONST = 0x13, 0x16, 0x17, 0x24, 0x26
+SIGNATURE = 0x15
 FUNCTION, VARIABLE, VOLATILE, RESTRICT, ATOMIC = 0x2e, 0x34, 0x35, 0x37, 0x47
 
 _ATTRIBUTES = {
@@ -18,12 +19,12 @@ _ATTRIBUTES = {
     0x0d: "bits", 0x10: "lines", 0x11: "low", 0x12: "length", 0x1c: "value",
     0x2f: "last", 0x37: "count", 0x38: "offset", 0x3a: "file", 0x3b: "line",
     0x3e: "encoding", 0x40: "frame_base", 0x47: "declaration", 0x49: "type",
-    0x6b: "bit_offset", 0x72: "strings", 0x73: "addresses"}
+    0x3c: "is_extern", 0x6b: "bit_offset", 0x72: "strings", 0x73: "addresses"}
 
 # Forms
 _WIDTHS = {0x01: 8, 0x05: 2, 0x06: 4, 0x07: 8, 0x0b: 1, 0x0c: 1, 0x0e: 4,
            0x10: 4,
-           0x11: 1, 0x12: 2, 0x13: 4, 0x14: 8, 0x17: 4, 0x19: 0, 0x1e: 16,
+           0x11: 1, 0x12: 2, 0x13: 4, 0x14: 8, 0x17: 4, 0x1e: 16,
            0x1f: 4,
            0x20: 8, 0x25: 1, 0x26: 2, 0x27: 3, 0x28: 4, 0x29: 1, 0x2a: 2,
            0x2b: 3,
@@ -33,10 +34,11 @@ _NUMBERS = (0x0d, 0x0f, 0x15, 0x1a, 0x1b, 0x22, 0x23)
 _STRING_SECTIONS = {0x0e: ".debug_str", 0x1f: ".debug_line_str"}
 _STRING_INDEXES = (0x1a, 0x25, 0x26, 0x27, 0x28)
 _ADDRESS_INDEXES = (0x1b, 0x29, 0x2a, 0x2b, 0x2c)
-_SIGNED, _STRING, _IMPLICIT = 0x0d, 0x08, 0x21
+_SIGNED, _STRING, _PRESENT, _IMPLICIT = 0x0d, 0x08, 0x19, 0x21
 
 _OP_ADDR, _OP_ADDRX = b"\x03", b"\xa1"
 _COMPRESSED = 0x800
+_OBJECT = 1  # the type of a symbol
 
 _Abbreviation = Tuple[int, bool, List[Tuple[str, int, int]]]
 
@@ -75,7 +77,6 @@ class Unit(NamedTuple):
     """A compiled file. Each entry's `type` is an entry, its `file` is a path,
     and a static variable has an `address`."""
 
-    name: str
     entries: List[Die]
     rows: List[Row]
 
@@ -121,19 +122,20 @@ class Image:
         self.text_address = 0
         self.machine: int = _checked(self._read_sections, data)
 
-    def units(self, is_wanted: Callable[[str], bool]) -> List[Unit]:
-        """Reads the units whose source file is wanted, and skips the
-        others."""
-        found: List[Unit] = _checked(lambda: list(self._units(is_wanted)))
-        return found
+    def units(self, offsets: Sequence[int]) -> List[Unit]:
+        """Reads the units that start at these offsets of .debug_info."""
+        return [_checked(self._unit_at, start) for start in offsets]
 
-    def symbol(self, name: str) -> int:
-        """The address of a function."""
-        address: int = _checked(lambda: next(
-            value for at, value in struct.iter_unpack("<I4xQ8x",
-                                                      self.sections[".symtab"])
-            if self.sections[".strtab"].startswith(f"{name}\0".encode(), at)))
-        return address
+    def variables(self) -> Dict[str, int]:
+        """The address of each variable, or 0 if its name is ambiguous."""
+        found: Dict[str, int] = {}
+        for name, address in _checked(lambda: [
+                (Reader(self.sections[".strtab"], at).text(), address)
+                for at, kind, address
+                in struct.iter_unpack("<IB3xQ8x", self.sections[".symtab"])
+                if kind & 15 == _OBJECT]):
+            found[name] = 0 if name in found else address
+        return found
 
     def _read_sections(self, data: bytes) -> int:
         machine, at, count, names = struct.unpack_from("<18xH20xQ12xHH", data)
@@ -148,16 +150,10 @@ class Image:
                 self.text_address = address
         return int(machine)
 
-    def _units(self, is_wanted: Callable[[str], bool]) -> Iterator[Unit]:
-        info = Reader(self.sections[".debug_info"])
-        while info.at < len(info.data):
-            start = info.at
-            end = info.fixed(4) + info.at
-            entries = self._entries(info, start, end)
-            top = next(entries)[1]
-            if is_wanted(top.name or ""):
-                yield self._unit(top, dict(entries))
-            info.at = end
+    def _unit_at(self, start: int) -> Unit:
+        info = Reader(self.sections[".debug_info"], start)
+        entries = self._entries(info, start, info.fixed(4) + info.at)
+        return self._unit(next(entries)[1], dict(entries))
 
     def _unit(self, top: Die, entries: Dict[int, Die]) -> Unit:
         files, rows = self._line_table(top.lines)
@@ -176,7 +172,7 @@ class Image:
                 die.address = Reader(location, 1).fixed(8)
             elif location[:1] == _OP_ADDRX:
                 die.address = self._address(top, Reader(location, 1).leb())
-        return Unit(top.name, list(entries.values()), rows)
+        return Unit(list(entries.values()), rows)
 
     def _entries(self, info: Reader, start: int, end: int
                  ) -> Iterator[Tuple[int, Die]]:
@@ -224,6 +220,8 @@ class Image:
         if form in _STRING_SECTIONS:
             return Reader(self.sections[_STRING_SECTIONS[form]],
                           reader.fixed(4)).text()
+        if form == _PRESENT:
+            return True
         if form in _WIDTHS:
             return reader.fixed(_WIDTHS[form])
         if form in _BLOCKS:
@@ -268,7 +266,9 @@ class Image:
         end = reader.fixed(4) + reader.at
         version = reader.fixed(2)
         reader.take(6 if version >= 5 else 4)
-        unit, base, span, first = struct.unpack("<B2xbBB", reader.take(6))
+        head = "<B2xbBB" if version >= 4 else "<BxbBB"
+        unit, base, span, first = struct.unpack(head, reader.take(
+            struct.calcsize(head)))
         operands = reader.take(first - 1)
         files = self._file_table(reader, version)
         rows = []

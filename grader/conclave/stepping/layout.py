@@ -4,19 +4,23 @@ them."""
 from __future__ import annotations
 
 import functools
-import json
 import math
 import struct
 from typing import Iterator, List, NamedTuple, Optional, Tuple
 
+from ..observed.byte_text import quoted
 from . import dwarf
 from .dwarf import Die
 
 # The fields of these types of the kit mean nothing to a student.
 _HIDDEN = {"cancel", "cancel_watch", "cond", "event", "list", "map",
-           "map_node",
-           "timer", "wire_in"}
-_ONLY_LENGTH = {"buf", "bytes"}
+           "map_node", "timer"}
+# These start with a pointer to some bytes, and their number.
+_SPANS = {"buf", "bytes", "wire_in"}
+TEXT, ENTRIES = "text", "entries"  # what a span holds
+NON_NULL = "non-NULL"  # an address differs from run to run
+FRESH = b"\xa5"  # this and the next are from grader/sim/world/memory.h
+_FILLS = {FRESH: "uninitialized", b"\xdd": "freed"}
 _QUALIFIERS = (dwarf.TYPEDEF, dwarf.CONST, dwarf.VOLATILE, dwarf.RESTRICT,
                dwarf.ATOMIC)
 _BOOLEAN, _FLOAT, _SIGNED, _CHAR = 2, 4, 5, 6  # encodings
@@ -24,7 +28,7 @@ MAX_ELEMENTS = 64  # a longer array is a table or a buffer, and is not listed
 
 
 class Scalar(NamedTuple):
-    """At most 8 bytes of a variable. The start of a char array is one, too."""
+    """A number, a pointer, or a whole char array."""
 
     path: str    # within the variable: "[2].match"
     offset: int  # the same
@@ -32,31 +36,57 @@ class Scalar(NamedTuple):
     type: Die
     shift: int = 0  # of a bit field
     bits: int = 0
+    span: str = ""  # TEXT or ENTRIES, if it is the pointer of a span
 
+    @property
+    def is_real(self) -> bool:
+        return bool(self.type.encoding == _FLOAT)
+
+    @functools.lru_cache(maxsize=1 << 16)
     def text(self, raw: int) -> str:
-        """Formats the value in the lowest bytes of `raw`."""
+        """Formats the first 8 bytes, without following a pointer."""
+        data = raw.to_bytes(min(self.size, 8), "little")
+        if self.type.tag == dwarf.ARRAY:
+            return string_text(data, self.size)
+        fill = _fill_of(data)
+        if fill and not self.bits and (
+                self.size >= 4 or self.type.encoding == _BOOLEAN):
+            return fill
+        # A small number may have the same bytes by chance.
+        return self._number(raw) + " (or uninitialized)" * (
+            fill == _FILLS[FRESH])
+
+    def _number(self, raw: int) -> str:
         bits = self.bits or 8 * self.size
         value = raw >> self.shift & (1 << bits) - 1
         kind = self.type
-        if kind.tag == dwarf.POINTER:  # an address differs from run to run
-            return "non-NULL" if value else "NULL"
-        if kind.tag == dwarf.ARRAY:
-            text, end, _ = value.to_bytes(self.size, "little").partition(b"\0")
-            return json.dumps(text.decode("latin-1")) + "…" * (
-                not end and size_of(kind) > self.size)
+        if kind.tag == dwarf.POINTER:
+            return NON_NULL if value else "NULL"
+        if is_char(kind) and 32 <= value < 127:
+            return f"{value} {chr(value)!r}"
         if kind.tag == dwarf.ENUM:
             return next((str(one.name) for one in kind.children
                          if (one.value - value) % (1 << bits) == 0),
                         str(value))
         if kind.encoding == _BOOLEAN and value < 2:
             return "true" if value else "false"
-        if kind.encoding == _FLOAT and self.size in (4, 8):
-            return format(struct.unpack("<f" if self.size == 4 else "<d",
-                                        value.to_bytes(self.size,
-                                                       "little"))[0], "g")
+        if self.is_real and self.size in (4, 8):
+            code, digits = ("<f", ".9g") if self.size == 4 else ("<d", ".16g")
+            return format(struct.unpack(
+                code, value.to_bytes(self.size, "little"))[0], digits)
         if kind.encoding in (_SIGNED, _CHAR):
             return str(value - (value >> bits - 1 << bits))
         return "UINT64_MAX" if value == (1 << 64) - 1 else str(value)
+
+
+def _fill_of(data: bytes) -> Optional[str]:
+    return None if data.strip(data[:1]) else _FILLS.get(data[:1])
+
+
+def string_text(data: bytes, size: int) -> str:
+    """A C string, given the first bytes of its array."""
+    text, end, _ = data.partition(b"\0")
+    return _fill_of(data[:8]) or quoted(text, not end and len(data) < size)
 
 
 def bare(kind: Optional[Die]) -> Optional[Die]:
@@ -64,6 +94,24 @@ def bare(kind: Optional[Die]) -> Optional[Die]:
     while kind is not None and kind.tag in _QUALIFIERS:
         kind = kind.type
     return kind
+
+
+def is_char(kind: Optional[Die]) -> bool:
+    kind = bare(kind)
+    return kind is not None and kind.name == "char"
+
+
+def is_span(kind: Optional[Die]) -> bool:
+    kind = bare(kind)
+    return kind is not None and kind.tag == dwarf.STRUCT \
+        and kind.name in _SPANS
+
+
+def is_flexible(kind: Optional[Die]) -> bool:
+    """Whether a struct ends with a flexible array."""
+    kind = bare(kind)
+    return kind is not None and kind.tag == dwarf.STRUCT \
+        and any(size_of(one.type) == 0 for one in kind.children[-1:])
 
 
 def is_constant(kind: Optional[Die]) -> bool:
@@ -99,11 +147,24 @@ def scalars(kind: Optional[Die]) -> Tuple[Scalar, ...]:
 @functools.lru_cache(maxsize=None)
 def scalars_within(kind: Optional[Die], offset: int,
                    size: int) -> Tuple[Scalar, ...]:
-    """Those that lie entirely in some bytes of a variable."""
-    return tuple(one for one in _within(kind, "", 0, offset, offset + size,
-                                        math.inf)
-                 if offset <= one.offset and one.offset + one.size <= offset
-                 + size)
+    """Those that overlap some bytes of a variable. One byte of a char array is
+    an element."""
+    return tuple(
+        Scalar(f"{one.path}[{offset - one.offset}]", offset, 1,
+               bare(one.type.type) or one.type)
+        if size == 1 and one.type.tag == dwarf.ARRAY else one
+        for one in _within(kind, "", 0, offset, offset + size, math.inf)
+        if offset < one.offset + one.size and one.offset < offset + size)
+
+
+@functools.lru_cache(maxsize=None)
+def fields(kind: Optional[Die]) -> Tuple[Tuple[str, Scalar], ...]:
+    """The names and scalars of a summary, in which a span is only its text."""
+    spans = {one.path.rpartition(".")[0] for one in scalars(kind) if one.span}
+    return tuple(((owner if one.span else one.path).lstrip("."), one)
+                 for one in scalars(kind)
+                 for owner in [one.path.rpartition(".")[0]]
+                 if one.span or owner not in spans)
 
 
 def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
@@ -121,23 +182,27 @@ def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,
     elif kind.name not in _HIDDEN:
         for member in kind.children:
             if member.tag != dwarf.MEMBER or \
-                    kind.name in _ONLY_LENGTH and member.name != "len":
+                    is_span(kind) and member.name == "cap":
                 continue
             name = f"{path}.{member.name}" if member.name else path
             if member.bits:
                 yield _bit_field(member, name, at)
-            else:
-                yield from _within(member.type, name, at
-                                   + (member.offset or 0),
-                                   low, high, longest)
+                continue
+            for one in _within(member.type, name, at + (member.offset or 0),
+                               low, high, longest):
+                if is_span(kind) and one.type.tag == dwarf.POINTER:
+                    one = one._replace(span=TEXT)
+                elif one.span and kind.name == "append_entries":
+                    one = one._replace(span=ENTRIES)
+                yield one
 
 
 def _elements(array: Die, lengths: List[int], path: str, at: int, low: int,
               high: int, longest: float) -> Iterator[Scalar]:
     element = bare(array.type)
     stride = size_of(element) * math.prod(lengths[1:])
-    if element is not None and element.name == "char" and len(lengths) == 1:
-        yield Scalar(path, at, min(8, lengths[0]), array)
+    if is_char(element) and len(lengths) == 1:
+        yield Scalar(path, at, lengths[0], array)
     elif stride and lengths[0] <= longest:
         for index in range(max(0, (low - at) // stride),
                            min(lengths[0], -((at - high) // stride))):

@@ -6,21 +6,18 @@ from __future__ import annotations
 import pathlib
 import re
 import struct
-import subprocess
 import tempfile
-from dataclasses import dataclass
-from typing import (Any, Iterator, List, Mapping, NamedTuple, Optional,
-                    Sequence, Tuple)
+from typing import Any, Iterator, List, Mapping, NamedTuple, Optional, Tuple
 
-from ..processes import process, reaper
-from ..processes.sandbox import OPEN
-from ..worlds.sim_process import launch
+from ..worlds.replay import Found, Replay
 from .program import Program
 
 LIMIT_S = 20.0  # of CPU time, for code that the recorder does not count
 _FILE_BYTES = 256 << 20
-_RECORD = struct.Struct("<cBhIQQQII")
-_BLOCK_STEPS = struct.Struct("<II")
+_RECORD = struct.Struct("<cBhIQQQQQ")
+_LINE_STEPS = struct.Struct("<II")
+_HIDDEN = 2**32 - 1  # WRITER_HIDDEN
+CRASHED, RETURNED, STOPPED_NODE = range(3)  # enum step_end
 
 # kind, size, node, pc, a, b, c, d, e
 Record = Tuple[Any, ...]
@@ -30,37 +27,21 @@ class NotRecorded(Exception):
     """The text completes "The page has no steps, because"."""
 
 
-class Found(NamedTuple):
-    """The FOUND line of grader/sim/commands/replay.h."""
+class Writer(NamedTuple):
+    """Identifies the last write of some bytes. Step 0: it is not known."""
 
-    wrong: int
-    fatal: int
-    fatal_us: int
-    answer: int
-    answer_us: int
-    last: int
-    hash: str
+    step: int
+    probe: int
+    pc: int
+    caller: int
 
     @classmethod
-    def parse(cls, text: str) -> Optional[Found]:
-        line = re.search(r"^FOUND( \w+=\w+){7}$", text, re.MULTILINE)
-        if line is None:
-            return None
-        *numbers, trace_hash = re.findall(r"=(\w+)", line[0])
-        return cls._make([*map(int, numbers), trace_hash])
+    def of(cls, record: Record) -> Writer:
+        return cls(record[6], record[7], record[8] % 2**32, record[8] >> 32)
 
-    def decisive(self, over_us: int, has_waited: bool) -> Tuple[int, str]:
-        """The upcall that decided a test which failed at `over_us`, and why:
-        it did something "wrong", sent the last "answer", or was the "last"."""
-        if self.wrong:
-            return self.wrong, "wrong"
-        # If the test continued after an exit, it permits that exit.
-        if self.fatal and (self.fatal == self.last
-                           or self.fatal_us == over_us):
-            return self.fatal, "wrong"
-        if self.answer and self.answer_us == over_us and not has_waited:
-            return self.answer, "answer"
-        return self.last, "last"
+    def join(self, other: Writer) -> Writer:
+        """The writer of a value whose bytes have these two."""
+        return max(self, other, key=lambda one: (one.probe == _HIDDEN, one))
 
 
 class Step(NamedTuple):
@@ -68,11 +49,13 @@ class Step(NamedTuple):
 
     number: int  # from 1
     node: int
-    time_us: int
+    time_us: int  # for a copy, that of the cluster's previous step
     cause: int   # enum upcall_kind
     peer: int
     probes: int  # how much of the student's code ran
-    outcome: Tuple[int, int]  # the trace hash, and whether the step ended
+    trace_hash: int
+    end: int     # CRASHED, RETURNED or STOPPED_NODE
+    copy: int    # the number of the cluster's copy; 0 is the cluster itself
 
 
 class Recording:
@@ -89,81 +72,69 @@ class Recording:
             if gave_up:
                 raise NotRecorded(
                     "the run exceeds the recorder's limit on work or memory")
-            self._blocks = file.read(code_bytes * _BLOCK_STEPS.size)
+            self._lines = file.read(code_bytes * _LINE_STEPS.size)
             self._data = file.read(count * _RECORD.size)
         kinds = self._data[::_RECORD.size]
         self._starts = [one.start() * _RECORD.size
                         for one in re.finditer(b"S", kinds)]
-        self.steps = [
-            Step(number, node, time_us, cause, peer - (peer >> 31 << 32),
-                 probes, (trace_hash, has_ended))
-            for number, at in enumerate(self._starts, 1)
-            for _, cause, node, _, time_us, trace_hash, probes, has_ended, peer
-            in [_RECORD.unpack_from(self._data, at)]]
+        self.steps: List[Step] = []
+        for number, at in enumerate(self._starts, 1):
+            _, cause, node, copy, time_us, trace_hash, probes, end, peer = \
+                _RECORD.unpack_from(self._data, at)
+            if copy:
+                time_us = self.steps[-1].time_us if self.steps else 0
+            self.steps.append(Step(
+                number, node, time_us, cause, peer - (peer >> 31 << 32),
+                probes,
+                trace_hash, end, copy))
         self._starts.append(len(self._data))
 
     def records(self, step: int) -> Iterator[Record]:
         start, end = self._starts[step - 1:step + 1]
         return _RECORD.iter_unpack(self._data[start + _RECORD.size:end])
 
-    def block_steps(self, pc: int) -> Tuple[int, int]:
-        """When a block last ran up to the mark, and first ran after it."""
-        last, following = _BLOCK_STEPS.unpack_from(
-            self._blocks, (pc - self._low) * _BLOCK_STEPS.size)
+    def line_steps(self, pc: int) -> Tuple[int, int]:
+        """When a line's probe last ran up to the mark, and first after it."""
+        last, following = _LINE_STEPS.unpack_from(
+            self._lines, (pc - self._low) * _LINE_STEPS.size)
         return last, following
 
     def repeats(self, other: Recording, last: int) -> bool:
         """Whether the nodes did the same in both runs, up to a step."""
-        return [one.outcome for one in self.steps[:last]] == \
-            [one.outcome for one in other.steps[:last]]
+        return [(one.trace_hash, one.end) for one in self.steps[:last]] == \
+            [(one.trace_hash, one.end) for one in other.steps[:last]]
 
 
-@dataclass(frozen=True)
-class Replay:
-    """How to repeat a run with any build of its node."""
+def plain(replay: Replay, node: pathlib.Path) -> Recording:
+    """Only the steps of a node without probes. Like probed(), it raises
+    NotRecorded or Unfinished."""
+    return _run(replay, node, None, [])
 
-    simulator: Sequence[str]  # the command and its options
-    arguments: Sequence[str]  # of `sim replay`
 
-    def plain(self, node: pathlib.Path) -> Recording:
-        """Only the steps, of a node without probes. NotRecorded."""
-        return self._run(node, None, [])
+def probed(replay: Replay, program: Program, details: Mapping[int, int],
+           mark: int, last: int, asks_raft: bool) -> Recording:
+    """`details` maps a step to the probes to skip in it."""
+    return _run(replay, program.node, program, [
+        *_watched(program), ("w", mark, last), ("r", int(asks_raft), 0),
+        *(("d", *one) for one in sorted(details.items()))])
 
-    def probed(self, node: pathlib.Path, program: Program,
-               details: Mapping[int, int], mark: int, last: int,
-               asks_raft: bool) -> Recording:
-        """`details` maps a step to the probes to skip in it. NotRecorded."""
-        return self._run(node, program, [
-            *_watched(program), ("w", mark, last), ("r", int(asks_raft), 0),
-            *(("d", *one) for one in sorted(details.items()))])
 
-    def _run(self, node: pathlib.Path, program: Optional[Program],
-             watched: List[Tuple[str, int, int]]) -> Recording:
-        with tempfile.TemporaryDirectory(prefix="cv-steps-") as folder:
-            watch, record, output = (pathlib.Path(folder, name)
-                                     for name in ("watch", "record", "output"))
-            watch.write_text("".join("%s %d %d\n" % one for one in watched))
-            with output.open("w") as file:
-                child: subprocess.Popen[Any] = launch(
-                    subprocess.Popen,
-                    [*self.simulator, "replay", str(node), *self.arguments,
-                     f"watch={watch}", f"record={record}"], [], OPEN, False,
-                    _FILE_BYTES, stdout=file, env=process.environment({}),
-                    start_new_session=True)
-            failure = reaper.wait(child, LIMIT_S, lambda: None)
-            found = Found.parse(output.read_text(errors="replace"))
-            if failure or found is None:
-                raise NotRecorded(
-                    f"the recorder did not finish ({failure or 'no result'})")
-            return Recording(record, program, found)
+def _run(replay: Replay, node: pathlib.Path, program: Optional[Program],
+         watched: List[Tuple[str, int, int]]) -> Recording:
+    with tempfile.TemporaryDirectory(prefix="cv-steps-") as folder:
+        watch, record = (pathlib.Path(folder, name)
+                         for name in ("watch", "record"))
+        watch.write_text("".join("%s %d %d\n" % one for one in watched))
+        return Recording(record, program, replay.find(
+            node, f"watch={watch}", f"record={record}", limit_s=LIMIT_S,
+            file_bytes=_FILE_BYTES))
 
 
 def _watched(program: Program) -> Iterator[Tuple[str, int, int]]:
     for function in program.functions:
         yield "f", function.low, function.high
-        words = {local.offset + one.offset + end & ~7
-                 for local in function.locals
-                 for one in local.scalars for end in (0, one.size - 1)}
-        yield from (("l", word, 8) for word in sorted(words))
+        for one in function.locals:
+            yield ("p", one.offset, 8) if one.is_indirect else \
+                ("p" if one.is_parameter else "l", one.offset, one.size)
     for static, scalar in program.variables:
-        yield "v", static.address + scalar.offset, scalar.size
+        yield "v", static.address + scalar.offset, min(scalar.size, 8)

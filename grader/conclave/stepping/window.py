@@ -1,9 +1,10 @@
 """Chooses the steps that are recorded in detail, by counted work.
 
-They are a window of consecutive steps around the step at which the page opens,
-and some earlier steps that its questions lead to: the last turn of each
-waiting coroutine, the last execution of each basic block, and the last write
-of each variable.
+They are a window of consecutive steps around the step at which the page
+opens, and some earlier steps that its questions lead to: the last turn of
+each waiting coroutine, the last execution of each line, and the last write
+of each variable. The window leaves out the steps of the cluster's copies,
+except for the copy with which the run ends.
 """
 
 from __future__ import annotations
@@ -13,10 +14,10 @@ from typing import Dict, Iterable, Iterator, NamedTuple, Sequence, Set
 from .program import Program
 from .recording import Recording, Step
 
-MAX_STEP_PROBES = 4_000  # of one step; its end is kept
-_WINDOW_PROBES, _WINDOW_CODE_STEPS, _WINDOW_STEPS = 24_000, 300, 2_000
+MAX_STEP_PROBES = 2_000  # of one step; its end is kept
+_WINDOW_PROBES, _WINDOW_CODE_STEPS, _WINDOW_STEPS = 8_000, 300, 2_000
 _LATER_SHARE = 0.2       # of the window, for the steps after the opening one
-_EARLIER_PROBES, _EARLIER_STEPS = 16_000, 80
+_EARLIER_PROBES, _EARLIER_STEPS = 6_000, 80
 
 
 class Choice(NamedTuple):
@@ -34,9 +35,12 @@ def choose(survey: Recording, program: Program, focus: int,
     """`survey` has the step `focus` in detail, and as its mark. `linked` are
     steps that the page has links to. `share` scales all limits."""
     steps = survey.steps
-    before = list(_affordable(steps[focus - 1::-1], share)) \
+    shown = [one for one in steps if one.copy in (0, steps[-1].copy)]
+    before = list(_affordable(
+        [one for one in reversed(shown) if one.number <= focus], share)) \
         or [steps[focus - 1]]
-    after = list(_affordable(steps[focus:], share * _LATER_SHARE))
+    after = list(_affordable([one for one in shown if one.number > focus],
+                             share * _LATER_SHARE))
     details = {one.number: skipped(one) for one in before + after}
     probes, count = _EARLIER_PROBES * share, _EARLIER_STEPS * share
     for number in (*linked, *_leads(survey, program, focus)):
@@ -46,7 +50,8 @@ def choose(survey: Recording, program: Program, focus: int,
         if count >= 1 and step.probes - skipped(step) <= probes:
             details[number] = skipped(step)
             probes, count = probes - (step.probes - skipped(step)), count - 1
-    return Choice(before[-1].number, focus + len(after), details)
+    return Choice(before[-1].number, after[-1].number if after else focus,
+                  details)
 
 
 def _affordable(steps: Sequence[Step], share: float) -> Iterator[Step]:
@@ -63,17 +68,18 @@ def _affordable(steps: Sequence[Step], share: float) -> Iterator[Step]:
 def _leads(survey: Recording, program: Program, focus: int) -> Iterator[int]:
     """The most useful steps come first."""
     records = list(survey.records(focus))
-    blocks = [[survey.block_steps(at + program.call_bytes)[0]
-               for at in one.blocks] for one in program.functions]
+    lines = {pc: survey.line_steps(pc)[0] for pc in program.line_probes
+             if program.function_at(pc)}
+    calls = {program.function_at(pc): lines[pc] for pc in reversed(lines)}
 
     def last_writes(wanted: bytes) -> Set[int]:
-        return {step for kind, _, _, _, _, _, step, pc, _ in records
+        return {step for kind, _, _, _, _, _, step, _, pc in records
                 if kind == wanted and pc}
 
     for numbers in (
             last_writes(b"R"),
-            {one[0] for one in blocks if one},
+            set(calls.values()),
             {b for kind, _, _, _, _, b, _, _, _ in records if kind in b"wT"},
-            {number for one in blocks for number in one},
+            set(lines.values()),
             last_writes(b"v")):
         yield from sorted(numbers, reverse=True)

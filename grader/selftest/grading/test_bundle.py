@@ -18,10 +18,12 @@ def generate(rng, count):
             clause, term = rng.choice([
                 (f"* as m{other}", f"m{other}.next()"),
                 (f"{{\n  next as n{other},\n}}", f"n{other}()"),
-                (f"{{ sum as s{other}, next as n{other} }}", f"s{other} + n{other}()")])
+                (f"{{ sum as s{other}, next as n{other} }}",
+                 f"s{other} + n{other}()")])
             imports.append(f'import {clause} from "./{other}.mjs";\n')
             terms.append(term)
-        prefix, suffix = rng.choice([("export ", ""), ("", "export { sum,\n  next };")])
+        prefix, suffix = rng.choice(
+            [("export ", ""), ("", "export { sum,\n  next };")])
         yield (f"{''.join(imports)}let calls = 0;\n"
                f"{prefix}const sum = {' + '.join(terms)};\n"
                f"{prefix}function next() {{ return ++calls; }}\n"
@@ -53,6 +55,8 @@ class Bundle(unittest.TestCase):
                 ("export default 1;", "cannot inline `export default"),
                 ('export const a = "</script>";', "cannot inline `</script"),
                 ("export const b = 1;", "does not export a"),
-                ('import { b } from "./1.mjs";', "cycle: 1.mjs -> 0.mjs -> 1.mjs")]:
-            with self.subTest(text), self.assertRaisesRegex(ValueError, message):
+                ('import { b } from "./1.mjs";',
+                 "cycle: 1.mjs -> 0.mjs -> 1.mjs")]:
+            with self.subTest(text), self.assertRaisesRegex(ValueError,
+                                                            message):
                 bundle(self.write(text, 'import { a } from "./0.mjs";'))

@@ -5,15 +5,16 @@ import json
 import pathlib
 import random
 import re
+import shutil
 import tempfile
 import unittest
 from unittest import mock
 
 import recorded
 from browser import Browser
-from conclave.engine import stepping
 from conclave.reports import timeline
-from conclave.stepping import dwarf
+from conclave.stepping import dwarf, instrument, opening
+from conclave.stepping import page as stepping
 from conclave.submissions.build import build_word
 from paths import ROOT
 from recorded import TEST, line_of
@@ -52,10 +53,22 @@ class Recording(unittest.TestCase):
             self.assertIn(value, [one[:3] for one in values_at(text)])
 
     def test_a_writer_survives_realloc(self):
-        writers = {RUN["places"][one[4]][1]
-                   for one in values_at("sum += notes")
-                   if one[1].endswith(".vote")}
+        line = line_of(RUN, "sum += notes")
+        writers = {RUN["places"][one[5]][1] if one[3] > 0
+                   else step["visits"][at - one[4]][1]
+                   for step in RUN["steps"]
+                   for at, visit in enumerate(step.get("visits", ()))
+                   for one in recorded.values(RUN, visit)
+                   if visit[1] == line and one[1].endswith("vote")}
         self.assertEqual(writers, {line_of(RUN, "notes[note_count++]")})
+
+    def test_a_reply_after_a_sync_leads_to_the_turn_that_decided_it(self):
+        reply = next(one for one in RUN["steps"] if one.get("sent")
+                     and any(call[3] for call in one.get("calls", ()))
+                     and "text" in one)
+        cause, event = opening.choose({**RUN, "open": reply["n"]}, [])
+        self.assertEqual((cause[:2], event[:2]), (
+            ("cause", reply["turns"][0][2]), ("event", reply["n"])))
 
     def test_a_line_that_never_ran_has_no_steps(self):
         ran = RUN["files"][0]["ran"]
@@ -105,10 +118,35 @@ class Recording(unittest.TestCase):
                 data[chance.randrange(len(data))] = chance.randrange(256)
             image.sections[name] = bytes(data)
             try:
-                image.units(lambda unit: unit.endswith("/election.c"))
+                image.units([int.from_bytes(
+                    image.sections[instrument.SECTION][:8], "little")])
             except dwarf.BadDwarf:
                 refused += 1
         self.assertGreater(refused, 0)
+
+
+class Recovery(unittest.TestCase):
+    def test_a_copy_that_stops_in_a_file_with_a_byte_order_mark_is_shown(self):
+        lab = shutil.copytree(ROOT / "solution/4-persistence",
+                              WORK / "labs/4-persistence")
+        text = '#include "node.h"\n' + (lab / "record.c").read_text().replace(
+            "        record->voted_for = get_voted_for(in);",
+            'node_fatal("vote");')
+        (lab / "record.c").write_text(text, encoding="utf-8-sig")
+        _, _, data = recorded.grade(
+            lab.parent, WORK / "copy", "--replay",
+            "persistence/legal_leaders:1:reference", lab="persistence")
+        run = data["debugger"]
+        _, number, position = run["openings"][0]
+        step, = (one for one in run["steps"] if one["n"] == number)
+        call, line, *_ = step["visits"][position]
+        file = run["files"][run["functions"][step["calls"][call][0]][1]]
+        self.assertTrue(step["copy"])
+        self.assertEqual(file["text"].split("\n")[line - 1],
+                         'node_fatal("vote");')
+        self.assertEqual(file["ran"][str(line)], [number])
+        self.assertEqual([one["id"] for one in data["nodes"]
+                          if not one["is_seat"]], [1])
 
 
 class Safety(unittest.TestCase):
@@ -218,9 +256,11 @@ class Openings(InBrowser):
         return self.browser.run(
             "functionOf(cursor.step, cursor.step.visits[cursor.at]).name")
 
-    def test_a_timeout_opens_at_the_wait_and_suspects_are_links(self):
+    def test_a_timeout_leads_to_the_suspect_and_to_the_wait(self):
         self.open("applier-not-woken", "applies_committed", "stores_entries",
                   "prev_compared", "conflict_hints")
+        self.assertEqual(self.function(), "set_commit")
+        self.browser.click("#answer .link")
         self.assertRegex(self.text("#answer"), r'"applier" waits at .* read '
                          r"raft.commit_index = 0 \(now 1\)")
         self.browser.click("#answer .link:nth-of-type(2)")
@@ -243,8 +283,12 @@ class Openings(InBrowser):
             self.browser.run("[cursor.step.time, cursor.step.node]"),
             data["history"][0][:2])
         self.assertEqual(self.browser.run(
-            "RUN.links.filter((one) => STEP_OF.has(one)).length"),
+            "RUN.links.filter((n) => RUN.steps.some((one) => one.n === n))"
+            ".length"),
             len(data["history"]))
+        self.assertTrue([
+            text for _, name, text, *_ in data["debugger"]["values"]
+            if "entries" in name and re.match(r'\[term \d+ "n\d', text)])
         self.check_each_call_returns_once(data["debugger"])
         self.check_random_use()
 
@@ -271,7 +315,7 @@ class Page(InBrowser):
 
     def test_keys_step_backwards_and_forwards(self):
         steps = [one["n"] for one in RUN["steps"] if "visits" in one]
-        self.browser.run(f"go(STEP_OF.get({steps[2]}))")
+        self.browser.run(f"go(RUN.steps.find((one) => one.n === {steps[2]}))")
         for key, wanted in ("ArrowUp", 1), ("ArrowDown", 2), \
                 ("ArrowDown", 3), ("Backspace", 2):
             self.press(key)
@@ -282,7 +326,7 @@ class Page(InBrowser):
         self.press("?")
 
     def test_a_frame_leads_to_its_step_and_its_coroutine_to_the_reply(self):
-        self.browser.run("select(FRAMES.findLast((one) => "
+        self.browser.run("timeline.select(timeline.frames.findLast((one) => "
                          "one.method === 'RequestVote' "
                          "&& one.type === 'REQUEST' && one.to === 1), true)")
         self.assertIn("RequestVote", self.text("#cause"))

@@ -10,7 +10,9 @@ from conclave.reports import timeline
 from scenes import make_scene
 
 # Columns of 4 pixels with a message in them, and whether the marker is drawn.
-LOOK = """paint(), [new Set(FRAMES.filter((one) => one.time >= view.from
+LOOK = """timeline.paint();
+var { frames: all, view, xOf, boxes, wrongEvent } = timeline;
+[new Set(all.filter((one) => one.time >= view.from
     && one.time <= view.to).map((one) => Math.floor(xOf(one.time) / 4))).size,
     boxes.some((box) => box[4] === wrongEvent)]"""
 

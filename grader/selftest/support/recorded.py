@@ -6,14 +6,22 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import unittest
 
 from conclave.bugs import planted
 from conclave.reports import timeline
+from conclave.stepping.program import Program, Source
+from conclave.submissions import architecture
 from conclave.submissions.build import build_word
+from conclave.worlds.replay import Replay
 from manual import example
 from paths import ROOT
 
 TEST = example.TEST
+FOLDER = ROOT / build_word() / "recorded"
+SOLUTION = ROOT / "solution/2-election/election.c"
+SIM = f"{ROOT / build_word()}/release/sim"
+PLAN = "plan=election", "nodes=3", "seed=3"
 HOSTILE = "</script><img src=x onerror=document.title='hacked'>"
 SAMPLES = """\
 /* %s */
@@ -62,14 +70,17 @@ RANDOM_USE = """(async (seed, count) => {
   const areas = ["#answer", "#cause", "#calls", "#source", "#stepper", "#tabs",
                  "#panels"];
   for (let done = 0; done < count; done++) {
-    const key = draw(Object.keys(DEBUGGER_KEYS)), kind = draw([0, 1, 1, 1, 2]);
+    const key = draw(["ArrowUp", "ArrowDown", "Backspace",
+                      ..."kj,.<>[]uvf1234"]);
+    const kind = draw([0, 1, 1, 1, 2]);
     const target = draw([...document.querySelectorAll(`${draw(areas)} button`)]
       .filter((one) => one.offsetParent));
     if (kind === 0)
       document.body.dispatchEvent(
         new KeyboardEvent("keydown", { key, bubbles: true }));
     else if (kind === 1) target?.click();
-    else select(draw([...FRAMES, wrongEvent]) || null, true);
+    else timeline.select(
+      draw([...timeline.frames, timeline.wrongEvent]) || null, true);
     if (done % 25 === 0) await new Promise((next) => setTimeout(next));
     const error = document.documentElement.dataset.error;
     if (error || cursor.at >= cursor.step.visits.length)
@@ -80,9 +91,68 @@ RANDOM_USE = """(async (seed, count) => {
 _SETTER = "/* Writes currentTerm and votedFor"
 
 
+class Tools:
+    """A compiler for lab 2, and a simulator that runs its nodes."""
+
+    def __init__(self, name, variables=(), simulator=(SIM,), needs=()):
+        for program in needs:
+            if not shutil.which(program):
+                raise unittest.SkipTest(f"{program} is not installed")
+        self.name, self._variables = name, variables
+        self.replay = Replay("election", simulator, plan=PLAN)
+
+    def make(self, *words):
+        subprocess.run(["make", "-s", *words, "STAGES=solution",
+                        "FLAVOUR=release", *self._variables],
+                       cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+
+    def graded(self, folder):
+        out = folder / self.name
+        self.make("node-election.so", f"OUT={out}",
+                  f"STAGE_election={folder}/2-election")
+        return out / "node-election.so"
+
+    def probed(self, folder):
+        out, lab = folder / self.name, folder / "2-election"
+        self.make("objects-1-rpc", f"OUT={out}")
+        self.make("memcheck-election", "MEMCHECK=steps", f"OUT={out}/steps",
+                  "MEMCHECK_LABS=2-election", f"MEMCHECK_BASE={out}",
+                  f"STAGE_election={lab}")
+        return Program(out / "steps/memcheck-election.so", ROOT, [
+            Source(one, one.name, one.read_text())
+            for one in sorted(lab.glob("*.[ch]"))])
+
+
+def native():
+    tools = Tools("native")
+    tools.make("sim")
+    return tools
+
+
+def clang():
+    """Its flags would each break a recording, if they reached it."""
+    return Tools("clang", [
+        "CC=clang", "CONCLAVE_CROSS=1", "FLAVOUR=debug",
+        f"BUILD={build_word()}/clang", "LDFLAGS=-s -Wl,--gc-sections",
+        "CFLAGS=-fno-plt -g0 -fomit-frame-pointer -ffunction-sections "
+        "-fstack-protector-all"], needs=["clang"])
+
+
+def emulated():
+    other = architecture.cross(next(name for name in architecture.ARCHITECTURES
+                                    if name != architecture.native().name))
+    qemu = f"qemu-{other.name}"
+    tools = Tools(other.name, other.make_variables(build_word()), (
+        shutil.which(qemu), "-L", f"/usr/{other.name}-linux-gnu",
+        f"{ROOT / other.below(build_word())}/release/sim"),
+        [other.compiler, qemu])
+    tools.make("sim")
+    return tools
+
+
 def submission(name, samples=SAMPLES):
     """A directory with lab 2 only, so lab 1 is the reference solution's."""
-    folder = ROOT / build_word() / "recorded" / name
+    folder = FOLDER / name
     shutil.copytree(ROOT / "solution" / "2-election", folder / "2-election",
                     dirs_exist_ok=True)
     file = folder / "2-election" / "election.c"
@@ -97,7 +167,7 @@ def submission(name, samples=SAMPLES):
 
 def with_bug(name):
     """A directory with a seeded bug."""
-    folder = ROOT / build_word() / "recorded" / "planted"
+    folder = FOLDER / "planted"
     patch, = ROOT.glob(f"solution/bugs/*/{name}.patch")
     planted.plant(planted.load(patch), ROOT, folder)
     return folder

@@ -15,10 +15,12 @@
 #include <unistd.h>
 
 #include "../../net/alloc.h"
+#include "mirror.h"
 #include "recorder_state.h"
 
-#define MAX_RECORDS     (1u << 20)
+#define MAX_RECORDS     (1u << 21)
 #define MAX_FUNCTIONS   4096
+#define MAX_LOCALS      32768
 #define MAX_VARIABLES   4096
 #define MAX_DETAILED    8192 /* steps */
 #define MAX_ARRIVALS    16 /* frames that are named as the cause of one step */
@@ -52,7 +54,8 @@ struct recorder recorder;
 
 static struct record *header;
 static struct record *records;
-static struct node *nodes; /* by the host's index */
+static struct node *nodes; /* by the host's index; then those of the copy */
+static uint32_t copy;      /* the number of the current step's copy, or 0 */
 static struct variable variables[MAX_VARIABLES];
 static size_t variable_count;
 static struct {
@@ -81,6 +84,14 @@ struct record *recorder_put(struct record record)
     return &records[header->a++];
 }
 
+void recorder_put_with_writer(struct record record, struct writer writer)
+{
+    record.c = writer.step;
+    record.d = writer.order;
+    record.e = writer.pc | (uint64_t)writer.caller << 32;
+    recorder_put(record);
+}
+
 void recorder_put_text(const void *text, size_t len)
 {
     for (size_t done = 0; done < len; done += TEXT_BYTES) {
@@ -100,10 +111,16 @@ struct writer recorder_writer(const void *at, size_t len, uint32_t started)
 {
     struct writer writer = writers_find(at, len);
 
-    return writer.step >= started ? writer : (struct writer){0};
+    return writer.step == 0 || writer.step >= started ? writer
+                                                      : (struct writer){0};
 }
 
 /* ---- The state of a node ------------------------------------------------ */
+
+static struct node *node_of(const struct host *host)
+{
+    return &nodes[host->index + (copy != 0 ? MAX_NODES : 0)];
+}
 
 /* A mixed cluster's other nodes run the reference solution. */
 static bool is_submitted(const struct host *host)
@@ -141,8 +158,10 @@ static void put_variables(struct node *node, int16_t id)
         if (last->value == node->values[i] && last->writer.step == writer.step)
             continue;
         *last = (struct recorded_value){node->values[i], writer};
-        recorder_put((struct record){RECORD_VARIABLE, 0, id, 0, i, last->value,
-                                     writer.step, writer.pc, writer.caller});
+        recorder_put_with_writer(
+            (struct record){
+                .kind = RECORD_VARIABLE, .node = id, .a = i, .b = last->value},
+            writer);
     }
 }
 
@@ -192,7 +211,7 @@ static void put_raft(struct host *host, struct node *node)
 /* With only_life, the rest is known to be up to date. */
 static void put_state(struct host *host, bool only_life)
 {
-    struct node *node = &nodes[host->index];
+    struct node *node = node_of(host);
     bool is_up = host->state != HOST_DOWN;
 
     if (node->is_new || is_up != node->was_up)
@@ -213,23 +232,21 @@ static void put_state(struct host *host, bool only_life)
 
 static void end_step(struct host *host)
 {
-    if (host != stepping) /* a copy that tests a power cut */
-        return;
     if (recorder.host != NULL) {
         recorder_probes_end();
-        compare_variables(&nodes[host->index]);
+        compare_variables(node_of(host));
     }
     recorder.host = stepping = NULL;
     if (recorder.is_detailed)
         put_state(host, false);
-    recorder.step->d = 1;
+    recorder.step->d = host->is_dying ? STEP_STOPPED_NODE : STEP_RETURNED;
 }
 
 static void put_cause(const struct node *node, const struct upcall *upcall)
 {
     const char *disk = node->disk_names[upcall->id % DISK_NAMES];
 
-    for (size_t i = 0; i < arrival_count && i < MAX_ARRIVALS; i++)
+    for (size_t i = 0; copy == 0 && i < arrival_count && i < MAX_ARRIVALS; i++)
         recorder_put((struct record){.kind = RECORD_CAUSE, .a = arrivals[i]});
     if (upcall->kind == UPCALL_DISK)
         recorder_put_text(disk, strlen(disk));
@@ -241,17 +258,19 @@ static void put_cause(const struct node *node, const struct upcall *upcall)
         (struct record){.kind = RECORD_CAUSE, .b = upcall->outcome != 0});
 }
 
-void recorder_begin(struct host *host, const struct upcall *upcall, int peer)
+static void begin_step(struct host *host, const struct upcall *upcall, int peer,
+                       uint32_t its_copy)
 {
-    bool follows_detailed = recorder.is_detailed;
+    bool follows_detailed = recorder.is_detailed && copy == its_copy;
     struct world *world = host->world;
 
     if (header == NULL)
         return;
     if (recorder.number++ == last_step)
         _exit(0);
+    copy = its_copy;
 
-    struct node *node = &nodes[host->index];
+    struct node *node = node_of(host);
     if (upcall->kind == UPCALL_START) {
         memset(node, 0, sizeof(*node));
         node->is_new = true;
@@ -262,6 +281,7 @@ void recorder_begin(struct host *host, const struct upcall *upcall, int peer)
     recorder.step = recorder_put((struct record){.kind = RECORD_STEP,
                                                  .size = (uint8_t)upcall->kind,
                                                  .node = (int16_t)host->id,
+                                                 .pc = copy,
                                                  .a = world->now_us,
                                                  .b = world->counts.hash,
                                                  .e = (uint32_t)peer});
@@ -275,12 +295,27 @@ void recorder_begin(struct host *host, const struct upcall *upcall, int peer)
         recorder_put((struct record){.kind = RECORD_BEFORE});
         put_cause(node, upcall);
     }
-    arrival_count = 0;
+    if (copy == 0)
+        arrival_count = 0;
     stepping = host;
     recorder.host = is_submitted(host) ? host : NULL;
     recorder.started = node->started;
     recorder.base = node->base;
     recorder.waiters = node->waiters;
+}
+
+void recorder_begin(struct host *host, const struct upcall *upcall, int peer)
+{
+    begin_step(host, upcall, peer, 0);
+}
+
+void recorder_begin_copy(struct host *host, const struct upcall *upcall,
+                         int peer)
+{
+    static uint32_t copy_count;
+
+    copy_count += host->world->counts.upcalls == 1;
+    begin_step(host, upcall, peer, copy_count);
 }
 
 void recorder_delivered(uint64_t frame)
@@ -303,8 +338,8 @@ void recorder_act(const char *what, uint64_t a, const void *data, size_t len)
         return;
     recorder.step->b = stepping->world->counts.hash;
     if (is_disk) /* its name ends with paths, and `a` is its token */
-        snprintf(nodes[stepping->index].disk_names[a % DISK_NAMES],
-                 MAX_ACT_BYTES, "%s", what);
+        snprintf(node_of(stepping)->disk_names[a % DISK_NAMES], MAX_ACT_BYTES,
+                 "%s", what);
     if (!recorder.is_detailed)
         return;
     recorder_put_text(what, strlen(what) + 1);
@@ -315,32 +350,23 @@ void recorder_act(const char *what, uint64_t a, const void *data, size_t len)
 
 /* ---- The files ---------------------------------------------------------- */
 
-static void add_local(struct function *function, int64_t offset, int64_t size)
-{
-    for (int64_t word = offset & ~7; word < offset + size; word += 8)
-        if (function->word_count < MAX_LOCAL_WORDS)
-            function->words[function->word_count++] = (int32_t)word;
-    if (function->locals_from == function->locals_to)
-        function->locals_from = function->locals_to = offset;
-    if (offset < function->locals_from)
-        function->locals_from = offset;
-    if (offset + size > function->locals_to)
-        function->locals_to = offset + size;
-}
-
 /* Returns the number of functions. */
 static size_t read_watch(FILE *file, struct function *functions)
 {
-    size_t count = 0;
+    static struct local locals[MAX_LOCALS];
+    size_t count = 0, local_count = 0;
     long long a, b;
     char kind;
 
     while (fscanf(file, " %c %lld %lld", &kind, &a, &b) == 3) {
         if (kind == 'f' && count < MAX_FUNCTIONS) {
-            functions[count].from = (uint32_t)a;
-            functions[count++].to = (uint32_t)b;
-        } else if (kind == 'l' && count > 0) {
-            add_local(&functions[count - 1], a, b);
+            functions[count++] = (struct function){(uint32_t)a, (uint32_t)b,
+                                                   &locals[local_count], 0};
+        } else if ((kind == 'l' || kind == 'p') && count > 0 &&
+                   local_count < MAX_LOCALS) {
+            locals[local_count++] = (struct local){(int32_t)a, (uint32_t)b,
+                                                   kind == 'p'};
+            functions[count - 1].local_count++;
         } else if (kind == 'v' && variable_count < MAX_VARIABLES && b <= 8) {
             variables[variable_count++] = (struct variable){(uint32_t)a,
                                                             (uint32_t)b};
@@ -360,7 +386,7 @@ static size_t read_watch(FILE *file, struct function *functions)
 static bool map_record(const char *path, size_t code_bytes)
 {
     size_t size_bytes = (1 + MAX_RECORDS) * sizeof(struct record) +
-                        code_bytes * sizeof(struct block_steps);
+                        code_bytes * sizeof(struct line_steps);
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     void *file = MAP_FAILED;
 
@@ -373,8 +399,8 @@ static bool map_record(const char *path, size_t code_bytes)
     if (file == MAP_FAILED)
         return false;
     header = file;
-    recorder.blocks = (struct block_steps *)(header + 1);
-    records = (struct record *)(recorder.blocks + code_bytes);
+    recorder.lines = (struct line_steps *)(header + 1);
+    records = (struct record *)(recorder.lines + code_bytes);
     return true;
 }
 
@@ -400,7 +426,7 @@ bool recorder_open(const struct code *submission, const char *watch_path,
         for (uint32_t pc = functions[i].from; pc < functions[i].to; pc++)
             recorder.code[pc - recorder.code_from] = &functions[i];
     recorder.submission = submission;
-    nodes = alloc_new(MAX_NODES * sizeof(*nodes));
+    nodes = alloc_new(2 * MAX_NODES * sizeof(*nodes));
     after_upcall = end_step;
-    return map_record(record_path, recorder.code_bytes);
+    return mirror_open() && map_record(record_path, recorder.code_bytes);
 }

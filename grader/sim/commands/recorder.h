@@ -1,6 +1,7 @@
 /*
  * recorder.h - records what lab code does in each step, for the step debugger
- * (grader/conclave/stepping/). A step is one upcall of one node.
+ * (grader/conclave/stepping/). A step is one upcall of one node, or of a copy
+ * that the test starts to see what the node would recover.
  *
  *     sim replay NODE.so ... watch=FILE record=FILE
  *
@@ -9,16 +10,17 @@
  *
  *     f FROM TO       a function to record, in ascending order
  *     l OFFSET SIZE   a local of that function, relative to its frame pointer
+ *     p OFFSET SIZE   the same for a parameter
  *     v ADDRESS SIZE  a static variable of at most 8 bytes
  *     d STEP SKIP     a step to record in detail, without its first SKIP probes;
  *                     in ascending order
- *     w MARK LAST     the step that divides `struct block_steps`, and the last
+ *     w MARK LAST     the step that divides `struct line_steps`, and the last
  *                     step to run
  *     r 1 0           also ask the nodes for their Raft state
  *
  * The record is a mapped file, so it survives a node's crash:
  *
- *     | header | struct block_steps for each byte of code | record | record | ...
+ *     | header | struct line_steps for each byte of code | record | record | ...
  *
  * The header is a record whose `a` counts the records, and whose `b` is 1 if a
  * limit ended the run.
@@ -31,10 +33,12 @@
 #include <stdint.h>
 
 /* Only STEP is recorded for a step that is not recorded in detail. A writer is
- * the step (c), the return address (d) and the caller (e) of the last write. */
+ * the step (c) of the last write, its probe's number (d), and its pc and caller
+ * (the halves of e). instrument.py uses the same letters for its probes. */
 enum record_kind {
     RECORD_STEP = 'S',   /* size: enum upcall_kind; a: time_us; b: trace hash
-                              after it; c: probes; d: 1 if it ended; e: peer */
+                              after it; c: probes; d: enum step_end; e: peer;
+                              pc: the number of its copy, or 0 */
     RECORD_TEXT = '"',   /* a, b, c: `size` bytes for the next other record */
     RECORD_CAUSE = 'c',  /* a: a frame that arrived; or text, and b: 1 if the
                               disk operation failed */
@@ -52,28 +56,37 @@ enum record_kind {
     RECORD_WAITS_AT = '@', /* state: pc, innermost first */
     RECORD_TURN = 'T',     /* coroutine a (0: none), named by the text, runs; it
                               last ran in step b; c: the image's address */
-    RECORD_WORD = 'F',     /* the stack holds b at address a */
-    RECORD_RESUME = 'U',   /* frame a continues at pc; outermost first */
-    RECORD_ENTER = 'E',    /* frame a starts at pc; b: the caller's frame */
-    RECORD_BLOCK = 'B',    /* frame a starts a basic block at pc */
-    RECORD_HERE = 'H',     /* frame a has reached pc */
-    RECORD_WAIT = 'P',     /* frame a waits at pc */
-    RECORD_COMPARE = 'C',  /* a with b; size: 1 if a is a constant */
-    RECORD_READ = 'R',     /* `size` bytes at a hold b; writer */
-    RECORD_WRITE = 'W',    /* `size` bytes at a become b; c: the old value */
+    RECORD_MEMORY = 'M',   /* address a holds b, c, d and e (mirror.h) */
+    RECORD_FORGET = 'Z',   /* the MEMORY records so far are out of date */
+    RECORD_READ = 'R',     /* b bytes at a are read; writer */
+    RECORD_ADDRESS = 'A',  /* the address a of a local is taken; b: its size;
+                              writer */
+    RECORD_WRITE = 'W',    /* b bytes at a are about to be written */
+    RECORD_WRITTEN = 'V',  /* and have been */
+
+    /* These have a frame pointer (a), a pc, and the probe's number (e). */
+    RECORD_ACTIVE = 'I', /* a call that began before the recorded probes */
+    RECORD_RESUME = 'U', /* a call that has waited; both are outermost first */
+    RECORD_ENTER = 'E',
+    RECORD_LINE = 'L',
+    RECORD_CALL = 'C',
+    RECORD_RESULT = 'D', /* of that call: b, c, d of struct probe_registers */
+    RECORD_RETURN = 'Q', /* with the same; a is already the caller's */
+    RECORD_WAIT = 'P',
 };
+
+enum step_end { STEP_CRASHED, STEP_RETURNED, STEP_STOPPED_NODE };
 
 struct record {
     uint8_t kind;
     uint8_t size;
     int16_t node;
     uint32_t pc; /* a return address in the image */
-    uint64_t a, b, c;
-    uint32_t d, e;
+    uint64_t a, b, c, d, e;
 };
 
-/* When the basic block whose probe returns to an address ran; 0: never. */
-struct block_steps {
+/* When the line whose probe returns to an address ran; 0: never. */
+struct line_steps {
     uint32_t last; /* up to the step MARK */
     uint32_t next; /* after it */
 };
@@ -86,21 +99,31 @@ struct upcall;
 bool recorder_open(const struct code *submission, const char *watch_path,
                    const char *record_path);
 void recorder_begin(struct host *host, const struct upcall *upcall, int peer);
+void recorder_begin_copy(struct host *host, const struct upcall *upcall,
+                         int peer);
 void recorder_delivered(uint64_t frame);
 void recorder_sent(uint64_t frame);
 void recorder_act(const char *what, uint64_t a, const void *data, size_t len);
 
-/* For probes.c. `frame` is the probe's own frame pointer: frame[0] is that of
- * its caller, and frame[1] is the return address. */
-void sim_record_point(void **frame, enum record_kind kind);
-void sim_record_compare(void **frame, bool has_constant, int64_t a, int64_t b);
+#define PROBE_REPEATED 0x80 /* in a size: multiply it by `count` */
+
+struct probe_registers {
+    uint64_t integers[2], real; /* a function's result */
+    uint64_t count;             /* of a string instruction on x86-64 */
+};
+
+/* For sim/probes. `frame` is the probe's own frame pointer: frame[0] is that of
+ * its caller, and frame[1] is the return address. The two bytes of `code` are a
+ * record_kind and a size. The first returns whether the probe is recorded. */
+bool sim_record_probe(const void *at, unsigned code, void **frame,
+                      const struct probe_registers *registers);
 void sim_record_read(void **frame, const void *at, size_t len);
 void sim_record_write(void **frame, const void *at, size_t len);
 void sim_record_turn(const void *coroutine, const char *name);
 void sim_record_resume(void **frame);
 void sim_record_wait(void **frame);
 
-/* A heap block is new, or was moved from `old`. With len 0: one is about to go. */
+/* A heap block is new, or was moved from `old`. */
 void sim_record_block(const void *block, size_t len, uintptr_t old,
                       size_t old_len);
 

@@ -1,21 +1,25 @@
 /*
  * recorder_probes.c - what lab code does within a step. See recorder.h.
  *
- * In every step, the probes keep track of writers, basic blocks and waiting
+ * In every step, the probes keep track of writers, lines and waiting
  * coroutines. Only in a detailed step do they write records.
  */
 #define _GNU_SOURCE
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "../world/memory.h"
+#include "mirror.h"
 #include "recorder_state.h"
 
-#define MAX_PROBES         100000000 /* in one run: about two CPU seconds */
-#define MAX_RECORDED_BYTES 128       /* of one read or write */
-#define MAX_WRITTEN_BYTES  4096      /* of one write; the rest has no writer */
+#define MAX_PROBES         60000000 /* in one run: about two CPU seconds */
+#define MAX_RECORDED_BYTES 256      /* of one access or local */
+#define MAX_WRITTEN_BYTES  4096     /* of one write; the rest has no writer */
+#define MAX_STEP_PROBES    20000    /* that are recorded */
+#define TEMPORARY_BYTES    256 /* of a frame, besides its locals; an estimate */
 #define MAX_WALKED_FRAMES  64
-#define STACK_WORDS        4096
 #define ADDRESS_MASK       ((UINT64_C(1) << 48) - 1) /* ARM64 may sign the rest */
 
 static uint64_t probe_count;
@@ -26,7 +30,6 @@ static struct {
     const char *at;
     size_t len; /* 0: there is none */
     struct writer writer;
-    struct record *records; /* one per word; NULL: it is not recorded */
 } pending;
 
 /* The coroutine that runs. */
@@ -38,13 +41,6 @@ static struct {
     bool has_run;     /* lab code */
     bool is_recorded; /* it has a TURN record */
 } turn;
-
-/* The words of the stack that this step has recorded. */
-static struct {
-    const uint64_t *at;
-    uint64_t value;
-    uint32_t step;
-} stack_words[STACK_WORDS];
 
 static bool is_ours(void)
 {
@@ -84,86 +80,9 @@ static size_t walk(void **frame, void **found[], size_t most)
     return count;
 }
 
-static uint64_t value_at(const void *at, size_t len)
+static size_t at_most(size_t len, size_t limit)
 {
-    uint64_t value = 0;
-
-    memcpy(&value, at, len < 8 ? len : 8);
-    return value;
-}
-
-/* Writing a value that is already there changes nothing, so a write whose value
- * has not appeared may be settled again later. Returns whether it appeared. */
-static bool settle_write(void)
-{
-    bool has_changed = false;
-
-    if (!writers_note(pending.at, pending.len, pending.writer))
-        recorder_give_up();
-    for (size_t done = 0; pending.records != NULL && done < pending.len &&
-                          done < MAX_RECORDED_BYTES;
-         done += 8) {
-        struct record *record = &pending.records[done / 8];
-
-        record->b = value_at(pending.at + done, record->size);
-        has_changed |= record->b != record->c;
-    }
-    return has_changed;
-}
-
-static void finish_write(void)
-{
-    if (pending.len > 0)
-        settle_write();
-    pending.len = 0;
-}
-
-/* ---- Records ------------------------------------------------------------ */
-
-static bool is_recording(void)
-{
-    return recorder.is_detailed && recorder.step->c >= recorder.skip;
-}
-
-/* The caller of `frame` has come this far. Records its changed locals first. */
-static void put_point(enum record_kind kind, void **frame, void *caller_frame)
-{
-    const struct function *function = caller_of(frame);
-
-    for (size_t i = 0; i < function->word_count; i++) {
-        const uint64_t *at = (uint64_t *)frame[0] + function->words[i] / 8;
-        size_t slot = (uintptr_t)at / 8 % STACK_WORDS;
-
-        if (stack_words[slot].step == recorder.number &&
-            stack_words[slot].at == at && stack_words[slot].value == *at)
-            continue;
-        stack_words[slot].step = recorder.number;
-        stack_words[slot].at = at;
-        stack_words[slot].value = *at;
-        recorder_put(
-            (struct record){.kind = RECORD_WORD, .a = (uintptr_t)at, .b = *at});
-    }
-    recorder_put((struct record){.kind = (uint8_t)kind,
-                                 .pc = pc_of(frame),
-                                 .a = (uintptr_t)frame[0],
-                                 .b = (uintptr_t)caller_frame});
-}
-
-/* Starts the turn's records with the functions that are active above `frame`. */
-static void put_turn(void **frame)
-{
-    void **frames[MAX_WAIT_FRAMES];
-    size_t count = walk(frame, frames, MAX_WAIT_FRAMES);
-
-    turn.is_recorded = true;
-    if (turn.coroutine != NULL)
-        recorder_put_text(turn.name, strnlen(turn.name, MAX_NAME_BYTES - 1));
-    recorder_put((struct record){.kind = RECORD_TURN,
-                                 .a = turn.number,
-                                 .b = turn.waiter ? turn.waiter->step : 0,
-                                 .c = recorder.base});
-    while (count > 0)
-        put_point(RECORD_RESUME, frames[--count], NULL);
+    return len < limit ? len : limit;
 }
 
 static void count_work(uint64_t probes)
@@ -172,148 +91,273 @@ static void count_work(uint64_t probes)
         recorder_give_up();
 }
 
-/* Counts a probe. Returns whether lab code of the current step has called it. */
-static bool arrive(void **frame, bool is_entry)
+static struct writer writer_at(void **frame)
 {
-    if (!is_ours() || caller_of(frame) == NULL)
-        return false;
-    count_work(1);
-    recorder.step->c++;
-    turn.has_run = true;
-    if (is_recording() && !turn.is_recorded)
-        put_turn(is_entry ? frame[0] : frame);
-    return true;
+    return (struct writer){recorder.number, pc_of(frame),
+                           caller_of(frame[0]) ? pc_of(frame[0]) : 0,
+                           (uint32_t)recorder.step->c};
+}
+
+static void note_write(const char *at, size_t len, struct writer writer)
+{
+    count_work(len / 64);
+    if (len > MAX_WRITTEN_BYTES)
+        writers_forget(at, len);
+    if (!writers_note(at, at_most(len, MAX_WRITTEN_BYTES), writer))
+        recorder_give_up();
+}
+
+static void finish_write(void)
+{
+    if (pending.len == 0)
+        return;
+    note_write(pending.at, pending.len, pending.writer);
+    if (turn.is_recorded) {
+        if (pending.len > MAX_RECORDED_BYTES)
+            mirror_refresh(__builtin_frame_address(0), NULL);
+        mirror_watch(pending.at, at_most(pending.len, MAX_RECORDED_BYTES));
+        recorder_put((struct record){.kind = RECORD_WRITTEN});
+    }
+    pending.len = 0;
+}
+
+/* ---- Records ------------------------------------------------------------ */
+
+static bool should_record(void)
+{
+    return recorder.is_detailed && recorder.step->c >= recorder.skip &&
+           recorder.step->c <= recorder.skip + MAX_STEP_PROBES;
+}
+
+static struct record *put_point(enum record_kind kind, void **frame)
+{
+    return recorder_put((struct record){.kind = (uint8_t)kind,
+                                        .pc = pc_of(frame),
+                                        .a = (uintptr_t)frame[0],
+                                        .e = recorder.step->c});
+}
+
+static void watch_locals(void **frame)
+{
+    const struct function *function = caller_of(frame);
+
+    for (size_t i = 0; i < function->local_count; i++)
+        mirror_watch((char *)frame[0] + function->locals[i].offset,
+                     at_most(function->locals[i].size, MAX_RECORDED_BYTES));
+}
+
+/* Starts the turn's records with the functions that are active above `frame`. */
+static void put_turn(void **frame, enum record_kind kind)
+{
+    void **frames[MAX_WAIT_FRAMES];
+    size_t count = walk(frame, frames, MAX_WAIT_FRAMES);
+
+    turn.is_recorded = true;
+    mirror_forget();
+    if (turn.coroutine != NULL)
+        recorder_put_text(turn.name, strnlen(turn.name, MAX_NAME_BYTES - 1));
+    recorder_put((struct record){.kind = RECORD_TURN,
+                                 .a = turn.number,
+                                 .b = turn.waiter ? turn.waiter->step : 0,
+                                 .c = recorder.base});
+    while (count-- > 0) {
+        watch_locals(frames[count]);
+        put_point(kind, frames[count]);
+    }
+}
+
+static void put_read(enum record_kind kind, const char *at, size_t len)
+{
+    recorder_put_with_writer(
+        (struct record){.kind = (uint8_t)kind, .a = (uintptr_t)at, .b = len},
+        recorder_writer(at, len, recorder.started));
+}
+
+static void put_address(void **frame, const char *at)
+{
+    const struct function *function = caller_of(frame);
+
+    for (size_t i = 0; i < function->local_count; i++) {
+        size_t len = at_most(function->locals[i].size, MAX_RECORDED_BYTES);
+
+        if (at == (char *)frame[0] + function->locals[i].offset) {
+            mirror_watch(at, len);
+            put_read(RECORD_ADDRESS, at, len);
+        }
+    }
+}
+
+static void put_result(enum record_kind kind, void **frame,
+                       const struct probe_registers *registers)
+{
+    struct record *record;
+
+    if (kind == RECORD_RESULT) {
+        struct writer writer = writer_at(frame);
+
+        mirror_refresh(frame, &writer);
+        watch_locals(frame);
+    }
+    mirror_follow(registers->integers[0]);
+    mirror_follow(registers->integers[1]);
+    record = put_point(kind, frame);
+    record->b = registers->integers[0];
+    record->c = registers->integers[1];
+    record->d = registers->real;
 }
 
 /* ---- The probes --------------------------------------------------------- */
 
-static void enter(void **frame)
+/* Returns whether lab code of the current step has called a probe. */
+static bool arrive(void **frame)
+{
+    if (!is_ours() || caller_of(frame) == NULL)
+        return false;
+    finish_write();
+    return true;
+}
+
+/* Locals get the same pattern as new heap memory, which shows a missing write. */
+static void start_locals(void **frame)
 {
     const struct function *function = caller_of(frame);
-    void **caller = NULL;
 
-    writers_forget((char *)frame[0] + function->locals_from,
-                   (size_t)(function->locals_to - function->locals_from));
-    if (!is_recording())
-        return;
-    if (walk(frame[0], &caller, 1) > 0)
-        put_point(RECORD_HERE, caller, NULL);
-    put_point(RECORD_ENTER, frame, caller != NULL ? caller[0] : NULL);
-}
+    for (size_t i = 0; i < function->local_count; i++) {
+        const struct local *local = &function->locals[i];
+        char *at = (char *)frame[0] + local->offset;
 
-void sim_record_point(void **frame, enum record_kind kind)
-{
-    if (is_ours())
-        finish_write();
-    if (!arrive(frame, kind == RECORD_ENTER))
-        return;
-    if (kind == RECORD_BLOCK) {
-        struct block_steps *steps =
-            &recorder.blocks[pc_of(frame) - recorder.code_from];
-
-        if (recorder.number <= recorder.mark)
-            steps->last = recorder.number;
-        else if (steps->next == 0)
-            steps->next = recorder.number;
+        if (local->is_parameter) {
+            note_write(at, local->size, writer_at(frame));
+        } else {
+            count_work(local->size / 256);
+            writers_forget(at, local->size);
+            memset(at, MEMORY_FRESH, local->size);
+        }
     }
-    if (kind == RECORD_ENTER)
-        enter(frame);
-    else if (is_recording())
-        put_point(kind, frame, NULL);
 }
 
-void sim_record_compare(void **frame, bool has_constant, int64_t a, int64_t b)
+/* The kit may later keep an equal value at the same address. */
+static void end_locals(void **frame, const char *top)
 {
-    if (!arrive(frame, false))
-        return;
-    finish_write();
-    if (!is_recording())
-        return;
-    put_point(RECORD_HERE, frame, NULL);
-    recorder_put((struct record){.kind = RECORD_COMPARE,
-                                 .size = has_constant,
-                                 .a = (uint64_t)a,
-                                 .b = (uint64_t)b});
+    const struct function *function = caller_of(frame);
+    size_t len = TEMPORARY_BYTES;
+
+    for (size_t i = 0; i < function->local_count; i++)
+        len += function->locals[i].size;
+    writers_forget(top - len, len);
 }
 
-/* The length of the next piece of a copied struct: one writer's bytes in a word. */
-static size_t piece_of(const char *at, size_t len)
+static void note_line(void **frame)
+{
+    struct line_steps *steps =
+        &recorder.lines[pc_of(frame) - recorder.code_from];
+
+    if (recorder.number <= recorder.mark)
+        steps->last = recorder.number;
+    else if (steps->next == 0)
+        steps->next = recorder.number;
+}
+
+/* Handles the probes that follow the flow of control. */
+static void reach(enum record_kind kind, void **frame,
+                  const struct probe_registers *registers)
+{
+    count_work(1);
+    recorder.step->c++;
+    turn.has_run = true;
+    if (kind == RECORD_ENTER)
+        start_locals(frame);
+    if (kind == RECORD_LINE)
+        note_line(frame);
+    if (!turn.is_recorded && kind != RECORD_RETURN && should_record())
+        put_turn(kind == RECORD_ENTER ? frame[0] : frame, RECORD_ACTIVE);
+    turn.is_recorded &= should_record();
+    if (!turn.is_recorded)
+        return;
+    if (kind == RECORD_ENTER) {
+        mirror_refresh(frame, NULL);
+        watch_locals(frame);
+    }
+    if (kind == RECORD_RESULT || kind == RECORD_RETURN)
+        put_result(kind, frame, registers);
+    else
+        put_point(kind, frame);
+}
+
+/* How many bytes at the start have the same writer. */
+static size_t run_of_one_writer(const char *at, size_t len)
 {
     struct writer first = writers_find(at, 1);
-    size_t piece = 1;
+    size_t run = 1;
 
-    while (piece < len && (uintptr_t)(at + piece) % 8 != 0) {
-        struct writer next = writers_find(at + piece, 1);
+    for (; run < len; run++) {
+        struct writer next = writers_find(at + run, 1);
 
-        if (first.step != 0 && next.step != 0 &&
-            (next.step != first.step || next.pc != first.pc))
+        if (next.step != first.step || next.order != first.order)
             break;
-        piece++;
     }
-    return piece;
+    return run;
 }
 
+/* One instruction may copy several fields, each with a different writer. */
 void sim_record_read(void **frame, const void *at, size_t len)
 {
-    if (!arrive(frame, false) || !is_recording())
+    if (!turn.is_recorded || !arrive(frame))
         return;
-    /* gcc announces both sides of `a = b` before it copies a struct. */
-    if (pending.len > 0 && settle_write())
-        pending.len = 0;
-    put_point(RECORD_HERE, frame, NULL);
-    for (size_t done = 0, piece; done < len && done < MAX_RECORDED_BYTES;
-         done += piece) {
-        const char *from = (const char *)at + done;
-
-        piece = len <= 8 ? len : piece_of(from, len - done);
-
-        /* Like the node's own read, this may crash. */
-        uint64_t value = value_at(from, piece);
-        struct writer writer = recorder_writer(from, piece, recorder.started);
-        recorder_put((struct record){RECORD_READ, (uint8_t)piece, 0, 0,
-                                     (uintptr_t)from, value, writer.step,
-                                     writer.pc, writer.caller});
+    len = at_most(len, MAX_RECORDED_BYTES);
+    mirror_watch(at, len);
+    for (size_t done = 0, run; done < len; done += run) {
+        run = run_of_one_writer((const char *)at + done, len - done);
+        put_read(RECORD_READ, (const char *)at + done, run);
     }
 }
 
 void sim_record_write(void **frame, const void *at, size_t len)
 {
-    if (!arrive(frame, false))
+    if (!arrive(frame))
         return;
-    finish_write();
-    count_work(len / 64);
-    if (len > MAX_WRITTEN_BYTES)
-        writers_forget(at, len);
+    count_work(1);
     pending.at = at;
-    pending.len = len < MAX_WRITTEN_BYTES ? len : MAX_WRITTEN_BYTES;
-    pending.writer = (struct writer){recorder.number, pc_of(frame),
-                                     caller_of(frame[0]) ? pc_of(frame[0]) : 0};
-    pending.records = NULL;
-    if (!is_recording())
+    pending.len = len;
+    pending.writer = writer_at(frame);
+    if (!turn.is_recorded)
         return;
-    put_point(RECORD_HERE, frame, NULL);
-    for (size_t done = 0; done < len && done < MAX_RECORDED_BYTES; done += 8) {
-        uint8_t size = (uint8_t)(len - done < 8 ? len - done : 8);
-        uint64_t old = value_at(pending.at + done, size);
-        struct record *record = recorder_put(
-            (struct record){.kind = RECORD_WRITE,
-                            .size = size,
-                            .a = (uintptr_t)at + done,
-                            .b = old,
-                            .c = old});
+    len = at_most(len, MAX_RECORDED_BYTES);
+    mirror_watch(at, len);
+    recorder_put(
+        (struct record){.kind = RECORD_WRITE, .a = (uintptr_t)at, .b = len});
+}
 
-        if (done == 0)
-            pending.records = record;
-    }
+bool sim_record_probe(const void *at, unsigned code, void **frame,
+                      const struct probe_registers *registers)
+{
+    enum record_kind kind = code & 0xff;
+    size_t len = code >> 8;
+    int saved_errno = errno;
+
+    if (!arrive(frame))
+        return turn.is_recorded;
+    if (len & PROBE_REPEATED)
+        len = (len - PROBE_REPEATED) * registers->count;
+    if (kind == RECORD_READ)
+        sim_record_read(frame, at, len);
+    else if (kind == RECORD_WRITE)
+        sim_record_write(frame, at, len);
+    else if (kind == RECORD_ADDRESS)
+        put_address(frame, at);
+    else
+        reach(kind, frame, registers);
+    if (kind == RECORD_RETURN)
+        end_locals(frame, at);
+    errno = saved_errno;
+    return turn.is_recorded;
 }
 
 void sim_record_block(const void *block, size_t len, uintptr_t old,
                       size_t old_len)
 {
-    if (!is_ours() || recorder.code_bytes == 0)
-        return;
-    finish_write();
-    if (block == NULL || (uintptr_t)block == old)
+    if (!is_ours() || recorder.code_bytes == 0 || block == NULL ||
+        (uintptr_t)block == old)
         return;
     count_work(len / 256);
     writers_forget(block, len);
@@ -333,7 +377,7 @@ static struct waiter *waiter_of(const void *coroutine)
 
 void recorder_probes_end(void)
 {
-    finish_write();
+    pending.len = 0; /* that write has crashed */
     memset(&turn, 0, sizeof(turn));
 }
 
@@ -348,11 +392,10 @@ void sim_record_turn(const void *coroutine, const char *name)
     turn.number = turn.waiter != NULL ? turn.waiter->number : ++coroutine_count;
 }
 
-/* A wait splits a basic block, and no probe of the compiler marks either end. */
 void sim_record_resume(void **frame)
 {
-    if (is_ours() && turn.waiter != NULL && is_recording())
-        put_turn(frame);
+    if (is_ours() && turn.waiter != NULL && should_record())
+        put_turn(frame, RECORD_RESUME);
 }
 
 /* Also called when a coroutine ends, and then with no lab code on its stack. */
@@ -367,13 +410,11 @@ void sim_record_wait(void **frame)
     for (size_t i = 0; i < now.depth; i++)
         now.pcs[i] = pc_of(frames[i]);
     /* The kit may only have waited again, in the same call. */
-    if (turn.has_run || (turn.waiter != NULL &&
-                         memcmp(now.pcs, turn.waiter->pcs, sizeof(now.pcs)))) {
+    if (turn.has_run) {
         struct waiter *slot = turn.waiter ? turn.waiter : waiter_of(NULL);
 
-        finish_write();
-        if (now.depth > 0 && arrive(frames[0], false) && is_recording())
-            put_point(RECORD_WAIT, frames[0], NULL);
+        if (now.depth > 0 && turn.is_recorded)
+            put_point(RECORD_WAIT, frames[0]);
         now.coroutine = now.depth > 0 ? turn.coroutine : NULL;
         now.step = recorder.number;
         snprintf(now.name, sizeof(now.name), "%s", turn.name);

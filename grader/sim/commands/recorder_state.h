@@ -9,16 +9,20 @@
 #include "recorder.h"
 #include "writers.h"
 
-#define MAX_LOCAL_WORDS 96  /* that are recorded of one function */
 #define MAX_WAIT_FRAMES 16  /* of lab code, innermost first */
 #define MAX_WAITERS     256 /* of one node; others are not followed */
 #define MAX_NAME_BYTES  24
 
+struct local {
+    int32_t offset; /* from the frame pointer */
+    uint32_t size;
+    bool is_parameter;
+};
+
 struct function {
     uint32_t from, to;
-    int32_t words[MAX_LOCAL_WORDS]; /* relative to the frame pointer */
-    size_t word_count;
-    int64_t locals_from, locals_to; /* the same, of all its locals */
+    const struct local *locals;
+    size_t local_count;
 };
 
 /* A coroutine that has run lab code. */
@@ -45,11 +49,12 @@ extern struct recorder {
     const struct code *submission;  /* nodes with other code are left out */
     uint32_t code_from, code_bytes; /* the functions lie in this range */
     const struct function **code;   /* by address, minus code_from */
-    struct block_steps *blocks;     /* the same */
-    uint32_t mark;                  /* see struct block_steps */
+    struct line_steps *lines;       /* the same */
+    uint32_t mark;                  /* see struct line_steps */
 } recorder;
 
 struct record *recorder_put(struct record record);
+void recorder_put_with_writer(struct record record, struct writer writer);
 void recorder_put_text(const void *text, size_t len);
 
 /* Ends the run, because it would take too much time or memory. */

@@ -9,7 +9,7 @@
 
 #define CHUNK_BYTES 64
 #define BUCKET_BITS 17
-#define MAX_CHUNKS  200000 /* 170 MB */
+#define MAX_CHUNKS  200000 /* 220 MB */
 
 struct chunk {
     struct chunk *next; /* in its bucket */
@@ -102,20 +102,30 @@ bool writers_move(const void *to, uintptr_t from, size_t len)
     return true;
 }
 
+static bool is_later(struct writer a, struct writer b)
+{
+    return a.step != b.step ? a.step > b.step : a.order > b.order;
+}
+
 struct writer writers_find(const void *at, size_t len)
 {
-    struct writer writer = {0};
+    const uint8_t *bytes = at;
+    struct writer latest = {0};
 
     for (size_t done = 0, part; done < len; done += part) {
         uintptr_t address = (uintptr_t)at + done;
         const struct chunk *chunk = chunk_of(address, false);
+        size_t first = address % CHUNK_BYTES;
 
         part = in_chunk(address, len - done);
-        if (chunk == NULL || memcmp(chunk->values + address % CHUNK_BYTES,
-                                    (const char *)at + done, part) != 0)
-            return (struct writer){0};
-        if (done == 0)
-            writer = chunk->writers[address % CHUNK_BYTES];
+        for (size_t i = 0; chunk != NULL && i < part; i++) {
+            struct writer writer = chunk->writers[first + i];
+
+            if (writer.step != 0 && chunk->values[first + i] != bytes[done + i])
+                return (struct writer){.order = WRITER_HIDDEN};
+            if (is_later(writer, latest))
+                latest = writer;
+        }
     }
-    return writer;
+    return latest;
 }

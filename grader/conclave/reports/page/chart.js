@@ -149,7 +149,7 @@ function paintBase(ctx) {
   paintBarTexts(ctx);
   paintLives(ctx);
   paintWrong(ctx);
-  if (DATA.debugger) paintRecordedSteps(ctx);
+  extension?.paint(ctx);
   ctx.restore();
   return count;
 }

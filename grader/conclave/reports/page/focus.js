@@ -5,21 +5,23 @@
  * is chosen by legibility: it holds as many of the messages before the failure
  * as can still be told apart.
  */
-"use strict";
+
+/** @typedef {{time: number, end: number}} Message */
 
 const FOCUS_BEFORE = 40, FOCUS_AFTER = 8; /* messages, at most */
 const FOCUS_COLUMNS = 120;  /* messages in one column look like one message */
 const FOCUS_LEGIBLE = 0.6;  /* share of send times with a column of their own */
 
-/* When a message has arrived, unless it was delayed for unusually long. */
-const drawnUntil = (event) =>
-  Math.min(Math.max(event.end, event.time + usualUs), event.time + 8 * usualUs);
-
-function spanOf(events) {
-  return [events[0].time, Math.max(...events.map(drawnUntil))];
+/** Until the last has arrived, unless it was delayed for unusually long.
+ * @param {Message[]} events @param {number} usualUs */
+function spanOf(events, usualUs) {
+  return [events[0].time, Math.max(...events.map(({ time, end }) =>
+    Math.min(Math.max(end, time + usualUs), time + 8 * usualUs)))];
 }
 
-function isLegible(events, [from, to]) {
+/** @param {Message[]} events @param {number} usualUs */
+function isLegible(events, usualUs) {
+  const [from, to] = spanOf(events, usualUs);
   const column = Math.max(1, to - from) / FOCUS_COLUMNS;
   const times = new Set(events.map((one) => Math.floor(one.time * 2 / usualUs)));
   const columns = new Set(events.map((one) =>
@@ -27,21 +29,20 @@ function isLegible(events, [from, to]) {
   return columns.size >= times.size * FOCUS_LEGIBLE;
 }
 
-/* Returns [from, to], or null if nothing happened in the test. */
-function spanAroundFailure() {
-  const all = FRAMES.length ? FRAMES
-    : EVENTS.filter((one) => one !== wrongEvent);
+/** Returns [from, to], or null if nothing happened in the test.
+ * @param {Message[]} all @param {number} time  of the failure
+ * @param {number} usualUs  how long a message usually travels */
+export function spanAround(all, time, usualUs) {
   if (!all.length) return null;
-  const time = DATA.wrong.focus ? DATA.wrong.focus[0] : wrongEvent.time;
-  const last = Math.max(0, firstFrom(all, time + 1) - 1);
+  const last = Math.max(0, all.findLastIndex((one) => one.time <= time));
+  /** @param {number} before @param {number} after */
   const slice = (before, after) =>
     all.slice(Math.max(0, last - before), last + after + 1);
-  const isGood = (events) => isLegible(events, spanOf(events));
   let before = FOCUS_BEFORE, after = FOCUS_AFTER;
-  while (before > 0 && !isGood(slice(before, 0))) before--;
-  while (after > 0 && !isGood(slice(before, after))) after--;
+  while (before > 0 && !isLegible(slice(before, 0), usualUs)) before--;
+  while (after > 0 && !isLegible(slice(before, after), usualUs)) after--;
   const events = slice(before, after);
-  const [from, to] = spanOf(events);
+  const [from, to] = spanOf(events, usualUs);
   /* After a long silence, the failure is marked at the edge of the chart. */
   const wider = [Math.min(from, time), Math.max(to, time)];
   return wider[1] - wider[0] <= 3 * (to - from) ? wider : [from, to];

@@ -22,6 +22,7 @@ let shown = [];                 /* events that pass the filters */
 let beginUs = 0, endUs = 1;     /* what there is to see */
 let isLive = false;             /* it goes on */
 let wrongEvent = null, wrongFrame = null; /* where a test failed */
+let extension = null;           /* the step debugger: see timeline.d.ts */
 let hasSteps = false, hasDisks = false;
 let usualUs = 1000;  /* a frame's way: how far a lost one is drawn */
 let longestUs = 1000; /* how long before its end an event may begin */

@@ -1,6 +1,6 @@
 /*
- * test.js - the page of one test: its filters, its list, its overview, its keys. It
- * runs last and starts everything.
+ * test.js - the page of one test: its filters, its list, its overview, its keys. Its
+ * start() starts everything.
  */
 "use strict";
 
@@ -31,7 +31,9 @@ function resize() {
 
 /* The neighbourhood of where it went wrong: some frames before, few after. */
 function goWrong() {
-  const span = wrongEvent && spanAroundFailure();
+  const span = wrongEvent && spanAround(
+    FRAMES.length ? FRAMES : EVENTS.filter((one) => one !== wrongEvent),
+    DATA.wrong.focus ? DATA.wrong.focus[0] : wrongEvent.time, usualUs);
   if (!span) return fit();
   const [from, to] = span, spare = Math.max(to - from, LEAST_US * 5) * 0.06;
   setView(from - spare, to + spare);
@@ -189,7 +191,7 @@ function listenToKeys() {
       return;
     }
     if (target === search || target.tagName === "SELECT") return;
-    if (DATA.debugger && takeDebuggerKey(event)) return;
+    if (extension?.takeKey(event)) return;
     const near = target === list ? LIST_KEYS[event.key]
       : target.tagName === "BUTTON" ? undefined : CHART_KEYS[event.key];
     const act = near || KEYS[event.key];
@@ -201,14 +203,15 @@ function listenToKeys() {
 
 /* ---- The beginning ------------------------------------------------------ */
 
-function start() {
+function start(withExtension) {
+  extension = withExtension;
   learn(JSON.parse(document.getElementById("data").textContent));
   placeBands();
   showFailure();
   readColours();
   makeFilters();
-  if (DATA.debugger) layOutDebugger();
-  makeLegend([...DATA.debugger ? DEBUGGER_LEGEND : [], ["+ -", "zoom (or use the wheel)"], ["← →", "pan (or drag)"],
+  extension?.layOut();
+  makeLegend([...extension?.legend ?? [], ["+ -", "zoom (or use the wheel)"], ["← →", "pan (or drag)"],
     ["0", "show all"], ["w", "go to the failure"], ["n p", "next or previous event"],
     ["/", "search"], ["Esc", "clear the selection"]]);
   applyFilter();
@@ -234,10 +237,8 @@ function start() {
     readColours();
     resize();
   });
-  if (DATA.debugger) startDebugger();
+  extension?.start();
   paintAll();
   revealRow();
   document.documentElement.dataset.ready = String(drawn);
 }
-
-start();

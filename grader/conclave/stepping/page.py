@@ -8,28 +8,28 @@ why.
 
 from __future__ import annotations
 
+import codecs
 import os
 import pathlib
 from contextlib import suppress
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple
 
 from ..common.failure import GraderError
 from ..course.results import Grade, LabResult, TestResult, replace_file
-from ..course.spec import EXPLORATION, SIM
+from ..course.spec import SIM
 from ..diagnosis.sources import short_path
-from ..reports import timeline
+from ..reports import telling, timeline
 from ..reports.report import Report
-from ..stepping import steps
-from ..stepping.dwarf import BadDwarf
-from ..stepping.program import Program, Source
-from ..stepping.recording import NotRecorded, Replay
 from ..submissions.build import Builder, Recipe
 from ..submissions.memcheck import MemcheckBuild, Unavailable
-from ..worlds import sim_script
-from ..worlds.sim_process import command_line
-from . import sim_replay, suspects
-from .order import Order
-from .trial import Trial
+from . import opening, steps
+from .dwarf import BadDwarf
+from .program import Program, Source
+from .recording import NotRecorded
+
+if TYPE_CHECKING:
+    from ..engine.order import Order
+    from ..engine.trial import Trial
 
 SWITCH = "CONCLAVE_STEPS"  # 0 in the environment turns recording off
 
@@ -74,7 +74,7 @@ def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],
 def _chosen(order: Order,
             grade: Grade) -> Optional[Tuple[LabResult, TestResult]]:
     if not order.replay:
-        return suspects.reported(grade)
+        return telling.reported(grade)
     return next(((lab, test) for lab in grade.labs for run in lab.runs
                  for test in run.tests if test.was_run), None)
 
@@ -87,38 +87,27 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
             "an endless loop exceeds the recorder's limit on work")
     if recipe is None:
         raise NotRecorded("the test runs none of your C code")
-    arguments, trace_hash = _arguments(test, trial)
+    replay = trial.replay_of(test)
+    if replay is None:
+        raise NotRecorded("the test's commands could not be saved")
     stages = _stages(order, lab, test, recipe)
     build = MemcheckBuild(builder, recipe, trial.proxy)
     node = build.make_covered(stages, "steps")
     program = Program(node, builder.root, _sources(builder, recipe, stages))
-    simulator = command_line(trial.proxy, "replay", trial.codes, False)[:-2]
+    leads = [*test.diagnosis, *test.suspects, *test.disk]
+    lines = opening.named_lines(leads, [one.path for one in program.sources])
     wrong, until_ms = page["wrong"], order.record_until_ms
     data = steps.record(steps.Request(
-        replay=Replay(simulator, [*arguments, f"rule={test.broken}"]),
-        graded=trial.binary, probed=node, program=program,
-        trace_hash=trace_hash, end_us=(wrong or page)["end_us"],
+        replay=replay, graded=trial.binary, program=program, lines=lines,
+        end_us=(wrong or page)["end_us"],
         has_waited=test.verdict.waited, focus=wrong and wrong["focus"],
         until_us=None if until_ms is None else round(until_ms * 1000),
         linked=[(time_us, node) for time_us, node, _ in page["history"]]))
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
-            "leads": [*test.diagnosis, *test.suspects, *test.disk],
+            "leads": leads, "openings": opening.choose(data, lines),
             "other_labs": [_name(folder.name) for folder in recipe.copies
                            if folder.name not in stages]}
-
-
-def _arguments(test: TestResult, trial: Trial) -> Tuple[List[str], str]:
-    """The arguments of `sim replay`, and the saved trace hash, if any."""
-    assert trial.scripts is not None
-    saved = sim_script.path_of(trial.scripts, test.name, test.stack, test.seed)
-    if trial.spec.kind == EXPLORATION:
-        return [*sim_replay.plan_words(trial), f"seed={test.seed}",
-                *[f"schedule={saved}"] * saved.exists()], ""
-    script = sim_script.load(saved, test.name)
-    if script is None:
-        raise NotRecorded("the test's commands could not be saved")
-    return [f"script={script.path}"], script.trace_hash
 
 
 def _name(folder: str) -> str:
@@ -134,16 +123,17 @@ def _stages(order: Order, lab: LabResult, test: TestResult,
             if folder.name == lab.folder
             or _name(folder.name) in order.record_labs
             or f"{folder.name}/" in text
-            or suspects.passes_on_reference(lab, test)]
+            or telling.passes_on_reference(lab, test)]
 
 
 def _sources(builder: Builder, recipe: Recipe,
              stages: Sequence[str]) -> List[Source]:
     """Only files that were submitted, and compiled as they are."""
     return [Source(folder / name, short_path(pathlib.Path(origin, name)),
-                   content.decode(errors="replace"))
+                   content.decode("utf-8-sig", errors="replace"))
             for folder, compiled in recipe.copies.items()
             if folder.name in stages
             for origin, files in [builder.sources[folder.name]]
             for name, content in sorted(files.items())
-            if name.endswith((".c", ".h")) and compiled.get(name) == content]
+            if name.endswith((".c", ".h")) and compiled.get(name) in (
+                content, content.removeprefix(codecs.BOM_UTF8))]

@@ -2,12 +2,18 @@
  * code.js - the functions that ran in the current step, and the source with the
  * values that each line read and wrote.
  */
-"use strict";
+import { button, make } from "../timeline.js";
+import { cursor, go } from "./cursor.js";
+import { goToCaller, whenRan, whoSet } from "./questions.js";
+import { KIND, RUN, functionOf, hasKind, valuesAt } from "./run.js";
+import { byId, link } from "./text.js";
+/** @import { File, Step, Value } from "./run.js" */
 
 const SHOWN_VALUES = 6;  /* of a line, unless the cursor is on it */
 const SHOWN_CALLS = 400;
-const source = document.getElementById("source");
+const source = byId("source");
 
+/** @param {HTMLElement} parent @param {HTMLElement | null} element */
 function keepInSight(parent, element) {
   if (!element) return;
   const top = element.offsetTop - parent.scrollTop;
@@ -15,20 +21,22 @@ function keepInSight(parent, element) {
     parent.scrollTop = element.offsetTop - parent.clientHeight * 0.55;
 }
 
-/* The last visit of a call that wrote something, or else its first. */
+/** The last visit of a call that wrote something, or else its first.
+ * @param {Step} step @param {number} call */
 function mainVisitOf(step, call) {
-  const at = step.visits.findLastIndex((visit) => visit[0] === call && hasKind(visit, WRITE));
+  const at = step.visits.findLastIndex((visit) => visit[0] === call && hasKind(visit, KIND.write));
   return at >= 0 ? at : step.visits.findIndex((visit) => visit[0] === call);
 }
 
-function showCalls() {
-  const { step, at } = cursor, parent = document.getElementById("calls");
-  const current = at >= 0 ? step.visits[at][0] : -1, depths = [], rows = [];
-  const writers = new Set(step.visits.filter((visit) => hasKind(visit, WRITE))
+export function showCalls() {
+  const { step, at } = cursor, parent = byId("calls");
+  const current = at >= 0 ? step.visits[at][0] : -1;
+  const depths = /** @type {number[]} */ ([]), rows = /** @type {HTMLElement[]} */ ([]);
+  const writers = new Set(step.visits.filter((visit) => hasKind(visit, KIND.write))
     .map((visit) => visit[0]));
   let turn = -1;
   step.calls.forEach(([fn, caller, its, isResumed], call) => {
-    depths[call] = caller < 0 ? 0 : depths[caller] + 1;
+    depths[call] = caller < 0 ? 0 : depths[step.visits[caller][0]] + 1;
     if (Math.abs(call - current) > SHOWN_CALLS / 2) return;
     if (its !== turn)
       rows.push(make("h3", "", step.turns[its][0] ? `coroutine "${step.turns[its][1]}"`
@@ -50,85 +58,65 @@ function showCalls() {
   keepInSight(parent, parent.querySelector("[aria-current]"));
 }
 
-/* The locals that a line mentions, unless it only assigns them. */
-function localsReadBy(step, position, text) {
-  const code = text.replace(/"(\\.|[^"])*"|\/\*.*?(\*\/|$)|\/\/.*/g, "");
-  const paths = [...code.matchAll(/(?<![\w.]|->)[A-Za-z_]\w*(\.\w+)*(\s*=(?!=))?/g)]
-    .filter((found) => !found[2]).map((found) => found[0]);
-  const isHeader = step.visits[position][1] === functionOf(step, step.visits[position]).first;
-  return [...localsBefore(step, position)].filter(([name, local]) =>
-    local.text !== "non-NULL" && (isHeader || paths.some((path) => name === path
-      || name.startsWith(`${path}.`) || name.startsWith(`${path}[`))));
+/** @param {Value} value @param {number} position */
+function valueElement({ kind, name, text, old, writer }, position) {
+  if (kind === KIND.wait || kind === KIND.resume)
+    return make("span", "value waits", kind === KIND.wait ? "waits" : "resumes");
+  if (kind === KIND.write || kind === KIND.localWrite)
+    return make("span", "value written",
+      `${name} ← ${text}` + (old === undefined || old.length > 12 ? "" : ` (was ${old})`));
+  if (kind === KIND.result || kind === KIND.returns)
+    return make("span", "value", name ? `${name} = ${text}` : `returns ${text}`);
+  const element = button(`${name} = ${text}`, () => {
+    cursor.at = position;
+    if (kind === KIND.argument) goToCaller();
+    else whoSet(name, text, writer);
+  });
+  element.className = "value";
+  element.title = "Who set this?";
+  return element;
 }
 
-function valueElements(step, position, text) {
-  const values = valuesOf(step.visits[position]);
-  const question = (name, shown, ask) => {
-    const element = button(`${name} = ${shown}`, () => {
-      cursor.at = position;
-      ask();
-    });
-    element.className = "value";
-    element.title = "Who set this?";
-    return element;
-  };
-  const reads = values.filter(([kind, , shown]) => kind === READ && shown !== "non-NULL");
-  const note = (kind, words) => make("span", `value ${kind}`, words);
-  const of = (wanted) => values.filter(([kind]) => kind === wanted);
-  const isShadowed = (name) => reads.some((one) => one[1] === name);
-  return [
-    [...of(RESUME).map(() => note("waits", "resumes")),
-      ...reads.map(([, name, shown, ...writer]) =>
-        question(name, shown, () => whoSet(name, shown, writer, true))),
-      ...localsReadBy(step, position, text).filter(([name]) => !isShadowed(name))
-        .map(([name, local]) => question(name, local.text,
-          () => whoSetLocal(name, local.text, step, position))),
-      ...of(COMPARE).map(([, operands]) => note("", `compares ${operands}`))],
-    [...of(WRITE), ...of(LOCAL)].map(([, name, shown, old]) => note("written",
-      `${name} ← ${shown}` + (old === undefined || old === shown || old.length > 12 ? ""
-        : ` (was ${old})`))),
-    of(WAIT).map(() => note("waits", "waits"))];
-}
-
+/** @param {File} file @param {number} line @param {number[] | undefined} positions
+ * @param {boolean} ranElsewhere */
 function lineElement(file, line, positions, ranElsewhere) {
   const { step, at } = cursor, text = file.lines[line];
-  const body = make("div", "", make("code", "", text));
+  const code = make("code", "", text), body = make("div", "", code);
   let number = make("span", "number", String(line));
-  if (file.ran[line] || positions || ranElsewhere
-      || /^\s*(return|break|continue|goto)\b/.test(text)) {
+  if (file.ran[line] || positions || ranElsewhere) {
     number = button(String(line), (event) =>
       whenRan(file, line, event.shiftKey ? 1 : -1, true));
-    const never = file.ran[line] && !file.ran[line].length && !positions && !ranElsewhere;
+    const never = file.ran[line]?.length === 0 && !positions && !ranElsewhere;
     number.className = never ? "number never" : "number";
     number.title = never ? "This line never ran" : "When did this run? (Shift: next)";
     number.tabIndex = -1; /* < and > ask the same */
   }
   const element = make("div", positions ? "line ran" : ranElsewhere ? "line elsewhere"
     : "line", number, body);
-  element.dataset.line = line;
+  element.dataset.line = String(line);
   element.classList.toggle("here", line === cursor.line);
   if (!positions) return element;
   const position = positions.findLast((one) => one <= at) ?? positions[0];
-  const most = line === cursor.line ? Infinity : SHOWN_VALUES;
-  for (const group of valueElements(step, position, text)) {
-    body.append(...group.slice(0, most));
-    if (group.length > most)
-      body.append(link(`+${group.length - most} `, () => go(step, position), "Show all"));
-  }
+  const values = valuesAt(step, position).map((value) => valueElement(value, position));
+  const hidden = line === cursor.line ? 0 : values.length - SHOWN_VALUES;
+  if (hidden > 1)
+    values.splice(SHOWN_VALUES / 2, hidden,
+      link(`+${hidden} `, () => go(step, position), "Show all"));
+  body.append(...values);
   if (positions.length > 1) {
     const index = positions.indexOf(position);
     body.append(link(`${index + 1} of ${positions.length}`, () =>
       go(step, positions[(index + 1) % positions.length]), "Show the next iteration"));
   }
-  body.firstChild.addEventListener("click", () => {
-    if (getSelection().isCollapsed) go(step, position);
+  code.addEventListener("click", () => {
+    if (getSelection()?.isCollapsed) go(step, position);
   });
   return element;
 }
 
-/* The file at the cursor. Each function shows one of its calls in this step: the
+/** The file at the cursor. Each function shows one of its calls in this step: the
  * last that began up to the cursor, or else the first. */
-function showSource() {
+export function showSource() {
   const { step, at, file } = cursor, calls = new Map();
   const lines = new Map(), others = new Set();
   step.visits.forEach((visit, position) => {

@@ -2,16 +2,25 @@
  * state.js - the cluster after the current step: each node's Raft state and log,
  * its variables, and its waiting coroutines.
  */
-"use strict";
+import { NODES, entryBox, make, paintList } from "../timeline.js";
+import { cursor } from "./cursor.js";
+import { stateAfter, waitersOf } from "./nodes.js";
+import { goToWaiter, readsOf, whoSet } from "./questions.js";
+import { KIND, RUN, valuesAt } from "./run.js";
+import { byId, inputById, link, placeText } from "./text.js";
+/** @import { Cluster, Raft } from "./nodes.js" */
 
 const SHOWN_VARIABLES = 150;
 const ENTRY_WIDTH = 27, WHO_WIDTH = 200; /* pixels */
-const variableFilter = document.getElementById("variable-filter");
+const variableFilter = inputById("variable-filter");
+let tab = "variables";
 
-/* Terms near 2^32 differ only in their last digits. */
+/** Terms near 2^32 differ only in their last digits.
+ * @param {number | string} number @param {number} most */
 const lastDigits = (number, most) => String(number).length > most
   ? `…${String(number).slice(1 - most)}` : String(number);
 
+/** @param {Raft} raft @param {number} index */
 function entryElement({ base, commit, applied, runs }, index) {
   const run = runs.find(([first, last]) => first <= index && index <= last);
   if (index > Math.max(base, ...runs.map((one) => one[1]))) return make("span", "entry");
@@ -23,19 +32,21 @@ function entryElement({ base, commit, applied, runs }, index) {
   return box;
 }
 
+/** @param {Cluster} nodes */
 function showCluster(nodes) {
-  const parent = document.getElementById("cluster");
-  const logs = [...nodes.values()].filter((node) => node.raft).map(({ raft }) =>
-    Math.max(raft.base, ...raft.runs.map((run) => run[1])));
-  const room = Math.max(3, Math.floor((stage.clientWidth - WHO_WIDTH) / ENTRY_WIDTH));
+  const parent = byId("cluster");
+  const logs = Object.values(nodes).map(({ raft }) =>
+    raft ? Math.max(raft.base, ...raft.runs.map((run) => run[1])) : 0);
+  const room = Math.max(3,
+    Math.floor((byId("stage").clientWidth - WHO_WIDTH) / ENTRY_WIDTH));
   /* The last entries, unless that would hide all of this step's node. */
-  const own = nodes.get(cursor.step.node).raft;
+  const own = nodes[cursor.step.node].raft;
   const last = Math.min(Math.max(0, ...logs), own ? Math.max(room,
     Math.max(own.base, ...own.runs.map((run) => run[1])) + room - 3) : Infinity);
   const indexes = Array.from({ length: Math.min(room, last) },
     (_, at) => Math.max(0, last - room) + at + 1);
   const rows = NODES.filter((node) => !node.is_seat).map(({ id }) => {
-    const { isUp, raft } = nodes.get(id);
+    const { isUp, raft } = nodes[id];
     const who = make("span", "who", make("b", "", `${id} `), !isUp ? "down" : raft
       ? `${raft.role} · t${lastDigits(raft.term, 4)} · `
         + (raft.vote < 0 ? "no vote" : `voted ${raft.vote}`) : "up");
@@ -46,17 +57,21 @@ function showCluster(nodes) {
     row.classList.toggle("current", id === cursor.step.node);
     return row;
   });
-  parent.replaceChildren(make("div", "", make("span", "who", "after this step"),
+  parent.replaceChildren(make("div", "", make("span", "who",
+    cursor.step.copy ? "the copy, after this step" : "after this step"),
     ...indexes.map((index) => make("span", "entry", lastDigits(index, 4)))), ...rows,
   make("p", "", "Terms of entries. Solid: committed. Underlined: applied. S: snapshot."));
 }
 
-/* Changed variables come first, then those that this step used. */
+/** Changed variables come first, then those that this step used.
+ * @param {Cluster} nodes */
 function showVariables(nodes) {
   const { step } = cursor, wanted = variableFilter.value.trim().toLowerCase();
-  const ids = IDS.filter((id) => nodes.get(id).values.size);
-  const used = new Set(step.visits.flatMap(valuesOf).map((value) => value[1]));
-  const own = nodes.get(step.node).values;
+  const ids = NODES.map(({ id }) => id).filter((id) => nodes[id].values.size);
+  const used = new Set(step.visits.flatMap((_, at) => valuesAt(step, at))
+    .filter(({ kind }) => kind === KIND.read || kind === KIND.write).map(({ name }) => name));
+  const own = nodes[step.node].values;
+  /** @param {number} number */
   const rank = (number) => {
     const value = own.get(number);
     return value && value.old !== undefined && value.old !== value.text ? 0
@@ -65,15 +80,16 @@ function showVariables(nodes) {
   const numbers = RUN.variables.map((_, number) => number).filter((number) =>
     RUN.variables[number][0].toLowerCase().includes(wanted))
     .sort((a, b) => rank(a) - rank(b) || RUN.variables[a][2] - RUN.variables[b][2]);
+  /** @param {number} id @param {number} number */
   const cell = (id, number) => {
-    const [name, zero] = RUN.variables[number], node = nodes.get(id);
+    const [name, zero] = RUN.variables[number], node = nodes[id];
     const { text, writer, old } = node.values.get(number) || { text: zero, writer: [] };
     const isChanged = old !== undefined && old !== text;
     return !node.isUp ? make("td", "quiet", "down") : make("td", isChanged ? "changed" : "",
       isChanged ? `${old} → ` : "",
       link(text, () => whoSet(name, text, writer), "Who set this?"));
   };
-  document.getElementById("variables").replaceChildren(make("table", "mono",
+  byId("variables").replaceChildren(make("table", "mono",
     make("thead", "", make("tr", "", make("th", ""), ...ids.map((id) =>
       make("th", id === step.node ? "current" : "", `node ${id}`)))),
     make("tbody", "", ...numbers.slice(0, SHOWN_VARIABLES).map((number) => make("tr", "",
@@ -83,14 +99,29 @@ function showVariables(nodes) {
     : "Static variables that stay zero are not listed."));
 }
 
+/** @param {Cluster} nodes */
 function showCoroutines(nodes) {
   const rows = waitersOf(nodes, cursor.step.node).map((waiter) => {
-    const places = waiter.places.map((one) => placeText(placeOf(one)));
+    const places = waiter.places.map(placeText);
     return make("tr", "", make("td", "", `node ${waiter.node}`), make("td", "", waiter.name),
       make("td", "", link(places[0], () => goToWaiter(waiter), places.join("\n"))),
       make("td", "", ...readsOf(waiter)));
   });
-  document.getElementById("coroutines").replaceChildren(rows.length
+  byId("coroutines").replaceChildren(rows.length
     ? make("table", "", ...rows)
     : make("p", "empty", "No coroutine waits in your recorded code."));
+}
+
+export function showPanel(name = tab) {
+  const nodes = stateAfter(cursor.step);
+  tab = name;
+  for (const element of byId("tabs").querySelectorAll("button")) {
+    element.setAttribute("aria-selected", String(element.dataset.panel === tab));
+    byId(String(element.dataset.panel)).hidden = element.dataset.panel !== tab;
+  }
+  variableFilter.hidden = tab !== "variables";
+  if (!byId("cluster").hidden) showCluster(nodes);
+  if (tab === "variables") showVariables(nodes);
+  if (tab === "coroutines") showCoroutines(nodes);
+  if (tab === "side") paintList();
 }

@@ -1,0 +1,37 @@
+/* opening.js - goes to the line that stepping/opening.py chose, and says why. */
+import { DATA } from "../timeline.js";
+import { answer, go } from "./cursor.js";
+import { stateAfter, waitersOf } from "./nodes.js";
+import { goToWaiter } from "./questions.js";
+import { RUN, STEP_OF, recordedStep } from "./run.js";
+import { link } from "./text.js";
+
+/** @type {Record<string, string>} */
+const EVENTS = { wrong: "the first wrong event", answer: "the answer that failed the test",
+  event: "the event that the failure is about", asked: "the time that you asked for" };
+
+/** @param {string} reason */
+function describe(reason) {
+  const event = EVENTS[RUN.why] || "the end of the test";
+  return { named: "a line that the report points to (a guess)", waits: "a waiting coroutine",
+    cause: `code that led to ${event}`, before: `your last code before ${event}`,
+  }[reason] || event;
+}
+
+/** @param {number} index  among the openings; -1 is the deciding event */
+export function goToOpening(index = 0) {
+  const waiter = waitersOf(stateAfter(recordedStep(RUN.open)), DATA.wrong?.node ?? null)
+    .find((one) => STEP_OF.has(one.step));
+  const openings = RUN.openings.filter(([reason]) => reason !== "waits" || waiter);
+  const [reason, step, position] = openings.at(index) ?? openings[0];
+  if (reason === "waits" && waiter) {
+    goToWaiter(waiter);
+    return;
+  }
+  const others = openings.flatMap(([other], at) =>
+    other === reason ? [] : [link(describe(other), () => goToOpening(at))]);
+  go(recordedStep(step), position);
+  answer(`This is ${describe(reason)}. `, ...others.length
+    ? [...others.flatMap((one, at) => [at ? ", or " : "See also ", one]), "."]
+    : ["Click a blue value to see who set it."]);
+}

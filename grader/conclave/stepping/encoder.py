@@ -1,0 +1,200 @@
+"""Makes the page's data from a recording. reports/page/debugger/run.js
+describes the rows."""
+
+from __future__ import annotations
+
+import struct
+from typing import Any, Dict, Hashable, List, Set, Tuple
+
+from ..observed.raft_state import self_reported
+from . import window
+from .program import Program
+from .recording import CRASHED, RETURNED, Record, Recording, Step, Writer
+from .trail import LOCAL_WRITE, Trail, Turn, Value, Visit
+
+THIS_STEP = -1
+
+Row = List[Any]
+
+
+class _Table:
+    """Numbers distinct rows."""
+
+    def __init__(self, *first: Hashable):
+        self.rows = {row: number for number, row in enumerate(first)}
+
+    def __call__(self, row: Hashable) -> int:
+        return self.rows.setdefault(row, len(self.rows))
+
+
+class Encoder:
+    def __init__(self, program: Program, survey: Recording,
+                 detailed: Recording):
+        self._program, self._survey, self._detailed = program, survey, detailed
+        self._places = _Table(None)
+        self._values, self._variables = _Table(), _Table()
+        self._named: Set[int] = set()  # steps that some row refers to
+        self._visits: Dict[int, Dict[int, Visit]] = {}  # by step and probe
+
+    def data(self, choice: window.Choice) -> Dict[str, Any]:
+        program, every = self._program, self._survey.steps
+        steps = [self._step(self._detailed.steps[number - 1], skipped)
+                 for number, skipped in sorted(choice.details.items())]
+        files = [{"path": one.path, "text": one.text, "ran": self._ran(number)}
+                 for number, one in enumerate(program.sources)]
+        return {
+            "files": files, "steps": steps, "count": len(every),
+            "window": [choice.first, choice.last],
+            "functions": [[one.name, one.file, one.line,
+                           program.last_line(one)]
+                          for one in program.functions],
+            "places": list(self._places.rows),
+            "values": list(self._values.rows),
+            "variables": list(self._variables.rows),
+            "times": {number: [every[number - 1].time_us,
+                               every[number - 1].node, every[number - 1].copy]
+                      for number in sorted(
+                          self._named - {0} - set(choice.details))}}
+
+    def _ran(self, file: int) -> Dict[int, List[int]]:
+        """For each line that has code, some steps in which it ran: the last
+        before the window, and those on both sides of the opening step."""
+        lines: Dict[int, Tuple[int, int, int]] = {}
+        entered = set()
+        for pc in self._program.line_probes:
+            function = self._program.function_at(pc)
+            if function is None or function.file != file:
+                continue
+            before, _ = self._detailed.line_steps(pc)
+            last, following = self._survey.line_steps(pc)
+            for line in {self._program.line_at(pc),
+                         function.line * (function not in entered)} - {0}:
+                old = lines.get(line, (0, 0, 0))
+                first = min(old[2] or following, following or old[2])
+                lines[line] = max(old[0], before), max(old[1], last), first
+            entered.add(function)
+        self._named.update(*lines.values())
+        return {line: sorted(set(steps) - {0})
+                for line, steps in lines.items()}
+
+    def _place(self, pc: int) -> int:
+        function = self._program.function_at(pc) if pc else None
+        return self._places(function and (
+            function.number, self._program.line_at(pc) or function.line))
+
+    def _position(self, writer: Writer) -> int:
+        """Of the visit that made a write, or -1 if that is not recorded."""
+        visit = self._visits.get(writer.step, {}).get(writer.probe)
+        return visit.position if visit else -1
+
+    def _writer(self, writer: Writer) -> Tuple[int, ...]:
+        self._named.add(writer.step)
+        return (writer.step, self._position(writer), self._place(writer.pc),
+                self._place(writer.caller))
+
+    def _value(self, value: Value, step: int, position: int) -> int:
+        more: Tuple[Hashable, ...] = ()
+        writer = value.writer
+        if writer and writer.step == step and self._position(writer) >= 0:
+            more = THIS_STEP, position - self._position(writer)
+        elif writer and writer.step:
+            more = self._writer(writer)
+        elif value.kind != LOCAL_WRITE and value.old not in (None, value.text):
+            more = value.old,
+        return self._values((value.kind, value.name, value.text, *more))
+
+    def _step(self, step: Step, skipped: int) -> Dict[str, Any]:
+        row: Dict[str, Any] = {
+            "n": step.number, "node": step.node, "time": step.time_us,
+            "cause": step.cause, "peer": step.peer, "skipped": skipped,
+            "crashed": step.end == CRASHED, "stopped": step.end != RETURNED,
+            "copy": step.copy, "frames": [], "sent": [], "acts": [],
+            "before": [], "after": []}
+        trail, text = Trail(self._program), b""
+        states, period = [], "before"
+        for record in self._detailed.records(step.number):
+            kind = record[0]
+            if kind in trail.handlers:
+                trail.handlers[kind](record)
+                continue
+            if kind == b'"':
+                text += struct.pack("<QQQ", *record[4:7])[:record[1]]
+                continue
+            if kind == b"T":
+                trail.start_turn(Turn(record[4], text.decode(errors="replace"),
+                                      record[5]), record[6])
+            elif kind == b"<":
+                period = "after"
+            elif kind in b"nrvw@":
+                states.append((row[period], record,
+                               text.decode(errors="replace")))
+            else:
+                _add_event(row, record, text)
+            text = b""
+        trail.finish()
+        self._visits[step.number] = trail.visit_of_probe
+        for state in states:
+            self._state(*state)
+        self._named.update(one.previous for one in trail.turns)
+        row.update(
+            turns=trail.turns,
+            calls=[[one.function.number,
+                    one.caller.position if one.caller else -1, one.turn,
+                    int(one.is_resumed)] for one in trail.calls],
+            visits=[[one.call, one.line,
+                     *(self._value(value, step.number, one.position)
+                       for value in one.values)] for one in trail.visits])
+        return {key: value for key, value in row.items()
+                if value or key in ("node", "time", "cause", "peer")}
+
+    def _state(self, changes: List[Row], record: Record, text: str) -> None:
+        kind, _, node, pc, a, b = record[:6]
+        if kind == b"n":
+            changes.append(["node", node, a, b])
+        elif kind == b"v":
+            static, scalar = self._program.variables[a]
+            name = static.name + scalar.path
+            number = self._variables((name, scalar.text(0), a))
+            changes.append(["set", node, number, scalar.text(b),
+                            *self._writer(Writer.of(record))])
+        elif kind == b"w":
+            self._named.add(b)
+            changes.append(["waits", node, pc, a, text, b])
+        elif kind == b"@":
+            changes[-1].append(self._place(pc))
+        elif (raft := self_reported(text)) is not None:
+            runs = [[one.first, one.last, str(one.term)] for one in raft.log]
+            changes.append(["raft", node, raft.role, str(raft.term), raft.vote,
+                            raft.commit, raft.applied, raft.base, runs])
+
+
+def _add_event(row: Dict[str, Any], record: Record, text: bytes) -> None:
+    """Adds a step's cause, or something that it asked of its host."""
+    kind, is_disk, _, _, a, b = record[:6]
+    what, _, data = text.partition(b"\0")
+    if kind == b"s":
+        row["sent"].append(a)
+    elif kind == b"c" and a:
+        row["frames"].append(a)
+    elif kind == b"c":
+        row["text"], row["failed"] = _readable(text), b
+    elif is_disk:
+        row["acts"].append(f"disk: {_readable(what)}")
+    elif what == b"answer":
+        row["acts"].append(f"answers a client: {_readable(data)}")
+    elif what in _ACTS:
+        row["acts"].append(_ACTS[what].format(a))
+
+
+_ACTS = {b"apply": "applies entry {}",
+         b"snapshot": "takes a snapshot up to entry {}",
+         b"restore": "restores a snapshot up to entry {}",
+         b"fatal": "calls node_fatal"}
+
+
+def _readable(data: bytes) -> str:
+    """Without RESP's lengths and line ends."""
+    words = [one for one in data.split(b"\r\n")
+             if not (one[:1] in b"*$" and one[1:].isdigit())]
+    return "".join(chr(one) if 32 <= one < 127 else "·"
+                   for one in b" ".join(words)).strip()

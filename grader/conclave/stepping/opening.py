@@ -1,0 +1,155 @@
+"""Chooses the lines at which the page opens, from the page's data.
+
+The step that fails a test often only sends a reply that was decided
+earlier. So the search goes backward from it: to a coroutine's previous
+turn, to the writers of what a turn read, and to the sender of a frame. The
+openings are, in order:
+
+    named   the nearest execution of a line that the report points to
+    cause   the nearest turn that changed the node's state or handled a request
+    waits   instead, after a timeout: the page's first waiting coroutine
+    event   the deciding step itself; "before" if no lab code ran in it
+"""
+
+from __future__ import annotations
+
+import re
+from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Sequence,
+                    Tuple)
+
+from .encoder import THIS_STEP
+from .trail import LOCAL_READ, LOCAL_WRITE, READ, RESULT, WRITE
+
+Line = Tuple[int, int]  # the numbers of a file and a line
+Turn = Tuple[int, int]  # those of a step and one of its turns
+
+
+class Opening(NamedTuple):
+    reason: str
+    step: int
+    position: int
+
+
+def named_lines(leads: Sequence[str], paths: Sequence[str]) -> List[Line]:
+    """Each FILE:LINE in the report's lines that is in one of these files."""
+    return [(file, int(line)) for name, line
+            in re.findall(r"([\w-]+/[^\s/]+\.[ch]):(\d+)", "\n".join(leads))
+            for file, path in enumerate(paths) if path.endswith(name)]
+
+
+def choose(run: Dict[str, Any], lines: Sequence[Line]) -> List[Opening]:
+    """The page opens at the first, and links to the others."""
+    graph = _Graph(run)
+    decided = graph.steps[run["open"]]
+    own = graph.turns_of(run["open"])
+    start = own or graph.earlier_turns(run["open"])
+    if decided.get("stopped") or not start:
+        event = Opening("event", run["open"],
+                        len(decided.get("visits", ())) - 1)
+    else:
+        event = graph.opening("event" if own else "before", start[0])
+    if run["why"] == "asked" or decided.get("stopped") and own:
+        return [event]
+    past = graph.past(graph.senders(run["open"]) * (not own) + start)
+    cause = next((graph.opening("cause", turn) for turn in past
+                  if graph.decides(turn)), None)
+    if run["why"] in ("waits", "last"):  # no message was wrong
+        cause = Opening("waits", 0, -1) if run["why"] == "waits" else None
+    earlier = [turn
+               for turn in reversed(graph.visits) if turn[0] <= run["open"]]
+    named = next((found for line in lines
+                  for found in [graph.find(line, past + earlier)] if found),
+                 None)
+    places = {one[1:]: one for one in (named, cause, event) if one}
+    return list(places.values())
+
+
+class _Graph:
+    """The recorded turns, and what each depends on."""
+
+    def __init__(self, run: Dict[str, Any]):
+        self._run = run
+        self.steps = {one["n"]: one for one in run["steps"]}
+        self.visits: Dict[Turn, List[int]] = {}  # their positions
+        self._sent_in = {frame: one["n"] for one in run["steps"]
+                         for frame in one.get("sent", ())}
+        for number, step in self.steps.items():
+            for at in range(len(step.get("visits", ()))):
+                self.visits.setdefault(self._turn_at(number, at),
+                                       []).append(at)
+
+    def _call(self, number: int, position: int) -> List[int]:
+        step = self.steps[number]
+        call: List[int] = step["calls"][step["visits"][position][0]]
+        return call
+
+    def _turn_at(self, number: int, position: int) -> Turn:
+        return number, self._call(number, position)[2]
+
+    def _values(self, turn: Turn) -> Iterator[Tuple[int, Sequence[Any]]]:
+        for at in self.visits[turn]:
+            for value in self.steps[turn[0]]["visits"][at][2:]:
+                yield at, self._run["values"][value]
+
+    def turns_of(self, number: int) -> List[Turn]:
+        """In order, so the first is the one that the step's cause woke."""
+        count = len(self.steps.get(number, {}).get("turns", ()))
+        return [(number, at)
+                for at in range(count) if (number, at) in self.visits]
+
+    def earlier_turns(self, number: int) -> List[Turn]:
+        """Those of the node's latest step with code, or else of any node's."""
+        earlier = [step for step, _ in self.visits if step <= number
+                   and self.steps[step].get("copy") == self.steps[number].get(
+                       "copy")]
+        own = [step for step in earlier
+               if self.steps[step]["node"] == self.steps[number]["node"]]
+        return self.turns_of(max(own or earlier, default=0))
+
+    def senders(self, number: int) -> List[Turn]:
+        """The turns that sent the frames which a step received."""
+        return [turn for frame in self.steps[number].get("frames", ())
+                for turn in self.turns_of(self._sent_in.get(frame, 0))]
+
+    def _causes(self, turn: Turn) -> Iterator[Turn]:
+        number, index = turn
+        coroutine, _, previous = self.steps[number]["turns"][index]
+        yield from (one for one in self.turns_of(previous) if one < turn
+                    and self.steps[previous]["turns"][one[1]][0] == coroutine)
+        yield from self.senders(number)
+        for at, (kind, _, _, *writer) in self._values(turn):
+            if kind in (READ, LOCAL_READ) and writer and writer[1] >= 0:
+                yield self._turn_at(number, at - writer[1]) \
+                    if writer[0] == THIS_STEP else self._turn_at(*writer[:2])
+
+    def past(self, start: Sequence[Turn]) -> List[Turn]:
+        """Some turns and all that they depend on, the nearest first."""
+        found, seen = list(start), set(start)
+        for turn in found:
+            for cause in self._causes(turn):
+                if cause not in seen:
+                    seen.add(cause)
+                    found.append(cause)
+        return found
+
+    def decides(self, turn: Turn) -> bool:
+        is_resumed = self._call(turn[0], self.visits[turn][0])[3]
+        return not is_resumed or any(
+            value[0] == WRITE and len(value) > 3
+            for _, value in self._values(turn))
+
+    def opening(self, reason: str, turn: Turn) -> Opening:
+        """At the turn's last change of state, or else its last computation."""
+        ranks = {WRITE: 2, LOCAL_WRITE: 1, RESULT: 1}
+        return Opening(reason, turn[0], max((
+            (ranks.get(value[0], 0), at) for at, value in self._values(turn)),
+            default=(0, self.visits[turn][-1]))[1])
+
+    def find(self, line: Line, turns: Sequence[Turn]) -> Optional[Opening]:
+        """In the first of these turns that ran the line."""
+        return next((
+            Opening("named", turn[0], at) for turn in turns
+            for at in reversed(self.visits[turn])
+            if self.steps[turn[0]]["visits"][at][1] == line[1]
+            and self._run["functions"][self._call(turn[0], at)[0]][1] == line[
+                0]), None)
