@@ -200,14 +200,23 @@ class Watch:
     is_up: Callable[[int], bool]   # whether a node can answer at all
     health: Dict[int, Health] = field(default_factory=dict)
     overview: Overview = field(default_factory=Overview)
+    keys: List[str] = field(default_factory=list)  # written last, latest first
 
     def __post_init__(self) -> None:
         self._lines = {node: Line(address)
                        for node, address in self.addresses.items()}
         self.health = {node: Health() for node in self.addresses}
 
+    def in_turn(self) -> List[List[int]]:
+        """The other nodes, and then the leaders. A busy leader that was asked
+        first would seem to be behind its own followers."""
+        return [[node for node, health in self.health.items()
+                 if (health.role == self.lab.leader) == leads]
+                for leads in (False, True)]
+
     async def look(self) -> None:
-        await asyncio.gather(*(self._look(node) for node in self.addresses))
+        for nodes in self.in_turn():
+            await asyncio.gather(*map(self._look, nodes))
         self.overview = self.lab.overview(
             {node: health.report for node, health in self.health.items()
              if health.answers and health.report})
@@ -220,7 +229,7 @@ class Watch:
             return
         try:
             told = _pairs(await self._lines[node].ask(_STATUS_S, "STATUS"))
-            replies = [await self._lines[node].ask(_STATUS_S, *words)
+            replies = [await self._lines[node].ask(_STATUS_S, *self._with_keys(words))
                        for words in self.lab.overview_commands]
         except BROKEN:
             health.answers = False
@@ -238,6 +247,10 @@ class Watch:
             NodeReport(_number(told.get("group")), _number(told.get("applied")),
                        serves, replies)
             if all(isinstance(one, list) for one in replies) else None)
+
+    def _with_keys(self, words: Sequence[str]) -> List[str]:
+        return [one for word in words
+                for one in (sorted(self.keys[:2]) if word == "{keys}" else [word])]
 
     async def _serves(self, node: int, told: Dict[str, Any]
                       ) -> Tuple[bool, Optional[int]]:

@@ -28,6 +28,7 @@ from .lab import LabDemo, filled, find
 
 PREFIX = "load:"          # of the keys
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
+_SESSION = encode_command("SESSION")
 _TELL_S = 0.5
 _SILENCE_S = 2.0          # then a client turns to another node
 _PAUSE_S = 0.1            # before that
@@ -98,7 +99,7 @@ class Writer:
     async def _write(self) -> None:
         lab = self._load.lab
         if lab.sessions and not self._session:
-            opened = await self._ask(encode_command("SESSION"))
+            opened = await self._ask(_SESSION)
             if not opened.startswith(b":"):
                 return
             self._session, self._sequence = int(opened[1:]), 0
@@ -137,7 +138,8 @@ class Writer:
         finally:
             self._load.asking.discard(wire)
         if reply.startswith((b"+", b":", b"*")):
-            self._load.answered(self._load.now_s() - began_s)
+            if data != _SESSION:
+                self._load.answered(self._load.now_s() - began_s)
             return reply
         self._load.refused += 1
         if reply.startswith(b"-MOVED"):

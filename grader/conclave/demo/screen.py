@@ -6,6 +6,7 @@ Nothing here touches a terminal; terminal.py puts the lines there.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from itertools import zip_longest
 from typing import Dict, List, Sequence
 
 from ..observed.frames import method_name
@@ -135,12 +136,21 @@ def table(scene: Scene, width: int, paint: Paint) -> List[str]:
 
 
 def panels(scene: Scene, width: int, paint: Paint) -> List[str]:
-    """The lab's own tables."""
-    lines: List[str] = []
-    for panel in scene.overview.panels:
-        header, *rows = (line[:width] for line in panel.lines())
-        lines += ["", paint("faint", header), *rows]
-    return lines
+    """The lab's own tables, one below the other."""
+    return [paint("faint" * (not row), line[:width])
+            for panel in scene.overview.panels
+            for row, line in enumerate(panel.lines())]
+
+
+def _panels_in_a_row(scene: Scene, width: int, paint: Paint) -> List[str]:
+    """The same side by side, if they fit: that leaves more rows for typing."""
+    tables = [panel.lines() for panel in scene.overview.panels]
+    widths = [max(map(len, lines)) for lines in tables]
+    rows = ["    ".join(map(str.ljust, cells, widths)).rstrip()
+            for cells in zip_longest(*tables, fillvalue="")]
+    if not rows or max(map(len, rows)) > width:
+        return panels(scene, width, paint)
+    return ["", paint("faint", rows[0]), *rows[1:]]
 
 
 def _row(columns: Sequence[Column], cells: Sequence[str], width: int) -> str:
@@ -172,7 +182,7 @@ def view(scene: Scene, width: int, height: int, paint: Paint) -> List[str]:
     if height < rows + 3 + _FULL_ROOM:
         return table(scene, width, paint)
     lines = [paint("title", scene.title[:width]), *table(scene, width, paint)]
-    more = panels(scene, width, paint)
+    more = _panels_in_a_row(scene, width, paint)
     if height >= rows + 3 + len(more) + _FULL_ROOM:
         lines += more
     lines.append((scene.load or scene.hint)[:width])

@@ -92,21 +92,33 @@ class Stories(unittest.TestCase):
 
 
 class Layout(unittest.TestCase):
-    def test_the_banner_hides_no_node_on_a_laptop(self):
+    def test_the_fullest_page_fits_a_laptop(self):
         folder = tempfile.TemporaryDirectory(prefix="cv-demo-")
         self.addCleanup(folder.cleanup)
-        browser = Browser(1440, 757)
+        browser = Browser(1280, 720)
         self.addCleanup(browser.close)
-        demo = Demo(pathlib.Path(folder.name) / "demo")
+        demo = Demo(pathlib.Path(folder.name) / "demo", "--lab",
+                    "transactions")
         self.addCleanup(demo.kill)
         browser.open(demo.until(r"(http://127\.0\.0\.1:\S+)")[1])
-        browser.size(1440, 757)
+        browser.size(1280, 720)
+        browser.until("DATA.panels?.[0].slice(1).map((row) => row[2]).join()"
+                      " === '0-5,6-10,11-15'")
+        demo.type("set colour green")
+        browser.until(r"/#\d+ t\d+\s+colour = green/.test("
+                      "document.getElementById('logs').innerText)")
         demo.type("story 1")
         browser.until("DATA.story && DATA.story.step > 0 && DATA.cluster")
         browser.until("""(() => {
             const box = (one) => one.getBoundingClientRect();
             const lanes = box(document.getElementById("lanes"));
             const heads = [...document.querySelectorAll("#heads button")];
-            return heads.length === 5 && lanes.bottom <= innerHeight
-                && heads.every((one) => box(one).bottom <= lanes.bottom);
+            return heads.length === 9 && lanes.bottom <= innerHeight
+                && heads.every((one) => box(one).bottom <= lanes.bottom)
+                && [...document.querySelectorAll("html, #left, #right")]
+                    .every((one) => one.scrollHeight <= one.clientHeight);
         })()""")
+        has_prevote = "shown.some((one) => one.kind === 'PreVote')"
+        self.assertFalse(browser.run(has_prevote))
+        browser.click("#kit")
+        browser.until(has_prevote)

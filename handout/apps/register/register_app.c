@@ -5,6 +5,8 @@
  *     GET key          -> the value, or nil
  *     SET key value    -> OK
  *     DBSIZE           -> how many registers this replica has a copy of
+ *     CELLS [key [key]] -> this replica's own copies, for the demo: each key with
+ *                         the start of its value, its counter and its writer
  *
  * Any node serves any client. What a client sends without waiting for answers is
  * done in its order.
@@ -19,6 +21,7 @@
 
 #define MAX_KEY_BYTES   1024
 #define MAX_VALUE_BYTES (512 << 10) /* well within one frame */
+#define MAX_SHOWN_BYTES 64          /* of a value in the reply to CELLS */
 
 /* Waits until this node has begun. Whether the words after the command's name are as
  * long as they may be; if not, the client is told. */
@@ -82,6 +85,23 @@ static void count_cells(struct client_request *request)
     resp_int(request->reply, (int64_t)cells_count());
 }
 
+static void await_show_cells(struct client_request *request)
+{
+    await_app_begun();
+    resp_array(request->reply, (size_t)request->argc - 1);
+    for (int i = 1; i < request->argc; i++) {
+        struct cell cell = cell_get(request->argv[i]);
+
+        if (cell.value.len > MAX_SHOWN_BYTES)
+            cell.value.len = MAX_SHOWN_BYTES;
+        resp_array(request->reply, 4);
+        resp_bulk(request->reply, request->argv[i]);
+        resp_bulk(request->reply, cell.value);
+        resp_int(request->reply, (int64_t)cell.stamp.counter);
+        resp_int(request->reply, (int64_t)cell.stamp.writer);
+    }
+}
+
 static void boot(void *arg)
 {
     await_cells_open();
@@ -107,6 +127,7 @@ void app_start(void)
                                         .is_ordered = true,
                                         .fn = await_set});
     client_command("DBSIZE", 1, 1, count_cells);
+    client_command("CELLS", 1, 3, await_show_cells);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

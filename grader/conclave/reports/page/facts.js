@@ -4,20 +4,22 @@
  */
 "use strict";
 
-const LOG_ROOM = 5;        /* entries of each node */
+const LOG_ROOM = 4;        /* entries of each node */
 const KEPT_CURVE = 4000;
 const strips = document.querySelector("#strips canvas");
-let curve = [];            /* {time, writes, took, median, slowest} */
+let curve = [];            /* {time, writes, took, median, slowest, entries} */
 
 /* ---- Logs --------------------------------------------------------------- */
 
 /* DATA.tails: for each node its id, how far it is committed, and its last
- * entries: [index, term, in words]. Within a group, an index keeps its column. */
+ * entries: [index, term, in words]. Within a group, an index keeps its column,
+ * unless a log ends before the first column. The nodes answer at different times,
+ * so the distance between two logs is not known. */
 function showLogs() {
   const parent = document.getElementById("logs");
   const endOf = ({ entries }) =>
     entries.length ? entries[entries.length - 1][0] : 0;
-  parent.replaceChildren(make("p", "", "latest log entries, by term"),
+  parent.replaceChildren(make("p", "", "latest log entries: #index, t = term"),
     make("p", "", "solid: committed"));
   for (const { id, group, commit, entries } of DATA.tails) {
     const row = make("div", "");
@@ -25,13 +27,13 @@ function showLogs() {
     const end = endOf({ entries });
     const last = Math.max(...DATA.tails.filter((one) => one.group === group)
       .map(endOf));
-    const first = Math.max(1, last - LOG_ROOM + 1);
-    if (end < first) row.append(make("em", "", end ? `ends at entry ${end}, `
-      + `${(last - end).toLocaleString("en")} behind` : "empty"));
-    for (let index = first; index < first + LOG_ROOM && end >= first; index++) {
+    const first = Math.max(1, (end > last - LOG_ROOM ? last : end) - LOG_ROOM + 1);
+    if (!end) row.append(make("em", "", commit ? `snapshot up to #${commit}` : "empty"));
+    for (let index = first; index <= end; index++) {
       const entry = entries.find((one) => one[0] === index);
-      const box = entry ? entryBox(index, entry[1], index <= commit, String(entry[1]),
-        make("small", "", entry[2] || "no-op")) : make("span", "none");
+      const box = entry ? entryBox(index, entry[1], index <= commit,
+        `#${index} t${entry[1]}`, make("small", "", entry[2] || "no-op"))
+        : make("span", "none");
       if (entry) box.title += `: ${entry[2] || "a leader's no-op"}`;
       row.append(box);
     }
@@ -41,7 +43,8 @@ function showLogs() {
   fitLogBoxes();
 }
 
-/* Shortens each box's text until it fits; the box's tooltip has all of it. */
+/* Shortens each box's text until it fits, a key before its value. The box's tooltip
+ * has all of it. */
 function fitLogBoxes() {
   for (const small of document.querySelectorAll("#logs span small")) {
     const box = small.parentElement;
@@ -49,8 +52,12 @@ function fitLogBoxes() {
     const overflows = () => small.scrollWidth > small.clientWidth
       || box.scrollHeight > box.clientHeight;
     small.textContent = full;
-    for (let length = Math.min(full.length - 1, 20); length > 0 && overflows();
-      length -= 2) small.textContent = `${full.slice(0, length).trimEnd()}…`;
+    const at = full.indexOf(" = ");
+    for (let length = Math.min(at - 2, 10); length >= 0 && overflows(); length--)
+      small.textContent = `${full.slice(0, length)}…${full.slice(at)}`;
+    const rest = small.textContent;
+    for (let length = Math.min(rest.length - 1, 24); length > 0 && overflows();
+      length -= 2) small.textContent = `${rest.slice(0, length).trimEnd()}…`;
   }
 }
 
@@ -74,6 +81,16 @@ function showKeys() {
     ? [tableRow("th", ["key", "value", "version", "group"].slice(0, width)),
       ...rows] : []);
   if (known.size > 1000) known.clear();
+  fitKeys();
+}
+
+/* The keys get the rows that the rest of their column leaves. */
+function fitKeys() {
+  const left = document.getElementById("left");
+  const rows = [...document.querySelectorAll("#keys tr")];
+  for (const row of rows) row.hidden = false;
+  while (rows.length > 2 && left.scrollHeight > left.clientHeight)
+    rows.pop().hidden = true;
 }
 
 /* ---- The lab's own tables ------------------------------------------------ */
@@ -87,6 +104,7 @@ function showPanels() {
         row.lastChild.dataset.text = cells[cells.length - 1];
         return row;
       }))));
+  fitKeys();
 }
 
 /* ---- The legend of the arrows -------------------------------------------- */
@@ -104,8 +122,19 @@ const PURPOSES = {
   Propose: "asks another group to commit an entry",
   Inquire: "asks whether a coordinator still claims a transaction",
   Lanes: "checks that another node understands numbered transaction lanes",
+  Kit: "asks which nodes understand the newest kinds of log entry",
 };
+/* Messages of the given code, and keepalives. */
+const KIT_KINDS = ["PreVote", "History", "Recall", "TimeoutNow", "Release", "Lanes",
+  "Kit", KEEPALIVE];
 const listedKinds = new Set();
+
+function showKitMessages(isShown) {
+  FILTER.hidden = new Set(isShown ? [] : KIT_KINDS);
+  applyFilter();
+  for (const item of document.getElementById("arrows").children)
+    item.hidden = FILTER.hidden.has(item.textContent);
+}
 
 /* Adds the message types that have appeared for the first time. */
 function showArrows(frames) {
@@ -114,6 +143,7 @@ function showArrows(frames) {
     const item = make("span", "", picture(...paths), text);
     item.setAttribute("role", "listitem");
     item.title = title;
+    item.hidden = FILTER.hidden.has(text);
     parent.append(item);
   };
   const arrow = (paint, width) => [["M2 8H28", paint, width],
@@ -161,8 +191,8 @@ function showStory() {
 
 function takeCurves(rows, isAnew) {
   if (isAnew) curve = [];
-  for (const [time, writes, took, median, slowest] of rows)
-    curve.push({ time, writes, took, median, slowest });
+  for (const [time, writes, took, median, slowest, entries] of rows)
+    curve.push({ time, writes, took, median, slowest, entries });
   if (curve.length > KEPT_CURVE + 500) curve.splice(0, 500);
 }
 
@@ -217,12 +247,18 @@ function paintStrips() {
     ctx.restore();
     ctx.fillStyle = colour.panel;
     ctx.fillRect(0, top, left, half);
-    lines.filter(([name]) => inSight.some((one) => one[name] !== null))
-      .forEach(([, paintName, , meaning], at) => {
-        ctx.fillStyle = colour[paintName];
-        ctx.font = SMALL;
-        ctx.fillText(meaning, right + 8, top + 11 + at * 15);
-      });
+    /* The legend stands beside the curves, or above them if there are no logs. */
+    const isBeside = width - right > 100;
+    let x = isBeside ? right + 8 : left + 90, row = 0;
+    ctx.font = SMALL.replace("14px", "12px");
+    for (const [name, paintName, , meaning] of lines) {
+      if (inSight.every((one) => one[name] === null)) continue;
+      const long = ctx.measureText(meaning).width;
+      if (isBeside && x + long > width) [x, row] = [right + 8, row + 1];
+      ctx.fillStyle = colour[paintName];
+      ctx.fillText(meaning, x, top + 9 + row * 14);
+      x += long + 14;
+    }
     const now = inSight.length ? inSight[inSight.length - 1][lines[0][0]] : null;
     ctx.fillStyle = colour.dim;
     ctx.font = SMALL;
@@ -235,8 +271,9 @@ function paintStrips() {
     ctx.font = SMALL;
     ctx.fillText(most.toLocaleString("en") + unit, left + 6, top + 10);
   };
-  strip(0, "writes/s", "", [["writes", "leader", 2.5, "entries committed"]]);
-  strip(half, "latency", " ms", [["took", "accent", 2.5, "reads"],
+  strip(0, "writes/s", "", [["writes", "leader", 2.5, "acknowledged to the demo's clients"],
+    ["entries", "dim", 1, "entries committed"]]);
+  strip(half, "latency", " ms", [["took", "accent", 2.5, `reads (${DATA.cluster?.probe[0]})`],
     ["median", "side1", 2, "writes: median"],
     ["slowest", "bad", 1.5, "writes: 99th percentile"]]);
 }

@@ -40,10 +40,15 @@ function paintSteps(ctx) {
   const y = AXIS_H + STEPS_H / 2;
   let taken = -Infinity, run = null;
   ctx.font = SMALL;
-  const flush = () => {
+  /* The demo's marker names every action under it, and all of a single command
+   * if there is room before the next marker. */
+  const actions = () => [...new Set(run.steps.map((step) =>
+    step.typed.replace(/^\s*(@\S+\s+)?/, "").split(" ")[0]))].join(", ");
+  const flush = (nextX = view.width) => {
     if (!run) return;
     const { x, first, last } = run;
-    const text = IS_BIG ? first.typed.slice(0, 28) + (first === last ? "" : " …")
+    const fits = first === last && x + ctx.measureText(first.typed).width + 10 < nextX;
+    const text = IS_BIG ? fits ? first.typed : actions()
       : first === last ? `${first.number}` : `${first.number}–${last.number}`;
     const width = Math.max(16, ctx.measureText(text).width + 8);
     const isOn = selected === first || selected === last;
@@ -73,10 +78,11 @@ function paintSteps(ctx) {
     const x = xOf(step.time);
     if (run && x < taken) run.last = step; /* no room for a mark of its own */
     else {
-      flush();
-      run = { x, first: step, last: step };
+      flush(x);
+      run = { x, first: step, last: step, steps: [] };
     }
-    taken = run.x + (IS_BIG ? ctx.measureText(run.first.typed).width + 24
+    run.steps.push(step);
+    taken = run.x + (IS_BIG ? ctx.measureText(actions()).width + 10
       : run.first === run.last ? 24 : 58);
   }
   flush();
