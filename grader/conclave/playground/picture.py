@@ -18,7 +18,7 @@ WIDTH, HEIGHT = 1240, 500
 _RING_WIDTH = 700
 _NODE_SIZE = 136 + 96j  # Points and sizes are complex numbers: x + yj.
 _TABLE_X = 724
-_CELLS_X = _TABLE_X + 70
+_CELLS_X = _TABLE_X + 76
 _MIN_COLUMNS, _MAX_COLUMNS = 8, 12
 _ROW_HEIGHT = 46
 _CLIENT_HEIGHT = 24
@@ -65,9 +65,11 @@ def draw(view: View, has_logs: bool, caption: Sequence[str] = (),
              for number, side in enumerate(view["sides"]) for node in side}
     width = WIDTH if has_logs else _RING_WIDTH
     height = HEIGHT + 30 * len(caption) + 20 * bool(caption)
+    busy = [set(one["link"]) for one in view["messages"]]
     parts = [_path("wire" if sides.get(one) == sides.get(other) else "cut",
                    places[one], places[other])
-             for one, other in itertools.combinations(places, 2)]
+             for one, other in itertools.combinations(places, 2)
+             if {one, other} not in busy]
     arrows, labels = _messages(view["messages"], places)
     parts += arrows + [_node(one, places[one["id"]], sides.get(one["id"], ""))
                        for one in view["nodes"]] + labels

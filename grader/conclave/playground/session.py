@@ -14,6 +14,7 @@ from typing import Any, Dict, List
 from ..common.failure import GraderError
 from ..course import own_tests
 from ..diagnosis.sources import short_path
+from ..observed.record import Violation
 from ..scenarios import syntax
 from ..scenarios.syntax import LABS, BadScenario, Scenario
 from ..submissions.build import NotBuilt
@@ -27,6 +28,10 @@ ACTIONS = ("step", "save", "export", "debug")
 
 def free_play(lab: str, nodes: int) -> str:
     return f"lab {lab}\nnodes {nodes}\n"
+
+
+def _explained(violation: Violation) -> str:
+    return f"Expected: {violation.expected}. Actual: {violation.observed}."
 
 
 class Session:
@@ -73,7 +78,7 @@ class Session:
 
     def _code(self, scenario: Scenario) -> str:
         if scenario.bug:
-            return f"the reference solution with {scenario.bug}"
+            return f"the reference solution with the patch {scenario.bug}"
         if self.runner.folder == self.runner.root / "solution":
             return "the reference solution"
         return f"the code in {short_path(self.runner.folder)}/"
@@ -112,14 +117,14 @@ class Session:
                            "when you save a file."])
         if outcome.failure:
             alerts.append(["bad", "The run stopped", outcome.failure])
-        reached = [one.observed for one in outcome.violations
+        reached = [one for one in outcome.violations
                    if one.rule in scenario.goal[:1]]
         if reached:
-            alerts.append(["good", "Goal reached", reached[0]])
+            alerts.append(["good", "Goal reached", _explained(reached[0])])
         elif outcome.violations:
             one = outcome.violations[0]
             alerts.append(["note" if scenario.goal else "bad",
-                           f"Rule {one.rule} violated", one.observed])
+                           f"Rule {one.rule} violated", _explained(one)])
         problems = {**outcome.impossible, **outcome.unmet}
         if problems and not outcome.failure:
             first = line if line in problems else min(problems)

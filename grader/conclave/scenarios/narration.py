@@ -64,7 +64,7 @@ def fields_text(message: Message) -> str:
             value = f"{len(value)} bytes"
         elif isinstance(value, bool):
             value = str(value).lower()
-        parts.append(f"{name} {value}")
+        parts.append(f"{name}\N{NO-BREAK SPACE}{value}")
     return " · ".join(parts)
 
 

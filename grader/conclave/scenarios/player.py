@@ -25,6 +25,7 @@ MAX_HELD = 1000    # messages in flight
 _REPLY_MS = 40     # for a node to react
 _SEND_MS = 150     # for a node to send, or to retry
 _TIMEOUT_MS = 700  # for a node to start an election
+_EXPECT_WAITS_MS = 0, 1, 2, 4, 8, 16, 32, 64
 _MAX_ELECTIONS = 3
 _MAX_CALLS = 100   # of one goal, to each follower
 _CLIENT_TURNS = 8  # of the event loop, in which a client sends or reads
@@ -97,6 +98,7 @@ class Player:
                 self._action = await getattr(self, "_" + move.verb)(*move.args)
         except Impossible as error:
             self._action = self.impossible[move.line] = str(error)
+            self._before = self.states
             self.c.note(f"line {move.line} is not possible: {error}")
         await self._serve_clients()
 
@@ -398,14 +400,14 @@ class Player:
     async def _expect(self, move: Move, nodes: Sequence[int],
                       wanted: Dict[str, str]) -> None:
         for node in nodes:
-            for _ in range(_REPLY_MS):
+            for ms in _EXPECT_WAITS_MS:
+                self.net.tick_until(node, ms)
+                await self._serve_clients()
                 facts = self.facts(node)
                 wrong = [f"{name}={facts.get(name)}" for name in wanted
                          if facts.get(name) != wanted[name]]
                 if not wrong:
                     break
-                self.net.tick_until(node, 1)
-                await self._serve_clients()
             else:
                 self.unmet[move.line] = Failure(
                     f"line {move.line}: {move.text}",

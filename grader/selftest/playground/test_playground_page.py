@@ -1,0 +1,178 @@
+"""`make play` in a student's workspace, with a browser."""
+
+import contextlib
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from browser import LIMIT_S
+from conclave.bugs import planted
+from packing import workspace
+from paths import ROOT
+from playing import Page, served
+from shared_objects import share_objects
+
+SLOW = 35
+CORRECT = (ROOT / "solution/2-election/election.c").read_text()
+VOTES_TWICE = planted.load(
+    planted.path_of(ROOT / "solution", "votes-twice")).changes[0].apply(CORRECT)
+TWO_CANDIDATES = "lab election\ntimeout 1\ntimeout 3\ncall 1,3>2 RequestVote\n"
+
+
+class Playground(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        stack = contextlib.ExitStack()
+        cls.addClassCleanup(stack.close)
+        cls.page = stack.enter_context(Page())
+        cls.kit = pathlib.Path(
+            stack.enter_context(tempfile.TemporaryDirectory()))
+        workspace.create(ROOT, cls.kit, first_lab="2")
+        share_objects(cls.kit)
+        cls.source = cls.kit / "labs/2-election/election.c"
+        cls.skeleton = cls.source.read_text()
+        cls.source.write_text(CORRECT)
+        cls.address = stack.enter_context(served(cls.kit))
+
+    def setUp(self):
+        self.page.do("Page.bringToFront")
+        self.page.visit(self.address)
+        self.page.tap("#open", '#menu [value^="lab election"]')
+        if self.source.read_text() != CORRECT:
+            self.edit(CORRECT)
+
+    def edit(self, text):
+        """Saves the C file, and returns the alerts that appear."""
+        self.page.run("document.getElementById('alerts').replaceChildren()")
+        self.source.with_suffix(".tmp").write_text(text)
+        self.source.with_suffix(".tmp").replace(self.source)
+        return self.page.until("document.getElementById('alerts').textContent")
+
+    def type_moves(self, text):
+        self.page.tap("#edit")
+        self.page.fill("text", text)
+        self.page.tap("#apply", "#edit")
+
+    def roles(self):
+        return [label.split(", ")[1] for label in self.page.labels(".node")]
+
+    def grade(self, name):
+        return subprocess.run([sys.executable, "grader/grade", name],
+                              cwd=self.kit, capture_output=True, text=True)
+
+    def test_moves_undo_and_reload(self):
+        page = self.page
+        for key, verb in (("1", "timeout"), ("1>3", "drop"),
+                          ("1>2", "duplicate"), ("2", "stall"),
+                          ("1>2", "deliver")):
+            page.move(key, verb)
+        self.assertEqual(page.labels(".message"),
+                         ["from node 1 to node 2: vote?"])
+        page.move("2", "unstall")
+        page.move("2>1", "deliver")
+        page.tap("#partition", '#menu [value="3"]', "#menu button")
+        page.move("1", "crash")
+        self.assertEqual(self.roles(), ["down", "follower", "follower"])
+        page.tap("#undo")
+        page.visit(self.address)
+        self.assertEqual(page.labels(".node"), [
+            "Node 1, leader, term 1, voted for 1, side B",
+            "Node 2, follower, term 1, voted for 1, side B",
+            "Node 3, follower, term 0, no vote, side A"])
+        self.assertEqual(page.run("[document.body.scrollWidth, "
+                                  "document.body.scrollHeight]"), [1280, 720])
+
+    def test_keyboard_and_running_slowly(self):
+        page = self.page
+        page.press("2", "Enter")
+        for _ in range(8):
+            if not page.labels(".message:focus"):
+                page.press("Tab")
+        page.press("Enter", "Enter")
+        self.assertEqual(page.text("caption"), "Node 1 received RequestVote "
+                         "from node 2 and voted for node 2 in term 1.")
+        page.press("u", "r")
+        page.until("Boolean(document.querySelector('.leader'))")
+        page.press("r")
+        self.assertEqual((self.roles()[1], page.text("slowly")),
+                         ("leader", "Run slowly"))
+
+    def test_a_mistake_keeps_the_text_and_the_cluster(self):
+        self.page.move("1", "timeout")
+        self.type_moves("lab election\ncrsh 1")
+        self.assertIn("line 2: unknown move 'crsh'; did you mean 'crash'?",
+                      self.page.text("alerts"))
+        self.assertEqual(self.page.run("document.all.text.value"),
+                         "lab election\ncrsh 1")
+        self.assertEqual(self.roles()[0], "candidate")
+
+    def test_edits_rerun_the_moves_and_a_saved_test_finds_the_bug(self):
+        page = self.page
+        self.type_moves(TWO_CANDIDATES)
+        page.tap("#save")
+        for name in "../out", "one_vote_a_term":
+            page.fill("name", name)
+            page.tap("#confirm")
+            self.assertTrue(page.text("save-error"))
+            self.assertEqual(list(self.kit.glob("my-tests/**/*.scenario")), [])
+        page.fill("name", "Rival pair")
+        page.tap("#confirm")
+        self.assertEqual(
+            (self.kit / "my-tests/2-election/rival_pair.scenario").read_text(),
+            TWO_CANDIDATES + "".join(
+                f"expect {node} {role} term=1 log=none\n" for node, role
+                in enumerate(["leader", "follower", "candidate"], 1)))
+        name = page.text("alerts").partition("grader/grade ")[2]
+        self.assertEqual(self.grade(name).returncode, 0)
+        self.assertRegex(self.edit(CORRECT + "oops"),
+                         r"(?s)does not build.*election\.c:\d+")
+        self.assertIn("Rule vote-once violated", self.edit(VOTES_TWICE))
+        self.assertEqual(self.roles(), ["leader", "follower", "leader"])
+        graded = self.grade(name)
+        self.assertEqual(graded.returncode, 1, graded.stdout)
+        self.assertIn("at most one candidate in term 1", graded.stdout)
+
+    def test_a_tour_with_a_takeover_a_crash_and_the_skeleton(self):
+        page = self.page
+        page.tap("#open", '[value^="title A first election"]', "#next")
+        narrated = page.text("caption")
+        page.move("2", "timeout")
+        self.assertEqual(self.roles(), ["candidate", "candidate", "follower"])
+        page.tap("#undo")
+        self.assertEqual((page.text("caption"), page.text("count")),
+                         (narrated, "2 of 7"))
+        self.assertRegex(self.edit(CORRECT.replace(
+            "raft.role = role;", "*(volatile int *)0 = 1;")),
+            r"The run stopped.*node 1.*election\.c:\d+")
+        self.assertIn("You have not started labs/2-election,",
+                      self.edit(self.skeleton))
+        self.assertEqual(page.text("caption"),
+                         "Node 1 did not start an election within 700 ms.")
+        page.visit(page.run("document.querySelector('#alerts a').href"))
+        page.press("ArrowRight")
+        self.assertEqual(page.text("caption"), narrated)
+
+    def test_an_export_needs_no_server(self):
+        page, path = self.page, self.kit / "Playground.html"
+        page.do("Page.setDownloadBehavior", behavior="allow",
+                downloadPath=str(self.kit))
+        self.type_moves(TWO_CANDIDATES)
+        page.tap("#edit", "#export")
+        deadline = time.monotonic() + LIMIT_S
+        while not (path.exists() and path.stat().st_size):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(.05)
+        page.visit(path.as_uri())
+        page.press(*["ArrowRight"] * 4)
+        self.assertEqual(self.roles(), ["leader", "follower", "candidate"])
+
+    def test_the_debugger_shows_the_students_code(self):
+        self.page.move("1", "timeout")
+        self.page.tap("#debug")
+        self.page.do("Page.bringToFront")
+        self.page.open(self.address + "debugger")
+        self.assertIn("labs/2-election/election.c",
+                      self.page.run("document.body.innerText"))
