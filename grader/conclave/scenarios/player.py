@@ -25,7 +25,9 @@ MAX_HELD = 1000    # messages in flight
 _REPLY_MS = 40     # for a node to react
 _SEND_MS = 150     # for a node to send, or to retry
 _TIMEOUT_MS = 700  # for a node to start an election
-_EXPECT_WAITS_MS = 0, 1, 2, 4, 8, 16, 32, 64
+# `expect` waits longer for a leader, which has no election timer.
+_WAITS_MS = 0, 1, 2, 4, 8, 16, 32
+_LEADER_WAITS_MS = *_WAITS_MS, 64, 128, 128
 _MAX_ELECTIONS = 3
 _MAX_CALLS = 100   # of one goal, to each follower
 _CLIENT_TURNS = 8  # of the event loop, in which a client sends or reads
@@ -348,10 +350,10 @@ class Player:
             if task.done():
                 task.result()  # An invalid reply fails the scenario.
 
-    async def _write(self, node: int, value: str) -> str:
+    async def _write(self, node: int, value: str, size: int = 0) -> str:
         async def command() -> str:
             # The checks tell commands apart by their bytes.
-            data = f"{value} ({len(self.requests)})".encode()
+            data = f"{value} ({len(self.requests)})".encode().ljust(size)
             done = await self.c.log.propose(node, data, SIM_TEST_LIMIT_S)
             if not done.ok:
                 return narration.REFUSALS[done.outcome]
@@ -389,18 +391,21 @@ class Player:
         acked = [value for asked, value in self._acked if asked == node]
         terms = [str(run.term) for run in state.log
                  for _ in range(min(run.last - run.first + 1, MAX_MOVES))]
-        facts = {"role": state.role, "acked": ",".join(acked) or "none"}
+        sent = next((narration.label(one) for one in reversed(self.net.held)
+                     if one.frame.frm == node), "none")
+        facts = {"role": state.role, "acked": ",".join(acked) or "none",
+                 "sent": sent.replace(" ", "").replace("–", "-")}
         volatile = {} if state.role == "down" else {
             "term": state.term, "commit": state.commit, "snapshot": state.base,
             "vote": "none" if state.vote == NO_VOTE else state.vote,
-            "log": ",".join(terms) or "none"}
+            "log": ",".join(terms) or "none", "last": last_index(state)}
         return {name: str(value)
                 for name, value in (*facts.items(), *volatile.items())}
 
     async def _expect(self, move: Move, nodes: Sequence[int],
                       wanted: Dict[str, str]) -> None:
         for node in nodes:
-            for ms in _EXPECT_WAITS_MS:
+            for ms in _LEADER_WAITS_MS if self._leads(node) else _WAITS_MS:
                 self.net.tick_until(node, ms)
                 await self._serve_clients()
                 facts = self.facts(node)

@@ -17,12 +17,14 @@ MAX_MOVES = 500
 MAX_NODES = 7
 MAX_MS = 1000
 MAX_ENTRIES = 30  # of an initial log
+MAX_WRITE_BYTES = 10_000
 MAX_NUMBER = 1_000_000
 LABS = ("election", "replication", "persistence")
 KINDS = ("RequestVote", "VoteReply", "AppendEntries", "AppendReply",
          "InstallSnapshot", "SnapshotReply", "Other")
 ROLES = ("leader", "candidate", "follower", "down")
-_FACTS = ("term", "vote", "commit", "snapshot", "log", "acked")
+_FACTS = ("term", "vote", "commit", "snapshot", "log", "last", "sent",
+          "acked")
 _CONFIG = {"append_max_bytes": MAX_NUMBER, "append_window": 1024,
            "snapshot_log_bytes": MAX_NUMBER,
            "snapshot_chunk_bytes": MAX_NUMBER}  # with the highest values
@@ -48,7 +50,7 @@ MOVES = {
     "crash": ("node", "1"), "restart": ("node", "1"),
     "stall": ("node", "1"), "sync": ("node", "1"), "unstall": ("node", "1"),
     "partition": ("sides*", "1,2 3"), "heal": ("", ""),
-    "write": ("node word", "1 x"), "read": ("node", "1"),
+    "write": ("node word size?", "1 x"), "read": ("node", "1"),
     "snapshot": ("node", "1"),
     "expect": ("nodes facts*", "1 leader term=1 log=1,1"),
     "say": ("text*", "Node 1 is the leader."), "ending": ("text*", "A crash"),
@@ -264,6 +266,9 @@ class _Parser:
     def _number(self, word: str) -> int:
         return _integer(word, "a number", MAX_NUMBER)
 
+    def _size(self, word: str) -> int:
+        return _integer(word, "a size in bytes", MAX_WRITE_BYTES)
+
     def _ms(self, word: str) -> int:
         return _integer(word, "milliseconds", MAX_MS)
 
@@ -325,7 +330,7 @@ class _Parser:
                                  f"{word[:40]!r}")
             if name in ROLES:
                 name, value = "role", name
-            elif name in ("term", "commit", "snapshot"):
+            elif name in ("term", "commit", "snapshot", "last"):
                 value = str(_integer(value, "a number", MAX_NUMBER, 0))
             elif value != "none" and name == "vote":
                 value = str(self._node(value))
