@@ -26,9 +26,9 @@ _HINTS = (
      "Replace this call. docs/runtime.md lists the libc functions that a node may "
      "call."),
     ("failed (an )?assertion",
-     "The condition of the assertion is false. Check where the values in the "
-     "condition come from. If the assertion is in the kit, check the "
-     "arguments of your call."),
+     "An assertion in the kit states the rule that your code broke, in this "
+     "call or an earlier one. If the assertion is yours, check where the "
+     "values in its condition come from."),
     ("endless loop",
      "Every loop must reach an await_ call that really waits; nothing else runs "
      "until then. An await_ call returns without waiting if it fails at once, "
