@@ -148,13 +148,13 @@ void frame_print_bytes(FILE *out, const void *data, size_t len)
     }
 }
 
-void frame_print(FILE *out, const struct frame *frame)
+void frame_print(FILE *out, const struct frame *frame, bool is_whole)
 {
     size_t shown = frame->payload_len;
 
     if (frame->type != FRAME_REQUEST && frame->type != FRAME_REPLY)
         shown = 0;
-    else if (shown > FRAME_SHOWN_BYTES)
+    else if (shown > FRAME_SHOWN_BYTES && !is_whole)
         shown = FRAME_SHOWN_BYTES;
     fprintf(out, "%s %u %" PRIu64 " %zu ", frame_type_name(frame->type),
             frame->method, frame->call_id, frame->payload_len);

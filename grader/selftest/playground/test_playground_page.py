@@ -17,8 +17,8 @@ from shared_objects import share_objects
 
 SLOW = 35
 CORRECT = (ROOT / "solution/2-election/election.c").read_text()
-VOTES_TWICE = planted.load(
-    planted.path_of(ROOT / "solution", "votes-twice")).changes[0].apply(CORRECT)
+VOTES_TWICE = planted.load(planted.path_of(
+    ROOT / "solution", "votes-twice")).changes[0].apply(CORRECT)
 TWO_CANDIDATES = "lab election\ntimeout 1\ntimeout 3\ncall 1,3>2 RequestVote\n"
 
 

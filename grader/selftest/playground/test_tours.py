@@ -18,7 +18,7 @@ from paths import ROOT
 from playing import alarms, endings, reference
 
 SLOW = 25
-SAMPLE = "ticking-timer", "begins-by-probing", "small-pieces"
+SAMPLE = "ticking-timer", "begins-by-probing", "keeps-a-tail"
 SCENARIOS = {name: parse(tours.text_of(name)) for name in tours.TOURS}
 
 

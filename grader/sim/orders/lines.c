@@ -123,7 +123,7 @@ static void on_sent(void *arg, const struct seen_frame *seen)
     fprintf(lines->out, "%llu %d %d %llu %d ", (unsigned long long)seen->number,
             seen->from, seen->to, (unsigned long long)seen->stream,
             seen->dialler);
-    frame_print(lines->out, seen->frame);
+    frame_print(lines->out, seen->frame, lines->has_payloads);
     fputc('\n', lines->out);
 }
 

@@ -17,6 +17,7 @@ struct lines {
     bool is_watching;    /* frames and streams are shown */
     bool has_logs;       /* the nodes' logs are shown */
     bool has_acts;       /* acts at the door are shown */
+    bool has_payloads;   /* large frames are shown in full */
     bool is_awaited;     /* something has come that a test waits for */
     bool has_violation;  /* this world's first violation has been printed */
 };
