@@ -63,4 +63,4 @@ def view_of(player: Player) -> View:
         delivered=sorted({"{}>{}".format(*one.link)
                           for one in player.delivered}),
         clients=[(f"{one.text} at node {one.node}", one.reply)
-                 for one in player.requests])
+                 for one in player.clients.requests])

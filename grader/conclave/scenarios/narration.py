@@ -8,11 +8,6 @@ from ..observed.frames import OUTCOMES, method_name
 from ..observed.raft_state import NO_VOTE, RaftState
 from .network import Message, last_index, term_at
 
-REFUSALS = {"MOVED": "redirected to another node",
-            "CLUSTERDOWN": "refused: no leader is known",
-            "BUSY": "refused: the node is busy",
-            "LOST": "LOST: the outcome is unknown",
-            "GONE": "no reply: the node crashed"}
 _MAX_CHANGES = 3  # in one sentence
 
 

@@ -7,15 +7,15 @@ something that a node has not done yet, that node's clock runs for a while.
 from __future__ import annotations
 
 import asyncio
-from typing import (Any, Callable, Coroutine, Dict, List, NamedTuple, Optional,
+from typing import (Any, Callable, Coroutine, Dict, List, Optional,
                     Sequence, Set, Tuple)
 
 from ..common.failure import Failure
-from ..common.patience import SIM_TEST_LIMIT_S
 from ..language.cluster import Cluster
 from ..observed.raft_state import NO_VOTE
 from ..worlds.sim_world import SimWorld
 from . import narration
+from .clients import Clients, let_tasks_run
 from .narration import nodes_text
 from .network import ALL_CLOCKS, Message, Network, last_index, term_at
 from .syntax import MAX_MOVES, Move, Pattern
@@ -30,28 +30,12 @@ _WAITS_MS = 0, 1, 2, 4, 8, 16, 32
 _LEADER_WAITS_MS = *_WAITS_MS, 64, 128, 128
 _MAX_ELECTIONS = 3
 _MAX_CALLS = 100   # of one goal, to each follower
-_CLIENT_TURNS = 8  # of the event loop, in which a client sends or reads
 _FROM_LEADER = ("AppendEntries", "InstallSnapshot")
 _FROM_FOLLOWER = ("AppendReply", "SnapshotReply")
 
 
 class Impossible(Exception):
     """Says why a move cannot be completed. The scenario continues."""
-
-
-class Request(NamedTuple):
-    """A client's command. The task returns the reply in words."""
-
-    node: int
-    text: str
-    task: asyncio.Task[str]
-
-    @property
-    def reply(self) -> str:
-        """It is empty while the client waits."""
-        has_reply = self.task.done() and not self.task.cancelled() \
-            and not self.task.exception()
-        return self.task.result() if has_reply else ""
 
 
 class Player:
@@ -64,11 +48,10 @@ class Player:
         self.states = self.net.states
         self.stalled: Set[int] = set()
         self.sides: Sequence[Sequence[int]] = ()
-        self.requests: List[Request] = []
+        self.clients = Clients(c)
         self.impossible: Dict[int, str] = {}  # the reasons, by line
         self.unmet: Dict[int, Failure] = {}   # the failed `expect` lines
         self.delivered: List[Message] = []    # by the latest move
-        self._acked: List[Tuple[int, str]] = []  # node and value
         self._action = "the nodes have started, and their clocks are stopped"
         self._before = self.states
 
@@ -102,7 +85,7 @@ class Player:
             self._action = self.impossible[move.line] = str(error)
             self._before = self.states
             self.c.note(f"line {move.line} is not possible: {error}")
-        await self._serve_clients()
+        await self.clients.collect()
 
     def _require_up(self, *nodes: int) -> None:
         for node in nodes:
@@ -294,7 +277,7 @@ class Player:
 
     async def _start(self, node: Optional[int]) -> None:
         task = asyncio.ensure_future(self.c.start(node))
-        await _let_clients_run()
+        await let_tasks_run()
         self.net.command("settle")
         for one in self.c.ids if node is None else [node]:
             self.net.tick_until(one, _TIMEOUT_MS,
@@ -334,61 +317,29 @@ class Player:
     # Clients
 
     async def _ask(self, node: int, text: str,
-                   command: Callable[[], Coroutine[Any, Any, str]]) -> str:
+                   command: Callable[..., Coroutine[Any, Any, str]],
+                   *args: object) -> str:
         self._require_up(node)
-        self.requests.append(
-            Request(node, text, asyncio.ensure_future(command())))
-        await _let_clients_run()
+        await self.clients.send(node, text, command(node, *args))
         self.net.command("settle")
         return f"a client asked node {node} to {text}"
 
-    async def _serve_clients(self) -> None:
-        waiting = [one.task for one in self.requests if not one.reply]
-        if waiting:
-            await _let_clients_run()
-        for task in waiting:
-            if task.done():
-                task.result()  # An invalid reply fails the scenario.
-
     async def _write(self, node: int, value: str, size: int = 0) -> str:
-        async def command() -> str:
-            # The checks tell commands apart by their bytes.
-            data = f"{value} ({len(self.requests)})".encode().ljust(size)
-            done = await self.c.log.propose(node, data, SIM_TEST_LIMIT_S)
-            if not done.ok:
-                return narration.REFUSALS[done.outcome]
-            self._acked.append((node, value))
-            return f"committed at index {done.index}"
-
-        return await self._ask(node, f"write {value}", command)
+        return await self._ask(node, f"write {value}", self.clients.write,
+                               value, size)
 
     async def _read(self, node: int) -> str:
-        async def command() -> str:
-            outcome = await self.c.log.confirm(node, SIM_TEST_LIMIT_S)
-            return narration.REFUSALS.get(outcome, "answered")
-
-        return await self._ask(node, "read", command)
+        return await self._ask(node, "read", self.clients.read)
 
     async def _snapshot(self, node: int) -> str:
-        async def command() -> str:
-            life = self.c.node(node).running()
-            try:
-                reply = await self.c.cmd(node, "SNAPSHOT",
-                                         timeout_s=SIM_TEST_LIMIT_S)
-            except Failure:
-                if not life.ending:
-                    raise
-                return narration.REFUSALS["GONE"]
-            return "done" if reply in ("OK", b"OK") else str(reply)
-
-        return await self._ask(node, "take a snapshot", command)
+        return await self._ask(node, "take a snapshot", self.clients.snapshot)
 
     # Expectations
 
     def facts(self, node: int) -> Dict[str, str]:
         """What `expect` can compare."""
         state = self.states[node]
-        acked = [value for asked, value in self._acked if asked == node]
+        acked = [value for asked, value in self.clients.acked if asked == node]
         terms = [str(run.term) for run in state.log
                  for _ in range(min(run.last - run.first + 1, MAX_MOVES))]
         sent = next((narration.label(one) for one in reversed(self.net.held)
@@ -407,7 +358,7 @@ class Player:
         for node in nodes:
             for ms in _LEADER_WAITS_MS if self._leads(node) else _WAITS_MS:
                 self.net.tick_until(node, ms)
-                await self._serve_clients()
+                await self.clients.collect()
                 facts = self.facts(node)
                 wrong = [f"{name}={facts.get(name)}" for name in wanted
                          if facts.get(name) != wanted[name]]
@@ -420,9 +371,3 @@ class Player:
                     if self.c.alive(node) else f"node {node} is down",
                     node=node)
                 return
-
-
-async def _let_clients_run() -> None:
-    """Lets other tasks run while no simulated time passes."""
-    for _ in range(_CLIENT_TURNS):
-        await asyncio.sleep(0)
