@@ -96,7 +96,11 @@ class Bench:
         fill = Workload("SET", 64, 16)
         count = CONFIG["snapshot_log_bytes"] // loads.VALUE_BYTES
         for system in self.systems:
-            if not isinstance(system, systems.Etcd):
+            if isinstance(system, systems.Etcd):
+                # Every run of h2.c draws the same keys, so its GETs find these.
+                loads.run(self.folder, loads.H2, system.port(),
+                          Workload("SET", 256, 1), loads.KEYS)
+            else:
                 for tool in loads.tools():
                     loads.run(self.folder, tool, system.port(), fill, count)
         for workload in self.workloads:

@@ -11,6 +11,7 @@ load finds it and which of its processes work.
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -169,10 +170,13 @@ class Etcd(System):
             for place, port in enumerate(self._clients):
                 done = subprocess.run(
                     ["etcdctl", "--endpoints", ports.address(port),
-                     "endpoint", "status"], capture_output=True, text=True,
+                     "endpoint", "status", "--write-out", "json"],
+                    capture_output=True, text=True,
                     env={**os.environ, "ETCDCTL_API": "3"})
-                words = done.stdout.split(", ")
-                if len(words) > 4 and words[4] == "true":
+                if done.returncode:
+                    continue
+                status = json.loads(done.stdout)[0]["Status"]
+                if status.get("leader") == status["header"]["member_id"]:
                     return place
             time.sleep(_PAUSE_S)
         raise Stopped("etcd has no leader")
