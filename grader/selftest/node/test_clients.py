@@ -56,8 +56,8 @@ class Clients(RealCluster):
 
     def test_the_documentation_names_all_commands(self):
         text = (ROOT / "docs" / "running.md").read_text()
-        table = text.split("| Commands |\n|---|---|\n")[1].split("\n\n")[0]
-        named = [word for row in table.splitlines()
+        table = text.split("generated: commands")[1].split("<!-- end")[0]
+        named = [word for row in table.splitlines() if "` | yes |" in row
                  for word in row.split("`")[1].split()]
         with self.cluster:
             known = ask(self.cluster.clients[1], "COMMAND LIST")
