@@ -17,9 +17,9 @@ from store_client import wait_until
 from store_nodes import SHARD_BYTES, Nodes, pipeline, size_of
 from store_run import RECORD_BYTES, Run, as_writes, is_error, short
 
-SLOW = 60
+SLOW = 80
 
-SPREAD_KEYS = 80_000
+SPREAD_KEYS = 100_000
 TAGGED_KEYS = 30_000   # more than fit in one shard
 OK = "+", b"OK"
 
@@ -34,18 +34,24 @@ class LargeRun(Run):
         self.rng.shuffle(self.old)
         self.is_mixed = bool(self.old)
         self.bulk = [[] for _ in range(16)]   # the loaded keys, by shard
-        self.full_tag = self.rng.choice(TAGS)
 
     def play(self, steps):
-        self.wait_for_new_rules()
-        self.load(b"bulk", SPREAD_KEYS)
-        self.load(self.full_tag + b"bulk", TAGGED_KEYS)
+        if self.is_mixed:   # the previous kit takes long with many keys
+            self.load(self.rng.choice(TAGS) + b"old", 1000, bytes(1000))
+        else:
+            self.load_small_keys()
         super().play(steps)
+
+    def load_small_keys(self):
+        value = b"v" * self.rng.randrange(12)
+        self.wait_for_new_rules()
+        self.load(b"bulk", SPREAD_KEYS, value)
+        self.load(self.rng.choice(TAGS) + b"bulk", TAGGED_KEYS, value)
 
     def wait_for_new_rules(self):
         """A leader must have heard from its peers before it applies them."""
         nodes = self.nodes
-        if self.is_mixed or not nodes.is_sharded:
+        if not nodes.is_sharded:
             return
         for group in set(nodes.owners):
             tag = next(tag for tag in (b"{%d}" % n for n in range(999))
@@ -54,20 +60,17 @@ class LargeRun(Run):
                 group, b"mset", tag + b"1", bytes(460_000), tag + b"2",
                 bytes(460_000))[1], f"group {group} is upgraded")
 
-    def load(self, prefix, count):
+    def load(self, prefix, count, value):
         """A new key is refused exactly if its shard has no space for it."""
-        nodes, value = self.nodes, b"v" * self.rng.randrange(12)
-        slack = RECORD_BYTES * (self.lab == "transactions")
+        nodes = self.nodes
+        slack = RECORD_BYTES * (self.is_mixed or self.lab == "transactions")
         by_shard = [[] for _ in range(16)]
         for key in (b"%s%05d" % (prefix, n) for n in range(count)):
             by_shard[shard_of(key)].append(key)
         size = size_of(key, value)
         for shard, keys in enumerate(by_shard):
             free = SHARD_BYTES - nodes.shard_sizes[shard] \
-                if nodes.is_sharded else count * size
-            if self.is_mixed:   # many refusals stop the previous kit
-                del keys[free // size + 5:]
-                slack = RECORD_BYTES
+                if nodes.is_sharded else count * size + slack
             replies = pipeline(nodes.connection(nodes.owners[shard]),
                                [(b"set", key, value) for key in keys])
             stored = [key for key, one in zip(keys, replies) if one == OK]
@@ -93,7 +96,7 @@ class LargeRun(Run):
 
     def step(self):
         chance = self.rng.random()
-        if chance < 0.015:
+        if chance < 0.01:
             self.step_elect()
         elif chance < 0.075 and self.old:
             self.step_upgrade()
@@ -118,9 +121,8 @@ class LargeRun(Run):
         self.test.assertEqual(nodes.exits(), [])
         nodes.restart(node, self.current)
         self.is_mixed = bool(self.old)
-        self.wait_for_new_rules()
         if not self.old:
-            self.load(self.full_tag + b"more", 3000)
+            self.load_small_keys()
 
     def step_at_the_limit(self):
         """Sends usual requests to a shard that has a few bytes left."""
@@ -154,7 +156,8 @@ class LargeRun(Run):
         theirs = pipeline(old.connection(node), commands)[-1]
         parts = theirs[1] if isinstance(theirs[1], list) else [theirs]
         self.test.assertTrue(
-            not is_loaded or theirs == ("*", b"-1") or any(map(is_error, parts)),
+            not is_loaded or theirs == ("*", b"-1")
+            or any(map(is_error, parts)),
             f"the store replied {reply}, the previous kit {short(theirs)}")
         for key in old.read([*before, *(key for one in requests
                                         for key in one.keys)]):

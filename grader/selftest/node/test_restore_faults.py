@@ -70,6 +70,21 @@ class Restore(BackupCluster):
         self.assertFalse((self.where / "new").exists())
         self.assertEqual(self.restored_keys(self.copy()), KEYS)
 
+    def test_a_node_does_not_start_on_an_incomplete_copy(self):
+        (self.copy() / self.logs[-1].name).unlink()
+        for _ in range(2):   # a refusal must not use up the manifest
+            self.fails(f"cannot read {self.logs[-1].name}", "--id", 1,
+                       "--data", "copy")
+
+    def test_a_node_starts_although_its_output_has_changed(self):
+        output = self.where / "1" / "output"
+        self.cluster.log = lambda node: output
+        with self.cluster:
+            self.stop_cleanly()
+        output.write_text("")
+        with self.cluster:
+            self.assertEqual(self.ask("DBSIZE"), KEYS)
+
     def test_a_zeroed_tail_is_refused(self):
         log = self.copy() / self.logs[-2].name
         os.truncate(log, 30)

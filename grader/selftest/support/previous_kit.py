@@ -20,7 +20,8 @@ def previous_node(lab):
             archive = shutil.which("git") and subprocess.run(
                 ["git", "archive", COMMIT], cwd=ROOT, capture_output=True)
             if not archive or archive.returncode:
-                raise unittest.SkipTest(f"needs the git history, with {COMMIT}")
+                raise unittest.SkipTest(
+                    f"needs the git history, with {COMMIT}")
             subprocess.run(["tar", "-x"], input=archive.stdout, cwd=tree,
                            check=True)
             (tree / "unpacked").touch()

@@ -61,7 +61,7 @@ class Nodes:
         self.where, self.is_sharded = where, groups > 1
         self.binaries = dict.fromkeys(range(1, groups * size + 1), binary)
         self.leaders = {group: group for group in range(1, groups + 1)}
-        self.heartbeat_ms = 10 if size == 1 else 100
+        self.heartbeat_ms = 10 if size == 1 else 250
         self.cluster = 1
         self.owners = [1] * 16
         self.connections, self.processes = {}, {}
@@ -93,13 +93,13 @@ class Nodes:
         return {group: self.port(node) for group, node in self.leaders.items()}
 
     def write_config(self, node):
-        timeout_ms = 3 * self.heartbeat_ms \
+        timeout_ms = 2 * self.heartbeat_ms + 10 \
             if node in self.leaders.values() else NEVER_MS
         lines = [f"cluster {self.cluster}", "lock_ms 20",
                  f"heartbeat_ms {self.heartbeat_ms}",
                  f"rpc_timeout_ms {self.heartbeat_ms - 1}",
                  f"election_min_ms {timeout_ms}",
-                 f"election_max_ms {timeout_ms + 3 * self.heartbeat_ms}"]
+                 f"election_max_ms {timeout_ms + self.heartbeat_ms}"]
         lines += [f"node {one} group={self.group_of(one)} " + " ".join(
             f"{kind}={ports.address(self.port(one, kind))}"
             for kind in ("listen", "client", "text")) for one in self.binaries]

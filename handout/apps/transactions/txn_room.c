@@ -79,6 +79,7 @@ struct needs {
     size_t growth_bytes; /* after it has committed */
     size_t vote_bytes;   /* of a Yes */
     size_t keys;
+    bool has_too_many_keys; /* for an overdraft */
 };
 
 static struct needs needs_of(const struct txn_entry *step)
@@ -109,7 +110,10 @@ static struct needs needs_of(const struct txn_entry *step)
                                       command.value.len;
         }
     }
+    needs.has_too_many_keys = needs.keys > MAX_KEYS;
     if (shard_is_upgraded()) {
+        /* The older rules needed no overdraft for less than this. */
+        needs.has_too_many_keys &= needs.kept_bytes > SHARD_MAX_BYTES;
         int64_t growth = shard_growth_of(step->commands).bytes[step->shard];
         needs.growth_bytes = growth > 0 ? (size_t)growth : 0;
         needs.kept_bytes += needs.growth_bytes + needs.keys * ANSWER_BYTES;
@@ -146,7 +150,7 @@ static void prepare_overdraft(const struct txn_entry *step, struct buf *answer)
     size_t vote_at = answer->len;
 
     shard_count_anew(step->shard);
-    if (needs.vote_bytes > MAX_VOTE_BYTES || needs.keys > MAX_KEYS) {
+    if (needs.vote_bytes > MAX_VOTE_BYTES || needs.has_too_many_keys) {
         refuse(KV_TOO_MUCH, answer);
     } else if (!has_space_to_grow(step->shard, &needs)) {
         refuse(KV_SHARD_FULL, answer);
