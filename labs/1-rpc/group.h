@@ -54,13 +54,15 @@ typedef bool (*group_agrees)(void *arg, int member, struct bytes reply);
  * cancelled, and have ended when this returns. A member added or removed
  * meanwhile does not change the call. need 1 is "first", need group->count is
  * "all agree". Returns OK, or why it was cancelled; the caller's own token and
- * deadline hold.
+ * deadline hold. need is at least 1. If the group has fewer members, or none,
+ * the verdict is NO at once.
  */
 int await_group_quorum(const struct group *group, const struct rpc_call *call,
                        int need, group_agrees agrees, void *arg,
                        struct group_result *result);
 
-/* Asks every member and waits until each has answered or failed. */
+/* Asks every member and waits until each has answered or failed. The verdict is
+ * YES if none failed, so also for an empty group. Returns as above. */
 int await_group_all(const struct group *group, const struct rpc_call *call,
                     struct group_result *result);
 

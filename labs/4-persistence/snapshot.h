@@ -33,7 +33,7 @@ void snapshot_start(void);
  * before the cut may stay. One is taken at a time; the caller waits for its turn.
  * OK at once if nothing has been applied since the last one; else OK, or the DISK_
  * outcome that prevented it: then the last snapshot and the log are as they
- * were.
+ * were. If the current token fires, it may return the token's reason.
  */
 int await_snapshot_take(void);
 
