@@ -7,6 +7,7 @@
  *     RPC.MANY peer method body count [TIMEOUT ms] [WINDOW n]
  *     RPC.CANCEL name       gives up the calls of that name: how many
  *     RPC.PENDING           calls that wait
+ *     RPC.USAGE             pending calls, busy requests, coroutines, heap blocks
  *     RPC.UP peer           1: a stream to it is up
  *     RPC.PING peer ms
  *     ONCE.COUNT            clients remembered for at-most-once
@@ -255,6 +256,23 @@ static void await_pending_command(struct client_request *request)
     resp_int(request->reply, (int64_t)rpc_pending());
 }
 
+/* Only the simulator counts heap blocks. It replaces this function. */
+size_t app_heap_blocks(void);
+
+__attribute__((weak)) size_t app_heap_blocks(void)
+{
+    return 0;
+}
+
+static void await_usage_command(struct client_request *request)
+{
+    resp_array(request->reply, 4);
+    resp_int(request->reply, (int64_t)rpc_pending());
+    resp_int(request->reply, service_busy());
+    resp_int(request->reply, (int64_t)co_count());
+    resp_int(request->reply, (int64_t)app_heap_blocks());
+}
+
 static void await_up_command(struct client_request *request)
 {
     uint64_t peer;
@@ -292,6 +310,7 @@ void rpc_commands_start(void)
     client_command("RPC.MANY", 5, 0, await_many_command);
     client_command("RPC.CANCEL", 2, 2, await_cancel_command);
     client_command("RPC.PENDING", 1, 1, await_pending_command);
+    client_command("RPC.USAGE", 1, 1, await_usage_command);
     client_command("RPC.UP", 2, 2, await_up_command);
     client_command("RPC.PING", 3, 3, await_ping_command);
     client_command("ONCE.COUNT", 1, 1, await_once_count_command);

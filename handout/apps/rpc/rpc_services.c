@@ -102,7 +102,8 @@ static int await_delay(const struct rpc_request *request, struct buf *reply)
     if (wire_end(&in) != OK)
         return refuse_body(reply, "the body is not one u32");
     int outcome = await_sleep(delay_ms);
-    put_u32(reply, (uint32_t)((node_now_us() - start_us) / 1000));
+    if (outcome == OK) /* an error is followed by text */
+        put_u32(reply, (uint32_t)((node_now_us() - start_us) / 1000));
     return outcome;
 }
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 from conclave import Lab
 
 from . import (warmup, first_steps, frames, calls, retry, once, drawn, service,
-               many, endings)
+               admission, many, endings, resources, limits)
 from .messages import MESSAGES
 from .rules import RULES
 
@@ -26,4 +26,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (warmup, first_steps, frames, calls, retry,
-         once, drawn, service, many, endings)
+         once, drawn, service, admission, many, endings, resources, limits)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from conclave import RespError, test
 
 from .messages import Service
@@ -212,7 +214,8 @@ async def deadline_travels(c):
               about="replies_have_an_outcome")
 async def errors(c):
     """Node 1 calls an unknown method, and a service that fails with a short
-    text, with long texts and with no text. A final call must succeed."""
+    text, with long texts and with no text. The next call must succeed.
+    Finally, characters of each length end around RPC_MAX_ERROR_BYTES."""
     await linked(c, 1, 2)
     reply = await c.cmd(1, "RPC.CALL", 2, 999, "")
     check_answer(c, reply, "RPC_NO_METHOD",
@@ -239,6 +242,23 @@ async def errors(c):
             observed=short(outcomes))
     check_answer(c, await c.cmd(1, "RPC.CALL", 2, "echo", "ok"), b"ok",
                  "reply to a call after the errors")
+    if c.kit_at_least("1.6"):
+        await check_error_limit(c)
+
+
+async def check_error_limit(c: Any) -> None:
+    """Characters of 1 to 4 bytes end before, at and after the limit."""
+    for character in "z\u00b5\u20ac\U0001f600":
+        width = len(character.encode())
+        for size in range(MAX_ERROR - 1, MAX_ERROR + width + 1):
+            text = "a" * (size - 2 * width) + 2 * character
+            kept = text.encode()[:MAX_ERROR].decode(errors="ignore")
+            reply = await c.cmd(1, "RPC.CALL", 2, "fail", text)
+            c.check(reply == f"RPC_FAILED {kept}",
+                    expected=f"of an error text of {size} bytes that ends in "
+                             f"{text[-4:]!a}, the caller receives "
+                             f"{len(kept.encode())} bytes",
+                    observed=f"a text that ends in {str(reply)[-4:]!a}")
 
 
 @cluster_test("Bodies up to RPC_MAX_BODY_BYTES work; larger ones fail",

@@ -25,7 +25,7 @@ async def join(c: Any, node: int, seats: Sequence[Seat]) -> None:
                      f"result of adding node {seat.id}")
 
 
-@peer_test("A node joins a group only after a health check", part="C", points=3,
+@peer_test("A node joins a group only after a health check", part="C", points=2,
            ids=[1, 2, 3, 7], peers=[2, 3, 7], needs="health",
            rule=f"{GROUPS}, await_group_add",
            hint="Call the health method first. Read the group again after "
@@ -88,7 +88,7 @@ async def group_members(c):
 
 
 @cluster_test("A crashed member does not block a group call",
-              part="C", points=2, nodes=4, needs="health", rule=GROUPS,
+              part="C", points=1, nodes=4, needs="health", rule=GROUPS,
               hint="Call each member in its own coroutine. Count a failed "
                    "call as a 'no' vote.")
 async def dead_members(c):
@@ -183,7 +183,7 @@ async def quorum_yes(c):
 
 
 @peer_test("A quorum call returns NO as soon as YES is impossible",
-           part="C", points=3,
+           part="C", points=2,
            ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], needs="health",
            rule=f"{GROUPS}, await_group_quorum",
            hint="Return NO as soon as too few members remain to reach "

@@ -60,3 +60,6 @@ def check_exchange(c: Any, request: Frame) -> None:
              and one.call_id == request.call_id], rule=FRAMES,
             expected="a reply on the same stream, with the request's call id "
                      "and method", observed="none")
+
+
+LONGEST_MS = 3_600_000  # that any test waits

@@ -6,6 +6,7 @@ from typing import Any, Dict, List, Set, Tuple
 
 from conclave import Frame
 
+from .jitter import check_every_bound
 from .messages import Service
 from .words import (FAILED, INTERCEPTORS, MANY_MS, REFUSED, RETRIES,
                     Seat, around, begin, begin_all, check_answer,
@@ -337,7 +338,8 @@ async def pauses_differ(c):
     """Fifty attempts fail in each of two calls, because node 2 refuses or
     ignores them. A third call goes to node 3, which is not running. Whatever
     the failure, the pauses must stay below their bounds, vary, and not shrink
-    to zero."""
+    to zero. Finally, forty concurrent calls are refused, and their pauses must
+    cover the range up to each bound."""
     [seat] = await around(c, 1, 2)
     longest_ms = 0.0
     for silent, how in (
@@ -360,6 +362,8 @@ async def pauses_differ(c):
                                                      "attempts in 20 s to "
                                                      "call node 3, which is "
                                                      "not running")
+    if c.kit_at_least("1.6"):
+        await check_every_bound(c, seat)
 
 
 @peer_test("Retries stop at the overall deadline", part="B", points=2,

@@ -9,14 +9,13 @@ from __future__ import annotations
 from typing import Any, Dict, Iterator, Optional, Tuple
 
 from conclave import Breach, Frame, rule
-from conclave.observed.frames import OUTCOMES, encode_frame, method_name
+from conclave.observed.frames import OUTCOMES, method_name
 
 from .words import FRAMES
 
 HEAD_BYTES = 20          # of a request's payload: budget, client, sequence
 OUTCOME_BYTES = 4        # of a reply's
 MAX_ERROR_BYTES = 512
-LONGEST_MS = 3_600_000   # that any test waits
 
 
 def sent(c: Any, *types: str) -> Iterator[Frame]:
@@ -99,39 +98,19 @@ def requests_have_a_head(c: Any) -> Optional[Breach]:
     """A request's payload begins with budget_ms (at least 1), client and
     sequence."""
     for one in sent(c, "REQUEST"):
-        budget_ms = int.from_bytes(one.payload[:4], "little")
-        if one.size < HEAD_BYTES or budget_ms < 1:
+        if one.size < HEAD_BYTES:
             return Breach(
                 f"the payload of frame {one.n} starts with a {HEAD_BYTES}-byte "
-                "request header, and budget_ms is at least 1",
-                f"the payload has {one.size} bytes, and budget_ms is "
-                f"{budget_ms}"
-                + _misplaced(one), frames=[one.n], node=one.frm)
+                "request header", f"the payload has {one.size} bytes",
+                frames=[one.n], node=one.frm)
+        if one.payload[:4] == bytes(4):
+            return Breach(
+                f"the budget_ms of frame {one.n} is at least 1", "budget_ms is 0",
+                hint="Round the remaining time up to whole milliseconds, and send "
+                     "no request if no time remains. The grader reads budget_ms "
+                     "from the four bytes after the frame's 16-byte header.",
+                frames=[one.n], node=one.frm)
     return None
-
-
-def _misplaced(request: Frame) -> str:
-    """Where its budget stands instead, if a field before it is too short: it
-    has small numbers behind it, or zeros."""
-    raw = encode_frame(request.type, request.method, request.call_id,
-                       request.payload)
-    for at in range(8, 16):
-        if 0 < int.from_bytes(raw[at:at + 4], "little") < LONGEST_MS \
-                and raw[at + 4:at + 20] == bytes(16):
-            return (f"; {_too_short(16 - at)} (the value that looks like "
-                    f"budget_ms is at offset {at}, but should be at offset 16)")
-    if request.size < HEAD_BYTES and raw[16:20] != bytes(4):
-        return ("; the length field counts only the payload, but must also "
-                "count magic, type, method and call id")
-    return ""
-
-
-def _too_short(missing: int) -> str:
-    """The field of a header that most likely lacks so many bytes."""
-    name, wanted = ("method", 2) if missing <= 2 else ("call id", 8)
-    left = wanted - missing
-    return (f"the {name} field has {left} byte{'s' * (left != 1)}, but should "
-            f"have {wanted}")
 
 
 @rule(source=FRAMES, hint="Every reply's payload starts with the outcome (an "

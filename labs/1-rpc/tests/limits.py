@@ -1,0 +1,127 @@
+"""Lab 1, part C: time limits and group sizes, from below and from above.
+
+This test runs only in the simulator, because it measures durations.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from .endings import SLACK_MS
+from .messages import Service
+from .words import (CALLS, CALM, GROUPS, HANDLERS, LONG_MS, ONCE, REFUSED,
+                    SERVICE, Seat, around, begin, check_answer, expecting,
+                    linked, peer_test, result_of, served, short)
+
+MAX_NODES = 16
+PEERS = [node for node in range(MAX_NODES) if node != 1]
+# These are no whole seconds, so that a limit that is rounded to seconds fails.
+KEEP_MS, DRAIN_MS = 1900, 2700
+TIMED = {
+    "a call": ("RPC.CALL", 0, "echo", "x", "TIMEOUT"),
+    "a call under a token": ("RPC.CALL", 0, "echo", "x", "WITHIN"),
+    "a health check": ("GROUP.ADD", 0, "TIMEOUT"),
+    "a PING": ("RPC.PING", 0),
+}
+
+
+def check_duration(c: Any, start_ms: float, limit_ms: int, what: str,
+                   rule: str) -> None:
+    took_ms = c.now_ms() - start_ms
+    c.check(limit_ms - 2 <= took_ms <= limit_ms + SLACK_MS, rule=rule,
+            expected=f"{what} ends at its limit of {limit_ms} ms",
+            observed=f"it ended after {took_ms:.0f} ms")
+
+
+async def check_timeouts(c: Any, seat: Seat) -> None:
+    for limit_ms in 1, c.rng.randint(1200, 1800):
+        for what, words in TIMED.items():
+            start_ms = c.now_ms()
+            await c.cmd(1, *words, limit_ms)
+            check_duration(c, start_ms, limit_ms, f"without a reply, {what}",
+                           CALLS)
+        seat.asked_on = await seat.peer.accept(1)  # the PING closed the stream
+        await linked(c, 1, seat.id)
+
+
+async def check_budget(c: Any, seat: Seat) -> None:
+    budget_ms = c.rng.randint(1200, 1800)
+    await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=budget_ms)
+    for ended, pause_ms in enumerate((budget_ms - 5, SLACK_MS)):
+        await c.sleep(pause_ms)
+        c.check((await served(c, 1, "sleep"))[1] == ended, rule=HANDLERS,
+                expected="a handler's wait ends when the request's budget of "
+                         f"{budget_ms} ms is over",
+                observed="it still waits" if ended else "it ended earlier")
+
+
+async def check_keep_time(c: Any, seat: Seat) -> None:
+    """The table holds one client."""
+    await seat.call(Service.ECHO, client=7, sequence=1)
+    for pause_ms, outcome, what in (
+            (KEEP_MS - SLACK_MS, REFUSED, "refused shortly before"),
+            (KEEP_MS + 2 * SLACK_MS, 0, "served well after")):
+        await c.sleep(pause_ms)
+        reply = await seat.call(Service.ECHO, client=8, sequence=1)
+        c.check(reply["outcome"] == outcome, rule=ONCE, observed=short(reply),
+                expected=f"at a full table, a new client is {what} the old "
+                         "one has been silent for once_keep_ms")
+
+
+async def check_group(c: Any, *seats: Seat) -> None:
+    """Calls a group whose members all agree: node 1 and the given peers."""
+    size = len(await c.cmd(1, "GROUP.MEMBERS"))
+    calls = [("GROUP.ALL",), *(("GROUP.QUORUM", need) for need in
+                               (size, size + 1) if 1 <= need <= MAX_NODES)]
+    for words in calls:
+        wanted = b"NO" if words[-1] == size + 1 else b"YES"
+        order = await begin(c, 1, *words, "echo", "x")
+        for seat in seats if wanted == b"YES" else ():
+            await seat.answer(await seat.asked(), body=b"x")
+        verdict = result_of(c, await order.answer(1))[0]
+        c.check(verdict == wanted, rule=GROUPS, observed=short(verdict),
+                expected=f"{' '.join(map(str, words))} returns "
+                         f"{short(wanted)} for a group of {size} members")
+
+
+async def check_group_sizes(c: Any, *seats: Seat) -> None:
+    await check_group(c)
+    await c.cmd(1, "GROUP.ADD", 1)
+    await check_group(c)
+    for size, seat in enumerate(seats, 1):
+        order = await begin(c, 1, "GROUP.ADD", seat.id)
+        with expecting(f"node {seat.id} gets a health check, because a group "
+                       f"of {size} members is not full"):
+            await seat.answer(await seat.asked(), status=1)
+        check_answer(c, await order.answer(), b"OK",
+                     f"result of adding a node to a group of {size} members")
+    await check_group(c, *seats)
+    for node in -1, MAX_NODES:
+        reply = await c.cmd(1, "GROUP.ADD", node)
+        c.check(reply in ("BAD_BYTES", "TOO_LARGE"), observed=short(reply),
+                expected=f"a full group refuses the unknown node {node}")
+
+
+@peer_test("Time limits and group sizes hold exactly", part="C", points=1,
+           ids=range(MAX_NODES), peers=PEERS, worlds=("sim",), rule=GROUPS,
+           needs=("group_first", "keepalive"),
+           behind=("makes_room", "leaves_in_time", "even_sizes"),
+           config={**CALM, "once_max": 1, "once_keep_ms": KEEP_MS,
+                   "drain_ms": DRAIN_MS})
+async def at_limits(c: Any) -> None:
+    """Timeouts, a request's budget, once_keep_ms and drain_ms must end neither
+    early nor late. A group has no members, one member and MAX_NODES members,
+    and a quorum needs all of them or one more."""
+    seats = await around(c, 1, *PEERS)
+    await check_timeouts(c, seats[0])
+    await check_budget(c, seats[0])
+    await check_keep_time(c, seats[0])
+    await check_group_sizes(c, *seats)
+    await seats[0].ask(Service.HOLD, delay_ms=LONG_MS)
+    await c.sleep(SLACK_MS)
+    start_ms = c.now_ms()
+    await c.terminate(1)
+    await c.exited(1)
+    check_duration(c, start_ms, DRAIN_MS,
+                   "with a request in progress, a drain",
+                   f"{SERVICE}, await_service_drain")
