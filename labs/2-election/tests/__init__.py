@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (voter, candidate, timer, compacted, drawn,
+from . import (voter, candidate, timer, compacted, drawn, terms,
                cluster, clocks)
 
 LAB = Lab(
@@ -21,5 +21,5 @@ LAB = Lab(
            "C": "the cluster: at most one leader per term under faults"})
 
 # In the order of the parts.
-FILES = (voter, candidate, timer, compacted, drawn,
+FILES = (voter, candidate, timer, compacted, drawn, terms,
          cluster, clocks)

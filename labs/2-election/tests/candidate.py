@@ -87,7 +87,7 @@ async def half_is_not_enough(c):
 
 
 @test("A candidate adopts a higher term from a RequestVote reply",
-      part="B", points=3, **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
+      part="B", points=2, **OF_FIVE, config=PATIENT, needs="stands", rule=ALL,
       about="steps-down")
 async def higher_term_in_answer(c):
     """A voter refuses its vote with a reply that carries term 1000."""

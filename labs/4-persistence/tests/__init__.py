@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (log, damage, power, crash,
+from . import (log, damage, batches, power, crash,
                faults, install, send, snapshot,
                growth, lagging, steps, overlap,
-               files, states, explore)
+               files, states, terms, explore)
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -22,6 +22,6 @@ LAB = Lab(
            "B": "snapshots: taking, loading, sending and receiving them"})
 
 # In the order of the parts.
-FILES = (log, damage, power, crash, install,
+FILES = (log, damage, batches, power, crash, install,
          send, lagging, snapshot, growth, faults,
-         steps, overlap, files, states, explore)
+         steps, overlap, files, states, terms, explore)

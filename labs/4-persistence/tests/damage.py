@@ -141,7 +141,8 @@ async def with_entries(c: Any, book: List[bytes]
     return two, images[-2], first[:1] + regions
 
 
-async def check_kept(c: Any, two: Any, book: List[bytes]) -> None:
+async def check_kept(c: Any, two: Any,
+                     book: List[bytes] = [b"one", b"two", b"three"]) -> None:
     """All entries but the last are there; that one whole, or not at all."""
     last = len(book) - 1
     msg = await two.append(2, last, 1, commit=last)
@@ -185,7 +186,7 @@ def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
 
 
 @test("A flipped bit in the first or a middle record is detected", part="A",
-      points=3, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
+      points=2, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
       rule=DAMAGE, needs="serves")
 async def flip_in_the_middle(c):
     """A follower has nine entries, in about two files. The test damages the

@@ -33,7 +33,7 @@ def figure8_swarm():
 
 
 @exploration("A follower keeps its promises through snapshots and power failures",
-             part="B", points=2, seeds=600, nodes=5, plan="follower-disk",
+             part="B", points=1, seeds=600, nodes=5, plan="follower-disk",
              needs=("serves", "install_in_chunks"))
 def legal_leaders():
     """This is lab 3's test of the same name, with snapshots. Leaders send a

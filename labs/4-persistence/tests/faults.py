@@ -397,10 +397,11 @@ async def syncs(c: Any) -> int:
 
 
 async def propose_at_sync(c: Any, data: bytes, number: int,
-                          snapshot: "asyncio.Task[None]") -> None:
+                          snapshot: Any = None) -> None:
     """PROPOSE as soon as the disk has begun so many syncs, or the snapshot, which
     may take fewer than the first one, is there."""
-    while c.alive(1) and not snapshot.done() and await syncs(c) < number:
+    while c.alive(1) and not (snapshot and snapshot.done()) and \
+            await syncs(c) < number:
         await asyncio.sleep(0.0005)
     if c.alive(1):
         await c.log.propose(1, data, SOON_S)

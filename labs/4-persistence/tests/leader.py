@@ -200,7 +200,8 @@ class Leader:
         self.look()
         applied = self.applied
         reply = await snapshot_soon(self.c, 0) if self.c.alive(1) else None
-        self.c.note(f"node 1: SNAPSHOT -> {reply!r}")
+        self.c.note(
+            f"node 1: SNAPSHOT -> {repr(reply) if reply else 'no reply'}")
         if reply == b"OK":
             self.taken = max(self.taken, applied)
         return reply == b"OK"

@@ -331,7 +331,7 @@ async def send_after_fault(c: Any, n: int, led: List[Any]) -> bool:
         before = (await c.disk.counts(1)).operations
         await c.disk.set(1, error_at=(n, 1))
         reply = await snapshot_soon(c, 0)
-        c.note(f"node 1: SNAPSHOT -> {reply!r}")
+        c.note(f"node 1: SNAPSHOT -> {repr(reply) if reply else 'no reply'}")
         taken = (await c.disk.counts(1)).operations - before
         try:
             await three.reply(frame, next_offset=0)

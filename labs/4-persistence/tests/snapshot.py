@@ -269,13 +269,13 @@ def was_sent(c: Any, to: int) -> List[Any]:
             and one.type == "REQUEST" and one.to == to]
 
 
-async def leave_behind(c: Any) -> int:
+async def leave_behind(c: Any, count: int = 20) -> int:
     """A follower is cut off while the others commit, and compact: who."""
     leader = (await c.log.commit(b"shared")).node
     lagging = others(c, leader)[0]
     rest = others(c, lagging)
     await c.isolate(lagging)
-    await commit_all(c, commands("missed ", 20, size=60), among=rest)
+    await commit_all(c, commands("missed ", count, size=60), among=rest)
     await commit_past_tail(c, "past ", rest)
     await has_all(c, rest)
     for node in rest:

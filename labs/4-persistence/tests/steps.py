@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Awaitable, Dict
+from typing import Any, Awaitable, Dict, Optional
 
 from conclave import test
 
@@ -28,12 +28,14 @@ EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a "
 Fault = Dict[str, Any]
 
 
-async def begin(c: Any, same_state: bytes = b"") -> Leader:
-    """Node 1 has a snapshot, and no log before it."""
+async def begin(c: Any, same_state: bytes = b"",
+                state: Optional[bytes] = None) -> Leader:
+    """Node 1 has a snapshot, and no log before it. `state` is the state of
+    this first snapshot only, and `same_state` that of every snapshot."""
     lead = Leader(c)
     lead.same_state = same_state
     await lead.sit()
-    await lead.finish(lead.transfer(5, next_state(lead), 5))
+    await lead.finish(lead.transfer(5, state or next_state(lead), 5))
     return lead
 
 

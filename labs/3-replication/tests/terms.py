@@ -1,0 +1,46 @@
+"""Lab 3, part B: AppendEntries obeys the rules about terms in every role."""
+
+from __future__ import annotations
+
+from typing import Any, List, Tuple
+
+from conclave import Method, test
+from conclave.language import terms
+
+from .words import NO_OP, SOON_S, check_applied_are
+
+REQUESTS = (
+    terms.Request("a heartbeat", Method.APPEND_ENTRIES, lambda term: {},
+                  {"success": True}),
+    terms.Request("an AppendEntries that replaces the log",
+                  Method.APPEND_ENTRIES,
+                  lambda term: {"entries": [(term, b"new")]},
+                  {"success": True},
+                  lambda seat, later, term: seat.has(later, 1, term)),
+    terms.Request("an AppendEntries that does not match",
+                  Method.APPEND_ENTRIES,
+                  lambda term: {"prev_log_index": term, "prev_log_term": term},
+                  {"success": False}))
+
+
+@test("Every role handles AppendEntries of older, equal and newer terms",
+      part="B", points=1, needs=("commits", "stores_entries"),
+      behind=("old_leader_refused", "deposed_by_answer", "begins_with_no_op"),
+      **terms.SPEC)
+async def append_terms(c: Any) -> None:
+    """A follower, a candidate and a leader each receive heartbeats, entries,
+    requests that do not match and replies, with a lower, an equal and a higher
+    term. A cluster of one restarts several times. Each time, its no-op must
+    commit the earlier entries without help from a client."""
+    log: List[Tuple[int, bytes]] = []
+
+    async def commit_alone(term: int) -> None:
+        log.append((term, b""))
+        check_applied_are(c, 1, log, NO_OP)
+        log.append((term, b"in term %d" % term))
+        await c.log.propose(1, log[-1][1], SOON_S)
+
+    if c.spec.peers:
+        await terms.check_every_role(c, REQUESTS, [terms.APPEND_REPLY])
+    else:
+        await terms.check_alone(c, commit_alone)
