@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (state, drawn, expiry, writes,
+from . import (state, drawn, values, expiry, writes,
                clocks, front, text, reads, history,
                sessions)
 
@@ -21,5 +21,5 @@ LAB = Lab(
            "D": "sessions: each request executes at most once"})
 
 # In the order of the parts.
-FILES = (state, drawn, expiry, writes, clocks,
+FILES = (state, drawn, values, expiry, writes, clocks,
          front, text, reads, history, sessions)

@@ -72,8 +72,8 @@ class Drawn:
         self.c.note(f"WATCH {' '.join(keys)}")
         watched = self.versions(keys)
         if self.rng.random() < 0.6:
-            await self.send([draw(self.rng, self.model, keys * 2, WRITES)])
-        commands = [draw(self.rng, self.model, KEYS, words) for words in
+            await self.send([self.draw(keys * 2, WRITES)])
+        commands = [self.draw(KEYS, words) for words in
                     (("MSETNX", "SET"), ("MSETNX", "GET"), WRITES, WRITES)]
         await self.pass_expiries()
         await client.send(b"".join(encode_command(*one) for one in
@@ -141,6 +141,11 @@ class Drawn:
                 reply[0] == wanted[0]:
             return VERSIONS, ("Every write takes the next version, and reads "
                               "take no version.")
+        if words[0] == "INCRBY" and wanted == "ERR":
+            value = describe([self.model.keys[words[1]].value])
+            return COMMANDS, (f"The key held '{value}'. Parse the whole value "
+                              "with word_to_int, and check that the sum fits "
+                              "in 64 bits.")
         return COMMANDS, None
 
     async def look(self, first: int) -> None:
@@ -159,6 +164,10 @@ class Drawn:
             await says(self.c, self.node, b"OK", "SNAPSHOT", rule=STATE)
         if self.rng.random() < 0.5:
             await self.send([self.command()])
+        await self.reboot()
+
+    async def reboot(self) -> None:
+        """Restarts the node, and waits until it leads."""
         await self.c.restart(self.node)
         await leader(self.c)
         self.model.restarted(self.c.now_ms())
@@ -188,9 +197,14 @@ class Drawn:
         if held:
             await self.send([self.request_of(session) for session in held])
 
+    def draw(self, keys: Sequence[str], words: Sequence[str]) -> Words:
+        """A random command. Older kits did not define what a number is."""
+        is_awkward = self.c.kit_at_least("1.6") and self.rng.random() < 0.3
+        return draw(self.rng, self.model, keys, words, is_awkward)
+
     def command(self) -> Words:
         """Any, without a session."""
-        return draw(self.rng, self.model, KEYS, (*READS, *WRITES, "MSETNX"))
+        return self.draw(KEYS, (*READS, *WRITES, "MSETNX"))
 
     def request(self) -> Words:
         """A session's, perhaps asked before; or another command."""
@@ -205,7 +219,7 @@ class Drawn:
         done = self.model.sessions.get(session, (0, None))[0]
         number = max(1, done + step)
         words = self.asked.setdefault(
-            (session, number), draw(self.rng, self.model, KEYS, WRITES))
+            (session, number), self.draw(KEYS, WRITES))
         return ("REQ", session, number, *words)
 
 

@@ -146,7 +146,7 @@ async def versions(c):
             observed=f"version {again}")
 
 
-@test("CAS compares versions, not values", part="A", points=3, nodes=1,
+@test("CAS compares versions, not values", part="A", points=2, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=VERSIONS)
 async def compare_and_set(c):
     """A value changes from A to B and back to A. A CAS with the version of the

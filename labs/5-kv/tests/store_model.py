@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+
+from . import pool
 
 Words = Tuple[Any, ...]
 
@@ -135,14 +138,17 @@ class Model:
 
     def _incrby(self, key: str, amount: int) -> Any:
         pair = self.keys.get(key, Pair(b"0", 0, None))
-        if not pair.value.lstrip(b"-").isdigit() or \
-                not -_MOST - 1 <= int(pair.value) + amount <= _MOST:
+        if not re.fullmatch(rb"0|-?[1-9][0-9]{0,18}", pair.value) \
+                or int(pair.value) not in pool.INT64 \
+                or int(pair.value) + amount not in pool.INT64:
             return "ERR"
         self._write(key, b"%d" % (int(pair.value) + amount), pair.goes_ms)
         return int(pair.value) + amount
 
-    def _append(self, key: str, value: bytes) -> int:
+    def _append(self, key: str, value: bytes) -> Any:
         pair = self.keys.get(key, Pair(b"", 0, None))
+        if len(pair.value) + len(value) > pool.MAX_VALUE_BYTES:
+            return "ERR"
         self._write(key, pair.value + value, pair.goes_ms)
         return len(pair.value + value)
 
@@ -185,12 +191,14 @@ def in_words(wanted: Any) -> str:
         return f"{wanted[0]} to {wanted[-1]}"
     if isinstance(wanted, str):
         return f"the error {wanted}"
-    return "nil" if wanted is None else repr(wanted)
+    text = "nil" if wanted is None else repr(wanted)
+    return text if len(text) <= 160 else text[:150] + "..."
 
 
-def draw(rng: Any, model: Model, keys: Sequence[str], words: Sequence[str]
-         ) -> Words:
-    """One of these commands, about some of the keys."""
+def draw(rng: Any, model: Model, keys: Sequence[str], words: Sequence[str],
+         is_awkward: bool = False) -> Words:
+    """One of these commands, about some of the keys. An awkward command takes
+    its arguments from the pool."""
     word = rng.choice(words)
     key, other = rng.sample(keys, 2)
     value = rng.choice((b"", b"x", b"9", b"-1", b"%d" % (3_000 - _MOST),
@@ -198,11 +206,16 @@ def draw(rng: Any, model: Model, keys: Sequence[str], words: Sequence[str]
     life_ms = rng.choice((1000, 1000, 6_000_000_000))
     version = (model.keys[key].version if key in model.keys else 0) + \
         rng.choice((0, 0, 0, 1))
+    amounts: Sequence[int] = (1, -7, 10 ** 18, -10 ** 18, _MOST)
+    suffixes: Sequence[bytes] = (b"", b"y")
+    if is_awkward:
+        value, life_ms = rng.choice(pool.STRINGS), rng.choice(pool.LIVES_MS)
+        amounts, suffixes = pool.NUMBERS, pool.STRINGS
     return (word, *{
         "GET": (key,), "GETM": (key,), "PTTL": (key,), "DBSIZE": (),
         "MGET": (key, other), "EXISTS": (key, other, key), "DEL": (key, other),
         "SET": (key, value, *rng.choice(((), ("PX", life_ms)))),
-        "INCRBY": (key, rng.choice((1, -7, 10 ** 18, -10 ** 18, _MOST))),
-        "APPEND": (key, rng.choice((b"", b"y"))),
+        "INCRBY": (key, rng.choice(amounts)),
+        "APPEND": (key, rng.choice(suffixes)),
         "CAS": (key, version, value), "PEXPIRE": (key, life_ms),
         "MSETNX": (key, value, other, b"z")}[word])

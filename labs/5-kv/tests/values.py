@@ -1,0 +1,63 @@
+"""Lab 5, part A: every command with every awkward argument."""
+
+from __future__ import annotations
+
+import itertools
+from typing import Any, List
+
+from conclave import test
+
+from . import pool
+from .drawn import Drawn, drawn
+from .store_model import Words
+from .words import ALONE, COMMANDS, STATE, says
+
+
+def with_string(store: Drawn, key: bytes, value: bytes) -> List[Words]:
+    """Every command, for a key that does not exist yet."""
+    rng, version = store.rng, store.model.version + 1
+    return [("CAS", key, 0, value),
+            ("CAS", key, version + rng.choice(pool.VERSION_ERRORS), b"wrong"),
+            ("MSETNX", key, b"wrong"), ("EXISTS", key, key),
+            ("PEXPIRE", key, rng.choice(pool.LIVES_MS)),
+            ("INCRBY", key, 0), ("GETM", key), ("APPEND", key, value),
+            ("PTTL", key), ("MGET", key, key), ("DEL", key, key),
+            ("APPEND", key, value), ("SET", key, value), ("GETM", key)]
+
+
+async def at_limits(store: Drawn) -> None:
+    """The longest value, and commands with the most keys."""
+    await store.send([("SET", "long", b"7" * (pool.MAX_VALUE_BYTES - 1))])
+    await store.send([*(("APPEND", "long", b"7" * size)
+                        for size in (2, 1, 0, 1)),
+                      ("INCRBY", "long", 1)])
+    keys = ["sum"] * (pool.MAX_KEYS - 1)
+    await store.send([("EXISTS", *keys, "long"), ("MGET", *keys, "none"),
+                      ("DEL", *keys, "long"), ("DBSIZE",)])
+
+
+# The model's expiry times need the simulator.
+@test("Every command handles empty, binary, almost numeric and extreme "
+      "arguments", part="A", points=1, nodes=1, config=ALONE, worlds=("sim",),
+      needs="sets_and_gets", behind=("counters", "appends", "any_bytes"),
+      rule=COMMANDS)
+async def any_values(c: Any) -> None:
+    """Each string of a pool is a key and a value of every command. INCRBY adds
+    pairs of extreme numbers, a value grows to its limit, and commands name
+    1,023 keys. Finally, the node restarts from a snapshot. Every reply is
+    compared with the reply from the grader's model of the store."""
+    store = await drawn(c)
+    keys = c.rng.sample(pool.STRINGS, len(pool.STRINGS))
+    for key, value in zip(keys, pool.STRINGS):
+        await store.send(with_string(store, key, value))
+    for number in pool.NUMBERS:
+        sums: List[Words] = [("DEL", "sum"), ("INCRBY", "sum", number),
+                             ("GET", "sum")]
+        for amount in pool.NUMBERS:
+            sums += [("SET", "sum", b"%d" % number), ("INCRBY", "sum", amount)]
+        await store.send(sums)
+    await at_limits(store)
+    await store.send([("PEXPIRE", *pair) for pair in zip(keys, pool.LIVES_MS)])
+    await says(c, store.node, b"OK", "SNAPSHOT", rule=STATE)
+    await store.reboot()
+    await store.send([("DBSIZE",), *itertools.product(("GETM", "PTTL"), keys)])
