@@ -26,6 +26,8 @@ _WATCHDOG_LIMIT_S = 30.0   # that a node may rest which we suspect to loop
 _WATCHDOG_CPU_S = 8.0      # it does so after 5 s of CPU time, and a little
 _IDLE_CPU_S = 0.05         # what a node may use that waits to be asked
 _BUSY_SHARE = 0.25         # CPU time per second of a node that may be looping
+_DESCRIBED = 120           # items or characters of a reply; fewer are shown
+_DESCRIBED_WORDS = 40      # of a command
 _Self = TypeVar("_Self", bound="Client")
 _numbers = itertools.count(1)  # of connections
 _RULE = "a node replies to its clients (handout/clients/client.h)"
@@ -67,6 +69,11 @@ class Client:
         """Whether the process it was opened to still runs."""
         return self._process.alive
 
+    @property
+    def last_command(self) -> str:
+        """The latest command, as describe() shows it."""
+        return self._last
+
     async def cmd(self, *words: Word, timeout_s: Optional[float] = None) -> Any:
         """One command; its reply. A RespError is returned, not raised."""
         self._last = describe(words)
@@ -85,7 +92,10 @@ class Client:
         self._asked.extend(self._node.is_asked(*one, self._number)
                            for one in parts or [(text, data)])
         self._cpu_s = self._process.cpu_s()
-        await self._guard(self._connection.send(data), COMMAND_LIMIT_S)
+        if getattr(asyncio.get_running_loop(), "is_virtual", False):
+            await self._connection.send(data)  # It never waits, so it needs no timer.
+        else:
+            await self._guard(self._connection.send(data), COMMAND_LIMIT_S)
 
     async def reply(self, timeout_s: Optional[float] = None) -> Any:
         """The next reply."""
@@ -245,7 +255,8 @@ async def _answers_ping(node: "Node") -> bool:
 def describe(words: Any) -> str:
     """A command for people, not too long."""
     shown = []
-    for word in words:
+    words = list(words)
+    for word in words[:_DESCRIBED_WORDS]:
         text = word.decode(errors="replace") if isinstance(word, bytes) \
             else str(word)
         if not text.isprintable():
@@ -253,22 +264,24 @@ def describe(words: Any) -> str:
                 ascii(text)[1:-1]
         shown.append((text or '""') if len(text) <= 32 else
                      f"{text[:24]}...({len(text)} characters)")
+    if len(words) > _DESCRIBED_WORDS:
+        shown.append(f"...({len(words)} words)")
     return " ".join(shown)
 
 
 def describe_reply(reply: Any) -> str:
     """A reply for people, not too long."""
-    text = plain(repr(_as_text(reply)))
+    text = plain(repr(_as_text(reply))[:_DESCRIBED])
     return text if len(text) <= 80 else text[:72] + "..."
 
 
 def _as_text(reply: Any) -> Any:
     """Bytes as the text that they mostly are."""
     if isinstance(reply, list):
-        return [_as_text(one) for one in reply]
+        return [_as_text(one) for one in reply[:_DESCRIBED]]
     if isinstance(reply, bytes) and b"\0" in reply:
         return f"({len(reply)} bytes)"
-    return reply.decode("utf-8", "backslashreplace") \
+    return reply[:4 * _DESCRIBED].decode("utf-8", "backslashreplace") \
         if isinstance(reply, bytes) else reply
 
 

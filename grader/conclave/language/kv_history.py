@@ -232,4 +232,6 @@ def _quoted(word: Any) -> str:
     if word is None:
         return "nil"
     data = word if isinstance(word, bytes) else str(word).encode()
+    if data.isalnum():  # Most values are, and translate() is slow.
+        return f'"{data.decode()}"'
     return f'"{data.decode("latin-1").translate(_ESCAPES)}"'

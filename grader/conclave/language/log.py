@@ -13,6 +13,7 @@ promise that the command takes effect there, once, on every node.
 from __future__ import annotations
 
 import asyncio
+import itertools
 from dataclasses import dataclass
 from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, Optional,
                     Sequence, Set, Tuple)
@@ -199,22 +200,18 @@ class Log:
 
     def applied(self, node: int) -> List[Act]:
         """The entries that a node has applied since its latest start."""
-        latest: List[Act] = []
-        for act in self.acts(node):
-            if act.kind == START:
-                latest = []
-            elif act.kind == APPLY:
-                latest.append(act)
-        return latest
+        return [act for act in self._since_start(node) if act.kind == APPLY][::-1]
+
+    def _since_start(self, node: int) -> Iterable[Act]:
+        """A node's host events since its latest start, the newest first."""
+        return itertools.takewhile(lambda act: act.kind != START,
+                                   reversed(self.acts(node)))
 
     def reached(self, node: int) -> int:
         """The last entry that a node has applied or restored since its latest
         start. Its last act does not say so: a snapshot is recorded when it is
         whole, and later entries may have been applied by then."""
-        last = 0
-        for act in self.acts(node):
-            last = 0 if act.kind == START else max(last, act.index)
-        return last
+        return max((act.index for act in self._since_start(node)), default=0)
 
     async def all_applied(self, nodes: Optional[Iterable[int]] = None,
                           limit_s: Optional[float] = None) -> None:
