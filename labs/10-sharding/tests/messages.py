@@ -100,4 +100,6 @@ PROPOSE = Message(96, "Propose", request=[("entry", "rest")],
                          ("answer", "rest")], in_words={"entry": step_in_words},
                   reply_text=reply_text_with(answer_text))
 
-MESSAGES = (PROPOSE,)
+KIT = Message(99, "Kit", request=[], reply=[("upgraded", "u32")])
+
+MESSAGES = (PROPOSE, KIT)

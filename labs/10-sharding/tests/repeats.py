@@ -61,7 +61,7 @@ class Repeated(Sessions):
                  for one in (*self.given, 2 ** 40)
                  if one not in self.store.sessions][-3:]
         for words, reply in zip(ended, await ask_together(c, self.at, ended)):
-            check_same(c, "labs/10-sharding/README.md, Task 2",
+            check_same(c, "labs/10-sharding/README.md, Task 4",
                        describe(words), "NOSESSION", reply,
                        f"a shard remembers only its {SESSIONS_MAX} most "
                        "recently used sessions",

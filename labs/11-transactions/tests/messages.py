@@ -88,4 +88,4 @@ INQUIRE = Message(97, "Inquire",
                   reply=[("claimed", "u8")])
 LANES = Message(98, "Lanes", request=[], reply=[("enabled", "u8")])
 
-MESSAGES = (PROPOSE, INQUIRE, LANES)
+MESSAGES = (PROPOSE, INQUIRE, LANES, messages.KIT)

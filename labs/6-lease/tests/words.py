@@ -197,7 +197,7 @@ async def check_no_round(c: Any, seats: Sequence[Follower], why: str) -> None:
                 rule=NO_ROUND, node=1,
                 hint="Check that lease_holds counts this node and every "
                      "peer, whatever their IDs are. If there is never a "
-                     "lease, check task 1: await_kv must call lease_holds "
+                     "lease, check task 4: await_kv must call lease_holds "
                      "before await_leadership, and your lab 3 code must send "
                      "its requests with await_call, so that interceptors see "
                      "them.")

@@ -57,7 +57,7 @@ async def late_checkpoint(c):
         seen = len(three.executes)
         await asked
         c.check(len(three.executes) > seen, node=2, rule="labs/8-failover/README.md, "
-                "Task 14: the front end retries until it gets a reply",
+                "Task 9: the front end retries until it gets a reply",
                 observed="node 2 did not resend the command",
                 expected="node 2 resends the command to the primary, node 3, which has "
                 "not replied")

@@ -40,7 +40,7 @@ async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float 
                        ) -> None:
     """The clients have ended, and soon so have the coroutines that served them;
     before: how many there were on each node."""
-    if not c.kit_at_least("1.2"):   # Task 14 did not require it
+    if not c.kit_at_least("1.2"):   # Task 9 did not require it
         return
     for node, count in zip(c.ids, before):
         async def is_tidy() -> bool:
@@ -48,7 +48,7 @@ async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float 
 
         await c.until(is_tidy, limit_s=limit_s, what=f"node {node} has about as many "
                       f"coroutines as it had before the {done} commands",
-                      rule="labs/8-failover/README.md, Task 14: a command's coroutines "
+                      rule="labs/8-failover/README.md, Task 9: a command's coroutines "
                       "end once it has its reply",
                       hint="Run `make debug` and use `co list` to see what the "
                       "coroutines are waiting for.")

@@ -9,7 +9,7 @@ from conclave import Follower, test
 
 from .words import EAGER, ROUNDS, Change, hold, led, members, voters_in
 
-SILENT_TIMEOUTS = 12    # Task 7 allows ten times election_max_ms
+SILENT_TIMEOUTS = 12    # Task 6 allows ten times election_max_ms
 # What the new node has stored, and how it treats AppendEntries since then.
 LEVEL, BEHIND = "has stored the whole log", "lacks the last write"
 REPLIES, SILENT, CUT, RETURNED = (

@@ -21,7 +21,7 @@ TERM = 100     # of leaders that the test plays: higher than the node's own
 
 IN_FORCE = ("a server uses the latest configuration in its log, whether or not "
             "it is committed (Ongaro's thesis, section 4.1)")
-MAY_LEAD = "labs/9-membership/README.md, Task 3: which nodes may start an election"
+MAY_LEAD = "labs/9-membership/README.md, Task 2: which nodes may start an election"
 ANYBODY = ("servers grant votes to candidates that are not in their "
            "configuration (Ongaro's thesis, section 4.1)")
 KEPT = ("labs/9-membership/membership.h, membership_machine: a snapshot holds the last "
@@ -125,7 +125,7 @@ async def leads_no_more(c: Any, seat: Follower) -> None:
             observed="node 1 still sent AppendEntries after its removal was "
                      "committed",
             rule=LEAVES, node=1, hint="The leader must step down once its removal is "
-            "committed, even if it was elected only to finish that removal (Task 6).")
+            "committed, even if it was elected only to finish that removal (Task 5).")
 
 
 def hold(*seats: Follower) -> None:
