@@ -32,6 +32,7 @@ class Interactive:
         self._selected: Optional[int] = None  # on the list: a task's index
         self._scroll = _AT_RESULT
         self._top, self._height = 0, 1  # of the page, as it was last drawn
+        self._columns = 0               # for which the outcome was wrapped
         self._message = ""              # the reply to the last key
         self._wants_debugger = False
 
@@ -76,6 +77,12 @@ class Interactive:
 
     def _schedule(self) -> None:
         """A check that has its outcome may finish the debugger's page."""
+        columns, rows = self._terminal.size()
+        columns, outcome = min(columns, DEFAULT_SIZE[0]), self._session.outcome
+        if outcome and outcome.problem and columns != self._columns:
+            self._stop()
+            self._columns = columns
+            self._session.is_outdated = True  # The grader wraps its report.
         job = self._session.job()
         if self._running:
             running, check = self._running
@@ -84,7 +91,8 @@ class Interactive:
         if self._wants_debugger and not self._is_recording():
             self._debug()
         if job and not self._running:
-            columns, rows = self._terminal.size()
+            if list(job.steps) == [self._session.step]:
+                self._columns = columns
             rows -= len(screen.header(self._session)) + _FOOTER_ROWS
             self._running = job, Check(self._progress, job.args,
                                        (columns, rows))
