@@ -29,7 +29,7 @@ class Learn(unittest.TestCase):
         share_objects(cls.work.home)
 
     def setUp(self):
-        self.work.run("git", "checkout", ".")
+        self.work.run("git", "reset", "--hard")
         self.work.run("git", "clean", "-fd")
         shutil.rmtree(self.work.home / "build/learn", ignore_errors=True)
 
@@ -100,12 +100,21 @@ class Learn(unittest.TestCase):
 
     def test_a_grade_names_the_next_task(self):
         text = self.work.run("grader/grade", "--world", "sim", status=1)
-        self.assertIn("Next: election/", text.splitlines()[-1])
+        self.assertIn("Next: election/1 ", text.splitlines()[-1])
         self.work.solve(LAB, "2")
         for name, task in ("election/2", 3), ("grants_a_vote", 2):
             text = self.work.run("grader/grade", name, "--world", "sim")
             self.assertRegex(text.splitlines()[-1],
                              rf"^Next: election/{task} .*make learn$")
+
+    def test_progress_survives_a_new_clone(self):
+        self.work.solve(LAB, "2")
+        self.work.save("labs/.skipped", "election/3\n")
+        self.work.run("git", "add", "--all")
+        self.work.run("git", "checkout-index", "--all", "--prefix=../clone/")
+        share_objects(self.work.home.with_name("clone"))
+        text = self.work.run("make", "-C", "../clone", "learn")
+        self.assertRegex(text, r"(?s)\[##\.>.*Task 4:.*Your turn")
 
     def test_names(self):
         for variables, shown, status in (
@@ -117,8 +126,9 @@ class Learn(unittest.TestCase):
                                                status=status))
 
     def test_the_guides_own_test_runs_and_adds_no_points(self):
-        name, code = re.search(r"(?s)`(my-tests/\S+\.py)`:\s+```python(.*?)``",
-                               (ROOT / "docs/student.md").read_text()).groups()
+        name = "my-tests/2-election/crash.py"
+        code = re.search(rf"(?s)`{name}`:\s+```python(.*?)```",
+                         (ROOT / "docs/student.md").read_text())[1]
         self.work.solve(LAB, "6")
         grade = "grader/grade", "election/mine", "--world", "sim"
         self.work.save(name, code.replace("points=0", "points=9"))
