@@ -9,10 +9,11 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
-from conclave.course import inputs
+from classroom.grading import cache
 from paths import ROOT
-from sim_world import BUILD, make
+from shared_objects import share_objects
 
 SLOW = ("Makefile", "grader/launch.py", "grader/conclave/common/contents.py",
         "grader/conclave/course/", "grader/conclave/engine/")
@@ -45,6 +46,10 @@ async def knob_{name}(c):
     imported="early.GOOD", lazy="late()", of_kit="knob()",
     read='"1" in (TOP / "outside.txt").read_text()',
     beside='"1" in (TOP / "tests/1-rpc/data.txt").read_text()').items())
+# With 0, the student's node exits before it starts.
+STUDENTS = """#include <stdlib.h>
+__attribute__((constructor)) static void start(void) {{ if (!{}) abort(); }}
+"""
 # With 0, the kit lacks the function that the lab calls.
 IN_C = "kit/handout/apps/rpc/knob.c"
 C_TEXT = "int knob_{}(void);\nint knob_{}(void) {{ return 0; }}\n"
@@ -57,16 +62,11 @@ class NeverStale(unittest.TestCase):
         self.top = pathlib.Path(tempfile.mkdtemp(prefix="cv-test-"))
         self.addCleanup(shutil.rmtree, self.top)
         self.kit = self.top / "kit"
-        make("kit", "tools")
-        built = ROOT / BUILD / "release"
         ignore = shutil.ignore_patterns("selftest", "__pycache__", "12-hunt")
         for name in "grader", "handout", "labs":
             shutil.copytree(ROOT / name, self.kit / name, ignore=ignore)
-        for name in "grader", "handout":  # This only saves time.
-            shutil.copytree(built / name, self.kit / "build/release" / name,
-                            ignore=ignore)
-        shutil.copy2(built / "commands", self.kit / "build/release")
         shutil.copy2(ROOT / "Makefile", self.kit)
+        share_objects(self.kit)
         for path in (ROOT / "solution/1-rpc").glob("*.c"):
             shutil.copy(path, self.kit / "labs/1-rpc")
         self.write("kit/labs/1-rpc/use.c", USE)
@@ -84,6 +84,8 @@ class NeverStale(unittest.TestCase):
         self.state[name] = value
         if name == "c":
             self.write(IN_C, C_TEXT.format(value, value))
+        elif name == "student":
+            self.write("kit/labs/1-rpc/start.c", STUDENTS.format(value))
         else:
             self.write(FILES[name], f"GOOD = {value}\n")
 
@@ -100,15 +102,21 @@ class NeverStale(unittest.TestCase):
         result = json.loads(path.read_text())
         self.assertEqual(
             {one["name"]: one["score"] for one in result["labs"][0]["tests"]},
-            {f"rpc/knob_{name}": self.state[name] for name in FILES},
-            done.stdout)
+            {f"rpc/knob_{name}": self.state[name] * self.state["student"]
+             for name in FILES}, done.stdout)
         self.assertEqual(any("knob_1" in note for note in result["notes"]),
                          not self.state["c"], done.stdout)
         return result
 
+    def is_current(self, result):
+        """Whether class grading would reuse the result."""
+        with mock.patch.dict(os.environ,
+                             CONCLAVE_COURSE=str(self.top / "course.ini")):
+            return cache.is_current(result)
+
     def test_a_cached_grade_equals_a_clean_one(self):
         rng, self.state = random.Random(1), {}
-        names = [*FILES, "c"]
+        names = [*FILES, "c", "student"]
         for name in names:
             self.set(name, 1)
         self.grade()
@@ -118,10 +126,10 @@ class NeverStale(unittest.TestCase):
         for name in rng.sample(names, len(names)):
             self.set(name, 1 - self.state[name])
             # The class's cache asks this; the rest is in its key.
-            if name not in ("c", "of_kit"):
-                self.assertFalse(inputs.is_current(result["inputs"]), name)
+            if name not in ("c", "of_kit", "student"):
+                self.assertFalse(self.is_current(result), name)
             result = self.grade()
-            self.assertTrue(inputs.is_current(result["inputs"]))
-            if name == "c" or rng.random() < 0.5:
+            self.assertTrue(self.is_current(result))
+            if name in ("c", "student") or rng.random() < 0.5:
                 self.set(name, 1)
                 result = self.grade()
