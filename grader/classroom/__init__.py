@@ -9,6 +9,7 @@ Each package imports only the packages listed before it:
     grading/      runs the grader
     marks/        overrides, partners and late penalties
     reports/      pages, tables and feedback archives
+    ledger/       changes since the last accepted or reported grades
     gradebooks/   files for Canvas and Moodle
     interviews/   questions about each student's own code
     bake_off/     clusters with the nodes of several students

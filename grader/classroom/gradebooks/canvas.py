@@ -1,14 +1,14 @@
 """Fills one assignment of the gradebook that Canvas has exported.
 
 Canvas reads back what it wrote: columns for the student, then one for each
-assignment, "Lab 1 (4711)". We set cells of one such column and leave every
-other byte alone.
+assignment, "Lab 1 (4711)". It imports every assignment in a file, so ours has
+only one: the others' grades may have changed since the export.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Optional
+from typing import List, Optional
 
 from ..common import cells
 from ..common.trouble import Trouble
@@ -23,19 +23,28 @@ def fill(roster: Roster, column: Optional[str], told: Class, request: Request,
     """Sets the grades of all who are known. Trouble."""
     assert roster.sheet is not None
     target = find_column(roster, column)
-    filled = posting.fill(roster, target, _maximum(roster, target), told,
+    filled = posting.fill(roster, target, maximum(roster, target), told,
                           request, posted)
     filled.notes.insert(0, f"Canvas column: '{roster.headings()[target]}'")
+    section = roster.headings().index("Section")
+    kept = {*range(section + 1), *roster.uses} - set(_assignments(roster))
+    for row in roster.sheet.rows[roster.header:]:
+        row.cells = [cell for at, cell in enumerate(row.cells)
+                     if at in kept or at == target]
     filled.data = roster.sheet.data()
     return filled
+
+
+def _assignments(roster: Roster) -> List[int]:
+    return [at for at, name in enumerate(roster.headings())
+            if re.search(r"\(\d+\)\Z", name)]
 
 
 def find_column(roster: Roster, wanted: Optional[str]) -> int:
     """The assignment's column: by its whole name, or by first words that only
     one has. "Lab 1" never means "Lab 10". Trouble."""
     header = roster.headings()
-    assignments = [at for at, name in enumerate(header)
-                   if re.search(r"\(\d+\)\Z", name)]
+    assignments = _assignments(roster)
     names = ", ".join(f"'{header[at]}'" for at in assignments) or "none"
     if wanted is None:
         raise Trouble("--canvas needs --column with the assignment's name; "
@@ -50,7 +59,7 @@ def find_column(roster: Roster, wanted: Optional[str]) -> int:
     return found[0]
 
 
-def _maximum(roster: Roster, target: int) -> Optional[float]:
+def maximum(roster: Roster, target: int) -> Optional[float]:
     """From the row "Points Possible": in any language, the one without an id
     that has a number."""
     assert roster.sheet is not None

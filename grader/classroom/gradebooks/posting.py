@@ -21,7 +21,7 @@ from ..results import store
 from ..results.store import Graded
 from ..roster import enrollment, matching
 from ..roster.identity import label
-from ..roster.people import CANVAS, MOODLE, Person, Roster
+from ..roster.people import CANVAS, MOODLE, UNASSIGNED, Person, Roster
 
 PLATFORMS = (CANVAS, MOODLE)
 
@@ -43,6 +43,7 @@ class Filled:
     warnings: List[str] = field(default_factory=list)
     notes: List[str] = field(default_factory=list)
     ours: List[Tuple[Person, Graded, Mark]] = field(default_factory=list)
+    cells: Dict[str, str] = field(default_factory=dict)  # by student
 
 
 class Posted:
@@ -116,12 +117,13 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     filled = Filled()
     _check_maximum(filled, platform, most, told, request.scale)
     values = posted.values(f"{roster.kind}: {roster.headings()[column]}")
-    found = matching.match(roster, told.rows)
+    found = matching.match(roster, [*told.rows, *told.dropped])
     cells = _Cells(column, values, filled)
     absent, waiting = list(found.absent), []
     for one in told.rows:
         person, mark = found.people.get(one.student), told.mark_of(one.student)
-        if person is None:
+        if person is None or mark.excused and \
+                person.row.value(column) == UNASSIGNED:
             continue
         if mark.pending:
             waiting.append(label(one))
@@ -143,7 +145,8 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             if cells.set(person, sheet.number(mark.final * factor)):
                 filled.ours.append((person, one, mark))
     strangers = [label(one) for one in found.strangers
-                 if not told.mark_of(one.student).is_missing]
+                 if not one.meta.get("dropped")
+                 and not told.mark_of(one.student).is_missing]
     filled.warnings += found.doubts + [text for text, names in (
         (f"not graded yet, so their cells in {platform} were not changed: "
          + "; ".join(waiting), waiting),
@@ -152,10 +155,31 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
         ("these grades were entered by hand and were kept (to replace one, "
          "empty its cell): " + "; ".join(cells.kept), cells.kept)) if names]
     _fill_absent(cells, absent, request.missing, filled)
+    filled.cells = {student: person.row.value(column)
+                    for student, person in found.people.items()}
     if cells.updated:
         filled.notes.append("updated grades that were posted earlier: "
                             + "; ".join(cells.updated))
     return filled
+
+
+def entered_by_hand(roster: Roster, column: int, most: Optional[float],
+                    told: Class, posted: Posted) -> List[str]:
+    """A warning for each cell of an export that contradicts a grade."""
+    cells = _Cells(column, posted.values(
+        f"{roster.kind}: {roster.headings()[column]}"), Filled())
+    found = []
+    for student, person in matching.match(roster, told.rows).people.items():
+        mark, there = told.mark_of(student), person.row.value(column)
+        scaled = mark.final * (most or 0) / (mark.max_score or 1)
+        equal = (EXCUSED, UNASSIGNED) if mark.excused else \
+            (mark.final, round(scaled, 2) if most else mark.final)
+        if not cells.is_ours(person) and _number(there) not in equal:
+            found.append(
+                f"{person.name} has {there} in {roster.kind.title()}, but the "
+                f"term's table counts {mark.total}; to change that, set the "
+                '"total" in an override')
+    return found
 
 
 def _check_maximum(filled: Filled, platform: str, most: Optional[float],
@@ -175,6 +199,13 @@ def _check_maximum(filled: Filled, platform: str, most: Optional[float],
         filled.warnings.append(
             f"the assignment has {most:g} points in {platform} but {worth:g} "
             f"here; add --scale, or change the maximum in {platform}")
+    else:
+        fewer = [label(one) for one in told.graded
+                 for mark in [told.mark_of(one.student)]
+                 if mark.final and not mark.excused and mark.max_score < worth]
+        filled.warnings += [
+            f"the maximum of {'; '.join(fewer)} is less than {worth:g} "
+            "points; add --scale"] * bool(fewer)
 
 
 class _Cells:
@@ -229,6 +260,11 @@ def _fill_absent(cells: _Cells, absent: Sequence[Person],
     for person in absent:
         if missing is not None and cells.is_ours(person):
             cells.set(person, missing)
+        elif cells.is_ours(person) and _number(person.row.value(cells.column)):
+            filled.warnings.append(
+                f"{person.name} has no submission, but keeps the "
+                f"{person.row.value(cells.column)} that was posted earlier; "
+                "--missing replaces it")
     names = [one.name for one in absent if enrollment.is_student(one)]
     if names:
         what = "their cells were not changed (see --missing)" \

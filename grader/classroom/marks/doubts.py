@@ -96,10 +96,10 @@ def about_labs(plan: CourseFile) -> List[str]:
         if directories.count(lab.results.resolve()) > 1]
 
 
-def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", "")
-                 ) -> List[str]:
+def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
+                 former: Iterable[people.Person] = ()) -> List[str]:
     """Everything that can be checked before there are results. table_format
-    is --encoding and --dates."""
+    is --encoding and --dates, and former are the students who dropped."""
     found = about_labs(plan)
     directory = None
     if plan.roster and plan.roster.is_file():
@@ -112,7 +112,7 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", "")
             directory = identity.Directory([Graded(
                 f"line {one.line}", plan.roster,
                 {"name": one.name, "ids": [*one.ids, one.number]})
-                for one in roster.people])
+                for one in (*roster.people, *former)])
     for late in _policies(plan).values():
         found += about_policy(late)
         found += [f"{late.where}: {student}: {text}"

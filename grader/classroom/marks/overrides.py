@@ -17,11 +17,13 @@ from __future__ import annotations
 
 import dataclasses
 import fnmatch
+import itertools
 import math
 import pathlib
 import re
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import (Any, Dict, Iterator, List, Mapping, Optional, Sequence,
+                    Set, Tuple)
 
 from conclave.course import scoring
 from conclave.course.course_file import suggest
@@ -201,6 +203,32 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
     return found
 
 
+def is_version_of(new: Sequence[Override], old: Sequence[Override]) -> bool:
+    """Whether a list is empty, or has an entry of the old list with at most
+    its student, its score or its reason corrected."""
+    def keys(entries: Sequence[Override]) -> Set[Tuple[Any, ...]]:
+        return {(one.what, one.name, *two) for one in entries
+                for two in itertools.combinations(
+                    (one.student, (one.score, one.worth), one.reason), 2)}
+
+    return not new or bool(keys(new) & keys(old))
+
+
+def _doubled(overrides: Sequence[Override]) -> Iterator[str]:
+    """A warning if two files adjust one score for one reason."""
+    first: Dict[Tuple[Any, ...], Override] = {}
+    for over in overrides:
+        other = first.setdefault((
+            over.student, over.what, over.tests or over.name,
+            over.reason.lower()), over)
+        if other.file != over.file and (over.score.is_relative
+                                        or other.score.is_relative):
+            yield (f"{other.where} and {over.where} both adjust "
+                   f"{over.name or 'the total'} of {over.student} for "
+                   f"'{over.reason}', and both were applied; if one file "
+                   "replaces the other, remove the old one with --withdraw")
+
+
 def combined(overrides: Sequence[Override]
              ) -> Tuple[List[Override], List[str]]:
     """The resolved entries of all files in the order in which they apply, and
@@ -241,7 +269,7 @@ def combined(overrides: Sequence[Override]
             setters.setdefault(target, []).append(over)
     if len({one.file for one in unique}) > 1:
         unique.sort(key=set(changes).__contains__)
-    return unique, warnings
+    return unique, [*warnings, *_doubled(unique)]
 
 
 def _lab(over: Override, labs: Sequence[str]) -> str:

@@ -62,6 +62,8 @@ def _why(before: store.Graded, now: store.Graded) -> str:
             parts.append(words)
     if before.meta.get("trouble"):
         parts.append("the earlier run did not finish")
+    if not parts and before.meta.get("key") != now.meta.get("key"):
+        parts.append("a different compiler, Python or environment")
     return ", ".join(parts) or ("no known cause: same submission, kit and "
                                 "options")
 

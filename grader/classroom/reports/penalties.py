@@ -4,6 +4,8 @@ nothing. Slip days are the only thing that one lab takes from another."""
 
 from __future__ import annotations
 
+import dataclasses
+import os
 import pathlib
 from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
@@ -51,7 +53,9 @@ class Term:
             [over for over in inputs.overrides
              if over.what == overrides.TOTAL or not waits],
             rows, directory, list(points)))
-        policy = marks.Policy(late, decisions, points, inputs.excuses_missing)
+        sample = store.read_json(results / store.SAMPLE)
+        policy = marks.Policy(late, decisions, points, inputs.excuses_missing,
+                              sample and set(sample))
         return Grades(own, rows, policy, marks.mark_all(rows, policy),
                       warnings + more + repeated)
 
@@ -105,18 +109,35 @@ class Term:
         late = _late(results, inputs, labs, warnings)
         if late is None:
             return None
-        earlier = {(results / name).resolve(): name for name in late.earlier}
-        for path, name in earlier.items():
-            if not (path / store.STUDENTS).is_dir() or \
-                    path == results.resolve():
-                raise Trouble(f"{late.where}: earlier: {name} is not the "
-                              "results directory of another lab (paths "
-                              f"start at {results})")
-        inputs.earlier = list(earlier)
+        earlier = {_locate(inputs, name): name for name in late.earlier}
+        missing = [name for path, name in earlier.items()
+                   if not (path / store.STUDENTS).is_dir()
+                   or path == results.resolve()]
+        names = [os.path.basename(name) for name in late.earlier]
+        known = inputs.sources.slip_days
+        if missing and known.get("earlier") != names:
+            raise Trouble(f"{late.where}: earlier: {missing[0]} is not the "
+                          "results directory of another lab (paths start at "
+                          f"{results})")
+        inputs.earlier = [] if missing else list(earlier)
         late, more = lateness.resolved(late, rows, bool(inputs.rosters), {
-            name: self.penalties(path) for path, name in earlier.items()})
+            earlier[path]: self.penalties(path) for path in inputs.earlier})
+        if missing:
+            late = dataclasses.replace(late, used=known["used"])
+            inputs.lines.append(f"{missing[0]} was not found, so earlier slip "
+                                "days count as in the last report")
+        inputs.sources.slip_days = {"earlier": names, "used": late.used}
         warnings += doubts.about_policy(late) + more
         return late
+
+
+def _locate(inputs: Inputs, name: str) -> pathlib.Path:
+    """An earlier lab's results. Kits up to 1.5 stored absolute paths."""
+    home = inputs.results.resolve()
+    places = [home / name, pathlib.Path(inputs.sources.locate(name))]
+    if os.path.isabs(name):
+        places = [*reversed(places), home.parent / os.path.basename(name)]
+    return next((one for one in places if one.is_dir()), places[0]).resolve()
 
 
 def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
@@ -139,6 +160,12 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
                 "no late penalty was applied, because these results have "
                 f"several labs and {plan.path.name} has a deadline per lab; "
                 "grade one --lab at a time")
+    if course and course.get("earlier"):  # so that the term can be moved
+        course["earlier"] = [os.path.relpath(
+            os.path.realpath(name) if course is inputs.course_late
+            else _locate(inputs, name), results.resolve())
+            for name in course["earlier"]]
+        inputs.course_late = course
     whole = [name for name, data in inputs.late if "due" in data]
     if whole and course and plan.path is not None:
         warnings.append(f"the late policy and extensions in {plan.path.name} "

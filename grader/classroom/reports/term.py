@@ -14,7 +14,7 @@ from __future__ import annotations
 import itertools
 import pathlib
 from dataclasses import dataclass, field
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
 
 from conclave.course.course_file import CourseFile
 
@@ -41,12 +41,8 @@ class _Row:
     shares: Dict[int, Optional[float]] = field(default_factory=dict)
 
 
-def write(words: Sequence[str], drop: int, out: pathlib.Path,
-          plan: CourseFile = CourseFile(), encoding: str = "", order: str = ""
-          ) -> Tuple[List[str], List[str]]:
-    """Writes the table; returns warnings and a summary. Without words, the
-    labs are the course file's. Trouble."""
-    labs, warnings = labs_of(words, plan)
+def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
+    """Trouble if the arguments of --term cannot give a table."""
     if drop >= len(labs):
         raise Trouble(f"--drop {drop} leaves none of {len(labs)} labs")
     if out.is_dir() or out.suffix.lower() != ".csv" or not out.parent.is_dir():
@@ -54,21 +50,29 @@ def write(words: Sequence[str], drop: int, out: pathlib.Path,
                       "existing directory, such as term.csv")
     if len({results for results, _ in labs}) < len(labs):
         raise Trouble("--term names one results directory twice")
+
+
+def table(labs: Sequence[Lab], classes: Sequence[Class], drop: int
+          ) -> Tuple[str, int, List[str]]:
+    """The CSV text, its number of students, and warnings. Trouble."""
     rows: List[_Row] = []
-    comma = ""
-    for at, (results, _) in enumerate(labs):
-        told = _read(results, plan, encoding, order)
+    warnings = []
+    seen: Dict[FrozenSet[str], pathlib.Path] = {}
+    for at, ((results, _), told) in enumerate(zip(labs, classes)):
         _enter(at, told, rows, results.name)
-        warnings += [f"{results.name}: {one}" for one in told.warnings]
-        comma = comma or told.comma
+        runs = frozenset(one.meta["request"] for one in told.rows
+                         if "request" in one.meta)
+        if runs and seen.setdefault(runs, results) != results:
+            warnings.append(f"{results} has the same lab and submissions as "
+                            f"{seen[runs]}, so they count twice")
     rows.sort(key=lambda row: plain(identity.real_name(row.who)))
     for at, (results, _) in enumerate(labs):
         names = [identity.label(row.who) for row in rows
                  if at not in row.shares]
         warnings += [f"{results.name} has no row for {'; '.join(names)}, who "
                      "got 0 for that lab"] * bool(names)
-    store.write_text(out, sheet.table(_table(labs, rows, drop), comma))
-    return warnings, [f"{len(rows)} students in {len(labs)} labs: {out}"]
+    return (sheet.table(_table(labs, rows, drop), classes[0].comma), len(rows),
+            warnings)
 
 
 def labs_of(words: Sequence[str], plan: CourseFile
@@ -77,11 +81,13 @@ def labs_of(words: Sequence[str], plan: CourseFile
     return ([_lab(word) for word in words], []) if words else _planned(plan)
 
 
-def _read(results: pathlib.Path, plan: CourseFile, encoding: str, order: str
-          ) -> Class:
+def read(results: pathlib.Path, plan: CourseFile,
+         table_format: Tuple[str, str], reviewed: Sequence[str]) -> Class:
+    """One lab's grades. Trouble if a student is pending."""
     try:
-        told = standing.read(
-            results, Inputs(results, plan, (encoding, order)).read())
+        inputs = Inputs(results, plan, table_format)
+        inputs.sources.expect_reviews(reviewed)
+        told = standing.read(results, inputs.read())
     except Trouble as error:
         raise Trouble(f"{results.name}: {error}") from None
     if told.pending:

@@ -36,17 +36,20 @@ def id_columns(students: Sequence[Graded]) -> List[Tuple[str, Dict[int, str]]]:
     for line, one in enumerate(students):
         for text in lasting_ids(one):
             key = id_key(text)
-            if all(id_key(cells.get(line, "")) != key
-                   for cells in columns.values()):
+            if text in canvas_ids(one) or all(
+                    id_key(cells.get(line, "")) != key
+                    for cells in columns.values()):
                 kind = "Canvas id" if text in canvas_ids(one) else \
                     "email" if "@" in key else "number" if key.isdigit() \
                     else "login"
-                while line in columns.setdefault(kind, {}):
+                while columns.setdefault(kind, {}).get(line, text) != text:
                     kind = f"other {kind}"
                 columns[kind][line] = text
     found: List[Tuple[str, Dict[int, str]]] = []
     for heading, cells in columns.items():  # two rosters may name one id
-        if not any(cells.items() <= other.items() for _, other in found):
+        if not any(cells.items() <= other.items() for _, other in found) \
+                and not any(cells.items() < other.items()
+                            for other in columns.values()):
             found.append((f"{heading} 2" if heading == "id" else heading,
                           cells))
     return found or [("id", {})]

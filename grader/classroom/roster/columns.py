@@ -39,13 +39,13 @@ _WORDS = {
         "studentnummer nralbumu email emailaddress mail emailadresse courriel "
         "correo correoelectronico direcciondecorreo github githubusername "
         "sisloginid sisuserid netid uni uin pid sunetid utorid uniqname "
-        "kerberos emplid 学号 学籍番号",
+        "rosteridentifier kerberos emplid 学号 学籍番号",
     SUBMITTED: "submitted submittedat submittedon submissiontime submission "
                "submissiondate datesubmitted timesubmitted handedin "
                "handedinat timeofhandin time timestamp turnedin abgegeben "
                "abgegebenam abgabe abgabezeit abgabedatum abgabezeitpunkt "
                "remis remisle entregado entrega consegnato consegna "
-               "ingeleverd",
+               "ingeleverd submissiontimestamp",
     EXTENSION: "extension extensiondate extensionuntil extendeduntil extended "
                "extendedto extendeddeadline deadline due duedate dueuntil "
                "verlangertbis verlangerung fristverlangerung prolongation "

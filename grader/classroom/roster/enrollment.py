@@ -18,6 +18,7 @@ from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries
 from ..results import store
 from ..results.store import Graded
+from .drops import FORMER
 from .identity import (Index, bare_name, label, name_keys, names_of, number_of,
                        platform_of, words_of)
 from .matching import match
@@ -143,11 +144,15 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                                         usual)
                 matched.append((one, found.people[one.student], roster))
     warnings += _mixed_up(rows, matched)
-    unlisted = [label(one) for one in rows if one.student not in listed]
+    # A table of times for Canvas needs only the work that Canvas flags.
+    has_only_times = all(person.when or person.until
+                         for roster in rosters for person in roster.people)
+    unlisted = [label(one) for one in rows if one.student not in listed
+                and not (has_only_times and platform_of(one) == CANVAS)]
     if rosters and unlisted:
+        names = [one.name for one in rosters if one.name != FORMER]
         warnings.append(
-            f"not listed in {' or '.join(one.name for one in rosters)}: "
-            f"{'; '.join(unlisted)}")
+            f"not listed in {' or '.join(names)}: {'; '.join(unlisted)}")
     return sorted(rows, key=lambda one: one.student), warnings
 
 
@@ -207,6 +212,8 @@ def _identify(one: Graded, person: Person, roster: Roster) -> None:
         if roster.kind == PLAIN else {**known, **person.id_columns}
     if roster.kind == PLAIN and person.id_columns:
         meta["has_roster_id"] = True
+    if person.is_unassigned:
+        meta["unassigned"] = True
     if person.is_excused:
         meta["excused"] = roster.name
     if roster.kind == CANVAS and person.number != number_of(one):

@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from typing import Dict, List, Sequence, Set, Tuple
 
 from ..results.store import Graded
-from .identity import (Index, bare_name, id_key, ids_of, label, names_of,
-                       number_of, platform_of, words_of)
+from .identity import (Index, bare_name, id_key, ids_of, label, name_keys,
+                       names_of, number_of, platform_of, words_of)
 from .people import CANVAS, MOODLE, PLAIN, Person, Roster
 
 
@@ -70,6 +70,17 @@ def match(roster: Roster, graded: Sequence[Graded]) -> Matched:
     found.absent = [one for at, one in enumerate(roster.people)
                     if at not in present]
     return found
+
+
+def may_be_canvas_group(one: Graded) -> bool:
+    """Canvas names a group's file after the group, with one member's id."""
+    names, ours = one.meta.get("names"), "".join(words_of(bare_name(one)))
+    if platform_of(one) != CANVAS or not names or one.meta.get("absent") or \
+            one.meta.get("with") or one.student == number_of(one):
+        return False
+    return not any(ours in name_keys(name) or sum(
+        len(word) for word in words_of(name) if word in ours) > len(ours) / 2
+        for name in names)
 
 
 def _place(person: Person) -> str:

@@ -126,7 +126,7 @@ class People(Course):
         self.lab("rpc", status=0)
         self.assertEqual(self.final("rpc", "Cem Cedar"), "5")
         self.course()
-        self.lab("rpc", status=0)
+        self.assertIn("partner: bob -> none", self.lab("rpc", status=1))
         self.assertEqual(self.final("rpc", "Cem Cedar"), "0")
 
     def test_a_labs_teams_replace_those_of_the_course(self):

@@ -3,6 +3,7 @@ Canvas gets its own file back with one column filled."""
 
 import json
 import pathlib
+import re
 import tempfile
 
 from class_results import Results, one_lab, one_test
@@ -182,23 +183,23 @@ class Canvas(Results):
         path = self.folder / "canvas.csv"
         return path.read_bytes().decode() if path.exists() else "", said
 
-    def test_empty_cells_of_one_column_change_and_no_other_byte(self):
+    def test_empty_cells_change_and_other_assignments_are_left_out(self):
         text, said = self.fill()
-        self.assertEqual(text,
-                         EXPORT.replace('"A, B",,7.50', '"A, B",8.25,7.50'))
+        self.assertEqual(text, re.sub(r"(,[^,\r\n]*){2}(?=\r?\n)", "",
+                                      EXPORT.replace('B",,', 'B",8.25,')))
         self.assertIn("1 grade written", said)
         self.assertRegex(said, r"warning: .* by hand .*: Älv, Åsa \(3, here 10")
-        self.assertRegex(said, "warning: not found in export.csv.*: zoe\n")
+        self.assertRegex(said, "warning: not found in export.csv.*: zoe ")
         self.assertRegex(said, "1 submitted nothing.*: Roe, John\n")
         self.assertIn("warning: the assignment has 20 points in Canvas", said)
 
     def test_those_without_work_may_get_zero(self):
         text, _ = self.fill(EXPORT.replace('A ,"2"', "A ,EX"), "--missing", 0)
-        self.assertIn(",roe, A ,EX,,", text)
-        self.assertIn(",x99,A,0,,", text)
+        self.assertIn(",roe, A ,EX\r\n", text)
+        self.assertIn(",x99,A,0\r\n", text)
 
     def test_marks_can_be_scaled(self):
-        self.assertIn('"A, B",16.5,7.50', self.fill(EXPORT, "--scale")[0])
+        self.assertIn('"A, B",16.5\r\n', self.fill(EXPORT, "--scale")[0])
 
     def test_scale_never_does_nothing_silently(self):
         for old, new in (("    Points Possible,,,,,20,50,(read only)\r\n", ""),
@@ -216,8 +217,8 @@ class Canvas(Results):
         twice = EXPORT + '"Doe, Jane JD",127,u9,jd2,A,,,\n'
         self.assertIn("1 grade written", self.fill(twice)[1])  # by the id
         text, said = self.fill(twice, "--missing", 0, by_id=False)
-        self.assertIn('"A, B",,7.50', text)
-        self.assertIn("jd2,A,,,", text)
+        self.assertIn('"A, B",\r\n', text)
+        self.assertIn("jd2,A,\n", text)
         self.assertRegex(said, "warning: doejanejd may be Doe")
 
     def test_the_column_must_be_clear(self):

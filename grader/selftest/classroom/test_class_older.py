@@ -1,8 +1,10 @@
-"""Checks that results directories written by kits 1.1 and 1.2 still open, with
-the same grades. Each kit is taken from git and grades a class itself."""
+"""Checks that results directories written by kits 1.1 to 1.5 still open, with
+the same grades, and that their command sequences give the same grades today.
+Each kit is taken from git and grades a class itself."""
 
 import io
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -12,17 +14,54 @@ import downloads
 from class_results import Results
 from paths import ROOT, SUPPORT
 
-SLOW = "grader/classroom/", "grader/adapters/"
+SLOW = 50
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
              "    Points Possible,,,,2.00\n"
              '"Alder, Ada",4711,aa,A,{}\n"Birch, Bob",4712,bb,A,{}\n')
+COURSE = ("[course]\nname = C\nzone = UTC\nroster = roster.csv\n"
+          "[late]\npercent_a_day = 50\nfree_days = 1\n"
+          "[lab rpc]\ndue = 2026-10-01\nextensions = cem: 2026-10-05\n"
+          "[lab election]\ndue = 2026-11-01\n")
+
+
+def style(points):
+    return json.dumps([{"student": "ada", "total": points, "reason": "Style"}])
+
+
+def grading(lab):
+    return (f"{lab} --lab {lab} --grader ../{lab}.py --allow-weak-sandbox "
+            f"--twice 0 --roster {lab}.csv")
+
+
+def late(day):
+    return json.dumps({"due": f"2026-11-0{day}", "percent_a_day": 10})
+
+
+# Each step has the files that are written, and the command that follows.
+TERM = [({"course.ini": COURSE, "roster.csv": "id\nada\ncem\n",
+          "rpc/ada/1-rpc/a.c": "int good;", "style.json": style("-0.5"),
+          "rpc.csv": "id,submitted\nada,2026-10-02 10:00\n",
+          "q.csv": "id,Questions (9)\nada,8\n"},
+         grading("rpc") + " --overrides style.json --manual q.csv"),
+        ({"election/ada/2-election/a.c": "int good;",
+          "election.csv": "id,submitted\nada,2026-11-02 10:00\n"},
+         grading("election")),
+        ({"late.json": late(1)}, "--report election-results --late late.json")]
+CORRECTIONS = [
+    ({"style.json": style("-0.25"), "q.csv": "id,Questions (9)\nada,7\n"},
+     grading("rpc") + " --overrides style.json --manual q.csv"),
+    ({"late.json": late(2)}, "--report election-results --late late.json"),
+    ({}, "--term --out term.csv")]
 
 
 class Older(Results):
-    def check(self, commit, *more):
+    today = []  # what this kit makes of the whole sequence
+
+    def extract(self, commit):
         top = self.folder
         done = subprocess.run(
-            ["git", "archive", commit, "grader", "labs", "Makefile"], cwd=ROOT,
+            ["git", "archive", commit, "grader", "handout", "labs", "Makefile",
+             ":!grader/selftest"], cwd=ROOT,
             capture_output=True) if shutil.which("git") else None
         if done is None or done.returncode:
             self.skipTest(f"needs the git history, with commit {commit}")
@@ -31,6 +70,10 @@ class Older(Results):
                 path = top / "kit" / member.name
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_bytes(archive.extractfile(member).read())
+
+    def check(self, commit, *more):
+        top = self.folder
+        self.extract(commit)
         downloads.write(top / "class", "canvas", {
             name: {"rpc.c": f"int good_{at};".encode(), "frame.c": text}
             for at, (name, text) in enumerate((("Alder Ada", b"int good;"),
@@ -45,7 +88,7 @@ class Older(Results):
         export = self.write("export.csv", GRADEBOOK.format("", ""))
         self.folder = top / "results"
         done = subprocess.run(
-            [sys.executable, "-B", top / "kit/grader/grade-class",
+            [sys.executable, top / "kit/grader/grade-class",
              top / "class", "--lab", "rpc", "--out", self.folder, "--grader",
              SUPPORT / "fake_grade.py", "--allow-weak-sandbox", "--late", late,
              "--overrides", overrides, "--canvas", export, "--column", "Lab 1",
@@ -69,6 +112,67 @@ class Older(Results):
         self.assertEqual((self.folder / "canvas.csv").read_text(),
                          GRADEBOOK.format("2", "1.00"))
         self.command("--term", self.folder, "--out", top / "term.csv")
+
+    def play(self, kit, name, steps):
+        """Runs steps in a directory. Returns each one's status and grades."""
+        top, found = self.folder / name, []
+        for files, command in steps:
+            for file, text in files.items():
+                (top / file).parent.mkdir(parents=True, exist_ok=True)
+                (top / file).write_text(text)
+            done = subprocess.run(
+                [sys.executable, kit / "grader/grade-class", *command.split()],
+                cwd=top, capture_output=True, text=True, env={
+                    "PATH": os.environ["PATH"], "HOME": str(top),
+                    "CONCLAVE_COURSE":
+                    "course.ini" * (top / "course.ini").exists()})
+            self.assertEqual(done.stderr, "")
+            self.said = done.stdout
+            found.append((done.returncode, [
+                self.table(path, "student")["ada"]["final"]
+                for path in sorted(top.glob("*/marks.csv"))]))
+        return found
+
+    def check_term(self, commit):
+        """The older kit's own grades and exit statuses are the oracle."""
+        self.extract(commit)
+        top, old = self.folder, self.folder / "kit"
+        for lab in "rpc", "election":
+            self.write(f"{lab}.py", (SUPPORT / "fake_grade.py").read_text()
+                       .replace("rpc", lab))
+        wanted = self.play(old, "old", TERM[:2])
+        self.assertEqual(wanted[1], (0, ["0.5", "8.5"]))
+        for name in "moved", "dropped":
+            shutil.copytree(top / "old", top / name)
+        wanted += self.play(old, "old", TERM[2:])
+        shutil.copytree(top / "old", top / "upgraded")
+        wanted += self.play(old, "old", CORRECTIONS)
+        # Since kit 1.5, --term repeats the lab's warning about late.json.
+        wanted[-1] = 1, wanted[-1][1]
+        total = self.table("old/term.csv", "name")["ada"]["total, %"]
+        shutil.rmtree(top / "old")
+        if not Older.today:
+            Older.today = self.play(ROOT, "new", TERM + CORRECTIONS)
+        self.assertEqual(Older.today, wanted)
+        self.assertEqual(self.play(ROOT, "upgraded", CORRECTIONS), wanted[3:])
+        self.assertEqual(
+            self.table("upgraded/term.csv", "name")["ada"]["total, %"], total)
+        (top / "moved/course.ini").unlink()
+        self.assertEqual(self.play(ROOT, "moved", [
+            ({}, "--report election-results --accept")]), wanted[1:2])
+        self.assertEqual(self.play(ROOT, "dropped", [
+            ({"roster.csv": "id\nada\n"}, "--term --out term.csv")]),
+            wanted[1:2], self.said)
+        self.assertIn("cem: 0 of 10 -> dropped", self.said)
+
+    def test_kit_1_3(self):
+        self.check_term("41c5bcdc")
+
+    def test_kit_1_4(self):
+        self.check_term("d18e70f2")
+
+    def test_kit_1_5(self):
+        self.check_term("354719f2")
 
     def test_kit_1_1(self):
         self.check("f68a14c")

@@ -8,7 +8,6 @@ import sys
 
 from class_results import Results, one_lab, one_test
 from classroom.common.trouble import Trouble
-from classroom.reports import term
 from classroom.roster import enrollment, people
 from paths import ROOT
 
@@ -249,14 +248,15 @@ class InClass(Results):
                  id="99", submission="Doe Jane_99_assignsubmission_file_")
         self.put("new", [one_lab("rpc", [one_test("rpc/a", 5, 10)])])
         table = self.folder / "term.csv"
-        term.write([f"{first}=1", f"{self.folder}=3"], 0, table)
+        self.command("--term", f"{first}=1", f"{self.folder}=3",
+                     "--out", table)
         rows = {line.split(",")[0]: line for line in
                 table.read_text().splitlines()}
         self.assertRegex(rows["Jane Doe"], r",80,100,,95\Z")
         self.assertRegex(rows["new"], r",0,50,,37.5\Z")
         self.assertRegex(rows["Nora Null"], r",0,0,,0\Z")
-        term.write([str(first), str(self.folder)], 1, table)
+        self.command("--term", first, self.folder, "--drop", 1, "--out", table)
         self.assertRegex(table.read_text(), r"Jane "
                                             r"Doe,[^\n]*,80,100,\S*,100\n")
-        with self.assertRaisesRegex(Trouble, "leaves none of 1"):
-            term.write([str(first)], 1, table)
+        self.assertIn("leaves none of 1", self.command(
+            "--term", first, "--drop", 1, "--out", table, status=2))

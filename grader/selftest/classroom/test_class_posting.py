@@ -300,8 +300,9 @@ class CourseFile(Class):
     def course(self, more=""):
         os.environ["CONCLAVE_COURSE"] = str(
             self.write("course.ini", self.COURSE.format(more)))
-        self.write("r.csv", "name,id,submitted\nAda Alder,1,2026-10-01 22:00\n"
-                   "Bob Birch,2,2026-10-02 22:00\n")
+        self.write("r.csv", "name,id\nAda Alder,1\nBob Birch,2\n")
+        self.write("late.json", {"submitted": {"1": "2026-10-01 22:00",
+                                               "2": "2026-10-02 22:00"}})
 
     def finals(self):
         return [row["final"] for row in self.table("marks.csv", "id").values()]

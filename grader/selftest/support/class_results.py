@@ -74,15 +74,20 @@ class Results(unittest.TestCase):
         path.write_text(value if isinstance(value, str) else json.dumps(value))
         return path
 
-    def command(self, *words, status=None):
-        """What grader/grade-class prints. By default it must not fail."""
+    def run_command(self, *words):
+        """The exit status of grader/grade-class, and what it prints."""
         out = io.StringIO()
         with contextlib.redirect_stdout(out), \
-                contextlib.redirect_stderr(out), mock.patch("signal.signal"):
+                contextlib.redirect_stderr(out), \
+                mock.patch("signal.signal", lambda *_: None):
             found = cli.main([str(word) for word in words])
-        self.assertIn(found, (0, 1) if status is None else (status,),
-                      out.getvalue())
-        return out.getvalue()
+        return found, out.getvalue()
+
+    def command(self, *words, status=None):
+        """What grader/grade-class prints. By default it must not fail."""
+        found, said = self.run_command(*words)
+        self.assertIn(found, (0, 1) if status is None else (status,), said)
+        return said
 
     def report(self, *words, status=None):
         return self.command("--report", self.folder, *words, status=status)

@@ -1,0 +1,1 @@
+"""Compares grades with the last accepted or reported ones."""

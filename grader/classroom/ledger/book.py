@@ -1,0 +1,209 @@
+"""The ledger of one results directory.
+
+    reported.json   each student's latest rows, as commands have shown them
+    accepted.csv    each student's row at the last --accept
+
+Grades are compared with the accepted rows, or without those with the last
+reported ones. No grade is computed from either file. Call record() only after
+the changes have been printed, so that a command that fails hides none.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+
+from ..common import sheet
+from ..common.trouble import Trouble
+from ..reports.standing import Class
+from ..results import store
+from . import falls, rows
+from .rows import DROPPED, REMOVED, Row
+
+MAX_HISTORY = 20  # rows per student
+
+
+class Change(NamedTuple):
+    before: Row  # empty for a new student
+    after: Row
+
+    def cells(self) -> Tuple[str, str, str, str]:
+        """The student, both grades and the cause."""
+        before, after = self
+        if after["grade"] == DROPPED:
+            cause = "off the roster, so left out of uploads and totals"
+        elif after["grade"] == REMOVED:
+            cause = "no submission, roster or team has this student any more"
+        elif before.get("grade") == DROPPED:
+            cause = "on the roster again"
+        elif before.get("grade", REMOVED) == REMOVED:
+            cause = "a new submission" if after["work"] else "no submission"
+        else:
+            cause = "; ".join(
+                rows.describe(name, before, after)
+                for name in rows.causes(before, after)
+            ) or "the lab's maximum, or which points are missing, has changed"
+        return (after.get("label", after["name"]), before.get("grade", "none"),
+                after["grade"], cause)
+
+
+def start(results: pathlib.Path) -> None:
+    """Saves an older kit's last report, which new results would overwrite."""
+    with store.locked(results, "ledger"):
+        if not (results / store.REPORTED).exists():
+            store.write_json(results / store.REPORTED, {
+                "students": list(_read_reported(results)[0].values())})
+
+
+class Ledger:
+    """Compares a lab's current grades with its records. Trouble."""
+
+    def __init__(self, grades: Class):
+        self._results = results = grades.inputs.results
+        self._requests = grades.sources.requests()
+        self._rows = rows.of_class(grades)
+        self._history, self._needs_accepting = _read_reported(results)
+        self._accepted = _read_accepted(results / store.ACCEPTED)
+        self._needs_accepting |= self._accepted is not None
+        self._reported = _paired(
+            self._rows, [history[-1] for history in self._history.values()])
+        self.unseen = [one for one in self._reported if _is_news(one)]
+        self._unaccepted = [
+            one for one in _paired(self._rows, self._accepted or ())
+            if _is_news(one) and one.after["grade"] != DROPPED]
+        self._is_accepting = self._is_refused = False
+        self.posted: Dict[str, str] = {}  # gradebook cells, by student
+
+    @property
+    def is_withheld(self) -> bool:
+        """Whether uploads must wait for --accept."""
+        return self._is_refused or self._needs_accepting and \
+            bool(self._unaccepted) and not self._is_accepting
+
+    def accept(self) -> None:
+        """Accepts the grades, unless no report has shown one of them yet."""
+        self._is_refused = bool(
+            {one.after["student"] for one in self.unseen}
+            & {one.after["student"] for one in self._unaccepted})
+        self._is_accepting = not self._is_refused
+
+    def changes(self) -> List[Change]:
+        """What to list. A drop is listed once, and needs no acceptance."""
+        drops = [one for one in self.unseen if one.after["grade"] == DROPPED]
+        if self._accepted is not None:
+            return self._unaccepted + drops
+        return self.unseen if self._history else drops
+
+    def heading(self) -> str:
+        changes = self.changes()
+        new = sum(not one.before for one in changes)
+        return (f"{new} new, {len(changes) - new} changed since the last "
+                + ("report" if self._accepted is None else "--accept"))
+
+    def lines(self) -> List[str]:
+        """For the terminal."""
+        found = ["  {}: {} -> {}; {}".format(*one.cells())
+                 for one in self.changes()]
+        if found:
+            found.insert(0, f"{self._results}: {self.heading()}")
+        if self._is_accepting:
+            found.append(f"Accepted grades: {self._results / store.ACCEPTED}")
+        return found
+
+    def warnings(self) -> List[str]:
+        if not self.is_withheld:
+            return self._about_drops() + (
+                [] if self._needs_accepting else self._about_falls())
+        if self._is_refused:
+            why = ("nothing was accepted, because no earlier report has "
+                   "shown these grades")
+        elif self._accepted is None:
+            why = f"{store.ACCEPTED} is missing"
+        else:
+            why = "some grades differ from the accepted ones"
+        return [f"{why}. The lab's uploads and the term's table are withheld "
+                f"until you run --report {self._results} --accept"]
+
+    def _about_falls(self) -> List[str]:
+        # A Moodle group's row is replaced by the rows of its members.
+        moved = {one.after["work"] for one in self.unseen if not one.before}
+        names = [after["label"] for before, after in self.unseen
+                 if before and falls.is_unrequested(
+                     self._history[before["student"]], after, self._requests)
+                 and not (after["grade"] == REMOVED
+                          and before.get("work") in moved - {""})]
+        return [f"the grade fell for {'; '.join(names)}, which this command "
+                "did not ask for; check the causes below"] * bool(names)
+
+    def _about_drops(self) -> List[str]:
+        left = [one.after["label"] for one in self.unseen
+                if one.after["grade"] == DROPPED and one.after["work"]]
+        joined = [one.after["label"] for one in self.changes()
+                  if not one.before and not one.after["work"]]
+        return [f"{'; '.join(left)} left the roster, and {'; '.join(joined)} "
+                "joined it without a submission; check that they are "
+                "different students"] * bool(left and joined)
+
+    def record(self) -> None:
+        histories = []
+        for before, after in self._reported:
+            history = self._history.get(before.get("student", ""), [])
+            after["posted"] = self.posted.get(after["student"],
+                                              before.get("posted", ""))
+            kept = history if rows.is_changed(before, after) else history[:-1]
+            histories.append([*kept, after][-MAX_HISTORY:])
+        if self._is_accepting or self._accepted and self.posted:
+            accepted = [
+                before if after["grade"] == DROPPED else after
+                for before, after in _paired(self._rows, self._accepted or ())
+                if after["grade"] != REMOVED]
+            store.write_text(self._results / store.ACCEPTED, sheet.table([
+                rows.COLUMNS, *([row[name] for name in rows.COLUMNS]
+                                for row in accepted if row)]))
+        store.write_json(self._results / store.REPORTED, {
+            "is_accepted": self._needs_accepting or self._is_accepting,
+            "students": histories})
+
+
+def _paired(current: Sequence[Row], earlier: Sequence[Row]) -> List[Change]:
+    """Every student of either list, with both rows."""
+    names = rows.pair(current, earlier)
+    left = {row["student"]: row for row in earlier}
+    found = [Change(left.pop(names.get(row["student"], ""), {}), row)
+             for row in current]
+    return found + [Change(row, {**row, "grade": REMOVED})
+                    for row in left.values()]
+
+
+def _is_news(change: Change) -> bool:
+    before, after = change
+    if not before and after["grade"] == DROPPED:  # an earlier lab lists it
+        return bool(after["work"])
+    return rows.is_changed(before, after) and \
+        (before.get("grade"), after["grade"]) != (DROPPED, REMOVED)
+
+
+def _read_reported(results: pathlib.Path) -> Tuple[Dict[str, List[Row]], bool]:
+    """Each student's history, and whether the lab was ever accepted."""
+    data = store.read_json(results / store.REPORTED) or {
+        "students": [[row] for row in rows.of_older_kit(results)]}
+    try:
+        return ({history[-1]["student"]: history
+                 for history in data["students"]},
+                bool(data.get("is_accepted")))
+    except (LookupError, TypeError):
+        raise Trouble(f"{results / store.REPORTED} is damaged; restore or "
+                      "delete it") from None
+
+
+def _read_accepted(path: pathlib.Path) -> Optional[List[Row]]:
+    if not path.exists():
+        return None
+    header, *lines = (row.values for row in sheet.Sheet(path).rows)
+    found = [dict(zip(header, map(rows.cell, line))) for line in lines]
+    if not set(rows.COLUMNS) <= set(header) or \
+            any(len(line) != len(header) for line in lines) or \
+            len({row["student"] for row in found}) < len(found):
+        raise Trouble(f"{path} is damaged; restore it, or delete it and "
+                      "accept the grades again")
+    return found

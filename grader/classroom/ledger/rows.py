@@ -1,0 +1,157 @@
+"""A ledger row: one student's grade and the facts that it follows from.
+
+Every value is text, so the cause of a change is the columns that differ. A row
+from an older kit lacks the columns that the kit did not record.
+"""
+
+from __future__ import annotations
+
+import collections
+import pathlib
+from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
+
+from ..common import sheet
+from ..marks import lateness
+from ..marks.overrides import EVERYBODY, Override
+from ..reports.standing import Class
+from ..results import store
+from ..results.store import Graded
+from ..roster import across_labs, identity
+
+Row = Dict[str, str]
+# A difference in one of these columns is a change, even with an equal grade.
+FACTS = ("work", "partner", "tests", "points", "lateness", "decisions",
+         "gradebook")
+CONTEXT = ("options", "submitted", "deadline")  # These only explain a change.
+COLUMNS = ("student", "name", "ids", "grade", *FACTS, *CONTEXT, "posted")
+PENDING, EXCUSED, DROPPED, REMOVED = "pending", "excused", "dropped", "removed"
+SEPARATOR = " | "  # between the entries of a column, each "what: value"
+
+
+def cell(text: object) -> str:
+    """Text in the form in which it comes back from a CSV file."""
+    stored = sheet.Row([sheet.quoted(str(text or ""))], "").value(0)
+    return " ".join(stored.split()).lstrip("' ")
+
+
+def of_class(grades: Class) -> List[Row]:
+    """The rows of all students, including those who dropped the course."""
+    decisions: Dict[str, List[Override]] = {}
+    for over in grades.policy.overrides:
+        decisions.setdefault(over.student, []).append(over)
+    late = grades.policy.late
+    found = [{**_row(one, {}), "grade": DROPPED} for one in grades.dropped]
+    for one in grades.rows:
+        mark = grades.mark_of(one.student)
+        penalty = mark.penalty
+        found.append(_row(
+            one, mark.as_json(), partner=one.meta.get("with"),
+            tests=one.labs and f"{one.score:g} of {one.max_score:g}",
+            points=_entries(
+                (name, f"{column.score:g} of {column.max_score:g}")
+                for name, column in mark.labs.items()
+                if name in grades.policy.manual
+                and (column.score or column.max_score)),
+            lateness=penalty.days and
+            f"{penalty.days} day{'s' * (penalty.days != 1)}, "
+            + f"{penalty.free_days} free, " * bool(penalty.free_days)
+            + f"{penalty.percent:g} % off",
+            decisions=_entries(map(_decision, (
+                *decisions.get(EVERYBODY, ()),
+                *decisions.get(one.student, ())))),
+            gradebook=mark.excused * mark.is_excused_by_gradebook,
+            options=one.labs and f"{one.meta.get('options')}, grader "
+                                 f"{one.meta.get('grader')}",
+            submitted=late and lateness.submitted(one, late),
+            deadline=penalty.due and f"{penalty.due:%Y-%m-%d %H:%M %z}"))
+    return sorted(found, key=lambda row: row["student"])
+
+
+def of_older_kit(results: pathlib.Path) -> List[Row]:
+    """The last report of a kit that kept no ledger."""
+    found = []
+    for path in sorted(results.glob(f"{store.STUDENTS}/*/{store.GRADE}")):
+        grade = store.read_json(path)
+        source = path.parent.with_name(grade.get("with") or path.parent.name)
+        work = (store.read_json(source / store.META) or {}).get("sha256")
+        found.append(_row(Graded(path.parent.name, path.parent, {
+            **grade.get("identity", {}), "sha256": work}), grade))
+        if "with" not in grade:  # The work may have been a partner's.
+            del found[-1]["work"]
+    return found
+
+
+def _row(one: Graded, grade: Mapping[str, Any], **columns: object) -> Row:
+    """`grade` has the form of grade.json, which every kit has written."""
+    return {name: cell(value) for name, value in dict(
+        columns, student=one.student, name=identity.real_name(one),
+        label=identity.label(one),
+        ids=SEPARATOR.join(across_labs.lasting_ids(one)),
+        work=str(one.meta.get("sha256") or "")[:8],
+        grade=f"{grade['final']:g} of {grade['max_score']:g}"
+        if "final" in grade else EXCUSED if "excused" in grade else PENDING,
+        calculation=SEPARATOR.join([
+            *(f"{name}: {lab['score']:g}"
+              for name, lab in grade.get("labs", {}).items()),
+            *grade.get("steps", ())])).items()}
+
+
+def _entries(pairs: Iterable[Tuple[str, str]]) -> str:
+    return SEPARATOR.join(sorted(f"{what}: {value}".replace("|", "/")
+                                 for what, value in pairs))
+
+
+def _decision(over: Override) -> Tuple[str, str]:
+    score = over.score
+    if over.worth is not None:
+        value = f"worth {over.worth:g}" + ", total stays" * over.total_stays
+    elif score.is_relative:
+        value = f"{score.points:+g}" + " %" * score.is_share
+    else:
+        value = EXCUSED if score.is_excused else "full" if score.is_full \
+            else f"{score.points:g}"
+    return over.name or "total", f"{value} ({over.reason})"
+
+
+def differing(before: Row, after: Row, columns: Sequence[str]) -> List[str]:
+    """Those of the columns that both rows have, with different values."""
+    return [name for name in columns if name in before and name in after
+            and before[name] != after[name]]
+
+
+def is_changed(before: Row, after: Row) -> bool:
+    return not before or bool(differing(before, after, ("grade", *FACTS)))
+
+
+def causes(before: Row, after: Row) -> List[str]:
+    """The columns that explain a change."""
+    found = differing(before, after, FACTS)
+    if "tests" in found and before["tests"] and after["tests"]:
+        found += differing(before, after, ("options",))
+    if "lateness" in found:
+        found += differing(before, after, ("submitted", "deadline"))
+    if not found or "decisions" not in before:
+        found += differing(before, after, ("calculation",))
+    return found
+
+
+def describe(name: str, before: Row, after: Row) -> str:
+    """How a column changed, without the entries that stayed."""
+    old, new = (collections.Counter(row[name].split(SEPARATOR))
+                for row in (before, after))
+    return f"{name}: " + " -> ".join(
+        ", ".join(one.replace(": ", " ", 1) for one in entries.elements())
+        or "none" for entries in (old - new, new - old))
+
+
+def pair(rows: Sequence[Row], earlier: Sequence[Row]) -> Dict[str, str]:
+    """The directory name that each student had in the earlier rows. It changes
+    when a student's work arrives by another route."""
+    same = {name: name for name in {row["student"] for row in rows}
+            & {row["student"] for row in earlier}}
+    these, those = ([Graded(row["student"], pathlib.Path(), {
+        "name": row["name"], "ids": row["ids"].split(SEPARATOR)})
+        for row in some if row["student"] not in same]
+        for some in (rows, earlier))
+    renamed, _ = across_labs.pair(these, those, "the ledger")
+    return {**same, **{name: one.student for name, one in renamed.items()}}

@@ -1,0 +1,106 @@
+"""The labs, course and secret that a results directory belongs to.
+
+They are read from the results themselves, so the directories of every kit have
+them, wherever they are moved.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Iterator, List, Optional, Sequence
+
+from conclave.course.course_file import CourseFile
+
+from ..common.trouble import Trouble
+from . import pending, store
+
+
+def _latest(results: pathlib.Path) -> Optional[store.Graded]:
+    """The newest result in which tests ran."""
+    paths = sorted(results.glob(f"{store.STUDENTS}/*/{store.RESULT}"),
+                   key=_written, reverse=True)
+    return next((one for path in paths for one in [store.read(path.parent)]
+                 if one and one.labs), None)
+
+
+def _written(path: pathlib.Path) -> float:
+    try:
+        return path.stat().st_mtime
+    except FileNotFoundError:  # Another part is replacing this result.
+        return 0.0
+
+
+def labs_of(results: pathlib.Path) -> List[str]:
+    one = _latest(results)
+    return [lab["name"] for lab in one.labs] if one else []
+
+
+def is_of_course(results: pathlib.Path, plan: CourseFile) -> bool:
+    """Whether a course file applies to the results."""
+    course = pending.listed(results).get("course")
+    return not (results / store.CLASS).exists() or course == plan.name or \
+        not course and bool(labs_planned(results, plan))
+
+
+def labs_planned(results: pathlib.Path, plan: CourseFile) -> List[str]:
+    """The labs for which the course file names this directory."""
+    home = results.resolve()
+    return [name for name, lab in plan.labs.items()
+            if lab.results.resolve() == home]
+
+
+def set_course(results: pathlib.Path, plan: CourseFile) -> None:
+    with store.locked(results, "class"):
+        store.write_json(results / store.CLASS, {
+            **pending.listed(results),
+            "course": plan.name if plan.path else None})
+
+
+def check_report(results: pathlib.Path, labs: Sequence[str]) -> None:
+    """Trouble if --lab names only labs that the results do not have."""
+    own = labs_of(results) if labs else []
+    if own and not set(own) & set(labs):
+        raise Trouble(f"{results} belongs to {', '.join(own)}, not to "
+                      f"{', '.join(labs)}. Nothing was changed")
+
+
+def check_grading(results: pathlib.Path, plan: CourseFile, labs: Sequence[str],
+                  options: str) -> None:
+    """Trouble if grading would contradict the directory. A command may add a
+    lab, a course or a secret. `options` is from Options.told()."""
+    found = list(_contradictions(results, plan, labs, options.split(", ")))
+    if found:
+        raise Trouble(f"{results} {'. It '.join(found)}. Nothing was "
+                      "changed. Correct the command, or add --reassign to "
+                      "grade into this directory anyway")
+
+
+def _contradictions(results: pathlib.Path, plan: CourseFile,
+                    labs: Sequence[str], options: Sequence[str]
+                    ) -> Iterator[str]:
+    one = _latest(results)
+    if one is None:
+        planned = labs_planned(results, plan)
+        if planned and labs and not set(planned) & set(labs):
+            yield (f"is the course's directory for {', '.join(planned)}, but "
+                   f"this command grades {', '.join(labs)}")
+        return
+    used = str(one.meta.get("options")).split(", ")
+    own = [lab["name"] for lab in one.labs]
+    if used[0] != options[0] and not set(own) <= set(labs):
+        yield (f"belongs to {', '.join(own)}, but this command grades "
+               f"{', '.join(labs) or 'all labs'}")
+    course = pending.listed(results).get("course")
+    if plan.path is None and _setting(used, "course file"):
+        yield "was graded with a course file, but this command found none"
+    elif course and plan.path and course != plan.name:
+        yield (f"belongs to the course '{course}', but {plan.path} is for "
+               f"'{plan.name}'")
+    old, new = _setting(used, "secret"), _setting(options, "secret")
+    if old not in ("", new) and not _setting(options, "published seeds"):
+        yield ("was graded with a secret, but this command has "
+               + ("a different one" if new else "none"))
+
+
+def _setting(options: Sequence[str], name: str) -> str:
+    return next((one for one in options if one.startswith(f"{name} ")), "")

@@ -1,0 +1,50 @@
+"""Runs whole grade-class commands without a grader or a child process."""
+
+import functools
+import hashlib
+import os
+import pathlib
+import shutil
+from unittest import mock
+
+from class_results import Results, one_lab, one_test
+from classroom import cli
+from classroom.grading import cache, grading
+from classroom.reports import similarity
+from conclave.course import kit
+
+
+class InstantClass(Results):
+    """A submission is one file that starts with its score out of 10. The
+    test's directory is the current one."""
+
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(self.folder)
+        self.folder = pathlib.Path()
+        for module, name, value in (
+                (cli, "_grade_all", self._grade_all),
+                (grading, "build_kit", lambda _: "bubblewrap"),
+                (cache, "kit_digests", lambda _: ("kit", "tools")),
+                # Costs of each command that no class affects.
+                (cli, "parser", functools.cache(cli.parser)),
+                (grading, "stages", functools.cache(grading.stages)),
+                (kit, "version", lambda _: "1.6"),
+                (similarity, "find", lambda *_: [])):
+            patch = mock.patch.object(module, name, value)
+            patch.start()
+            self.addCleanup(patch.stop)
+
+    def _grade_all(self, options, chosen, entries, bench):
+        for entry in entries:
+            text = entry.paths[0].read_bytes()
+            score, work = int(text.split()[0]), hashlib.sha1(text).hexdigest()
+            students, facts = options.out / "students", bench.facts(entry)
+            shutil.rmtree(students / entry.student, True)
+            self.put(facts.pop("student"), [
+                one_lab(lab, [one_test(f"{lab}/a", score, 10)])
+                for lab in bench.labs], students, **facts, score=score,
+                sha256=work, work=work, options=chosen.told(),
+                kit=bench.version, grader=bench.kit)
+        return []

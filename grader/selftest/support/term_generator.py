@@ -1,0 +1,355 @@
+"""Generates whole terms, and compares their grades with term_model.py.
+
+Each action changes the facts and writes the files that an instructor would.
+The model has no order, so agreement with it shows that the order of actions
+does not matter. Fairness is checked on the model after every action.
+"""
+
+import copy
+import datetime
+import os
+import random
+import re
+import shutil
+import zipfile
+
+import term_model as model
+from classroom.results import store
+from term_model import EXCUSED, PENDING
+
+LABS = ("rpc", "election", "replication")
+NAMES = ("ann", "bob", "cem", "dee")
+POINTS = ("a/q.csv", "b/q.csv", "interview.csv")
+OVERRIDES = ("a/decided.json", "b/decided.json", "week3.json")
+
+
+def time(lab, hours):
+    return (datetime.datetime(2027, 1 + LABS.index(lab), 4, 12)
+            + datetime.timedelta(hours=hours)).isoformat(" ", "minutes")
+
+
+class Term:
+    """One generated term in the current directory of a Results test."""
+
+    def __init__(self, test, seed):
+        self.test, self.top = test, test.folder
+        self.rng = rng = random.Random(seed)
+        self.facts = model.Facts(
+            list(NAMES[:rng.randint(2, 4)]),
+            {name: model.Lab() for name in LABS[:rng.choice((2, 2, 3))]},
+            rng.choice((10, 25)), rng.choice((50, 100)), rng.randint(0, 3),
+            rng.randint(3, 5))
+        self.in_force = {name: set() for name in self.facts.labs}
+        self.texts, self.log, self.posted_ex = {}, [], set()
+        self.downloads, self.dropped = {}, set()
+        self.write("secret", "the secret of this term")
+        for name in self.facts.labs:
+            for student in rng.sample(self.facts.students, 2):
+                self.submit(name, student)
+        self.pair("", rng.choice(self.facts.students))
+
+    def run(self):
+        rng, facts = self.rng, self.facts
+        for _ in range(rng.randint(6, 16)):
+            name = rng.choice(list(facts.labs))
+            student = rng.choice(facts.students)
+            action = rng.choice((
+                *[self.submit] * 5, self.regrade, self.extend, self.extend,
+                self.pair, self.enter_points, self.enter_points,
+                self.override, self.override, self.excuse, self.withdraw,
+                self.drop, self.relocate))
+            self.log.append(f"{action.__name__} {name} {student}")
+            before = copy.deepcopy(facts)
+            action(name, student)
+            self.check_fairness(action.__name__, before, name, student)
+            if rng.random() < 0.08:
+                self.report(name)
+        for name in rng.sample(list(facts.labs), len(facts.labs)):
+            self.report(name)
+        rng.choice((self.repeat, self.conflict, self.term, self.term))(
+            rng.choice(list(facts.labs)))
+        for name in facts.labs:
+            self.check_files(name)
+
+    # Actions
+
+    def submit(self, name, student, hours=None):
+        rng = self.rng
+        score = rng.choice((0, 3, 8, 10, 10))
+        hours = hours or rng.choice((-5, -5, 1, 25, 49, 71, 90, 130, 200))
+        self.facts.labs[name].work[student] = score, hours
+
+    def regrade(self, name, student):
+        work = self.facts.labs[name].work
+        if student in work:
+            self.submit(name, student, work[student][1])
+
+    def extend(self, name, student):
+        extensions = self.facts.labs[name].extensions
+        days, _ = extensions.get(student, (0, ""))
+        extensions[student] = days + self.rng.randint(1, 4), self.rng.choice(
+            ("course", "times.csv", "more.json"))
+
+    def pair(self, _, student):
+        other = self.rng.choice(self.facts.students)
+        self.facts.team = (student, other) * (other != student)
+
+    def enter_points(self, name, _):
+        points, rng = self.facts.labs[name].points, self.rng
+        file = rng.choice(POINTS)
+        taken = {who for other, rows in points.items() for who in rows
+                 if other != file
+                 and model.column_of(other) == model.column_of(file)}
+        points[file] = {who: rng.choice((0, 5, 10))
+                        for who in self.facts.students
+                        if who not in taken and rng.random() < 0.75}
+
+    def override(self, name, student):
+        lab, rng = self.facts.labs[name], self.rng
+        kind, value = rng.choice((("total", 7), ("total", EXCUSED), ("lab", 6),
+                                  ("bonus", 2), ("bonus", -4)))
+        if lab.overrides.pop((student, kind), None) is None and \
+                student not in lab.canvas_ex:
+            lab.overrides[student, kind] = value, rng.choice(OVERRIDES)
+
+    def excuse(self, name, student):
+        """Nobody can enter EX by hand in a cell to which we posted EX."""
+        lab = self.facts.labs[name]
+        if (student, "total") not in lab.overrides and \
+                (name, student) not in self.posted_ex:
+            lab.canvas_ex ^= {student}
+
+    def withdraw(self, name, _):
+        lab = self.facts.labs[name]
+        file = self.rng.choice((*POINTS, *OVERRIDES))
+        lab.points.pop(file, None)
+        lab.overrides = {key: value for key, value in lab.overrides.items()
+                         if value[1] != file}
+
+    def drop(self, _, student):
+        """The student leaves the roster or returns, and stays in all files."""
+        if self.downloads:
+            self.dropped = {student} - self.dropped
+
+    def relocate(self, *_):
+        """The whole term is moved, or work continues in a copy of it."""
+        old = os.getcwd()
+        move = self.rng.choice((os.rename, os.rename, shutil.copytree))
+        move(old, f"{old}+")
+        os.chdir(f"{old}+")
+
+    # Files and commands
+
+    def write(self, name, value):
+        if self.texts.get(name) != value:
+            self.texts[name] = value
+            (self.top / name).parent.mkdir(parents=True, exist_ok=True)
+            self.test.write(name, value)
+        return self.top / name
+
+    def files(self, name):
+        """The lab's input files: name -> option and content."""
+        lab = self.facts.labs[name]
+
+        def until(file):
+            return {who: time(name, 24 * days)
+                    for who, (days, where) in lab.extensions.items()
+                    if where == file}
+
+        times = "id,submitted,extension\n" + "".join(
+            f"{who},{time(name, lab.work[who][1]) if who in lab.work else ''},"
+            f"{until('times.csv').get(who, '')}\n"
+            for who in self.facts.students)
+        found = {"times.csv": ("--roster", times)}
+        if until("more.json"):
+            found["more.json"] = "--late", {"extensions": until("more.json")}
+        for file, rows in lab.points.items():
+            column = model.column_of(file)
+            found[file] = "--manual", (
+                f"name,{column} ({model.MANUAL[column]})\n"
+                + "".join(f"{who},{rows[who]}\n" for who in rows))
+        for (who, kind), (value, file) in sorted(
+                lab.overrides.items(), key=lambda one: one[0][1] == "bonus"):
+            entry = {"total": value} if kind == "total" else {
+                "lab": name, "score": f"{value:+}" if kind == "bonus"
+                else value}
+            found.setdefault(file, ("--overrides", []))[1].append(
+                {"student": who, "reason": "Agreed", **entry})
+        return found, until("course")
+
+    def write_course(self, extensions):
+        facts = self.facts
+        self.write("roster.csv", "name,id\n" + "".join(
+            f"{name},{NAMES.index(name) + 41}\n"
+            for name in facts.students if name not in self.dropped))
+        self.write("course.ini", "\n".join([
+            "[course]\nname = C\nzone = UTC\nroster = roster.csv",
+            "secret = secret",
+            f"partners = {', '.join(facts.team)}\n[late]",
+            *(f"{key} = {getattr(facts, key)}" for key in (
+                "percent_a_day", "most_percent", "free_days",
+                "closed_after_days")),
+            *(f"[lab {name}]\ndue = {time(name, 0)}\nextensions =" + "".join(
+                f"\n  {who}: {when}" for who, when in extensions[name].items())
+              for name in facts.labs)]))
+
+    def command(self, *words):
+        """The exit status, which must show any warning, and the output."""
+        os.environ["CONCLAVE_COURSE"] = \
+            "course.ini" * os.path.exists("course.ini")
+        status, said = self.test.run_command(*words)
+        self.log.append(f"$ {' '.join(map(str, words))}\n{said}")
+        if status != 2:
+            self.test.assertEqual(
+                status, bool(re.search("(?m)^(warning|note): ", said)))
+        return status, said
+
+    def checked(self, *words, statuses=(0, 1)):
+        status, said = self.command(*words)
+        self.test.assertIn(status, statuses)
+        return said
+
+    def grade_or_report(self, name):
+        """The start of a command. New work comes in a new download."""
+        work, results = self.facts.labs[name].work, f"{name}-results"
+        if self.downloads.get(name) == work:
+            return "--report", results
+        self.downloads[name] = dict(work)
+        download = f"{name}/download-{len(self.log)}"
+        for student, (score, hours) in work.items():
+            self.write(f"{download}/{student}.c", f"{score} {hours} {student}")
+        return download, "--lab", name, "--out", results
+
+    def report(self, name):
+        """Edits the files of all labs, and names only what is new to one."""
+        files = {lab: self.files(lab) for lab in self.facts.labs}
+        self.write_course({lab: files[lab][1] for lab in files})
+        for lab, (contents, _) in files.items():
+            for file, (_, content) in contents.items():
+                self.write(f"{lab}/{file}", content)
+            if "more.json" in self.in_force[lab] - set(contents):
+                self.write(f"{lab}/more.json", {})
+        # A file that was given up could contradict the others.
+        for lab in files:
+            gone = self.in_force[lab] - set(files[lab][0]) - {"more.json"}
+            for file in gone if lab != name else ():
+                self.write(f"{lab}/{file}", [] if file in OVERRIDES else
+                           f"name,{model.column_of(file)} "
+                           f"({model.MANUAL[model.column_of(file)]})\n")
+        contents, known = files[name][0], self.in_force[name]
+        options = [(option, self.top / name / file)
+                   for file, (option, _) in contents.items()
+                   if file not in known or self.rng.random() < 0.2]
+        options += [("--withdraw", self.top / name / file)
+                    for file in sorted(known - set(contents))]
+        self.rng.shuffle(options)
+        self.in_force[name] = set(contents)
+        options.append(("--column", name, "--canvas", self.export(name)))
+        self.last = (*self.grade_or_report(name),
+                     *(word for option in options for word in option))
+        self.checked(*self.last)
+        self.posted_ex |= {
+            (name, who) for (who, _), (value, _)
+            in self.facts.labs[name].overrides.items() if value == EXCUSED}
+
+    def export(self, name):
+        """Each export has a new name, as Canvas's do."""
+        excused = self.facts.labs[name].canvas_ex
+        return self.write(
+            f"{name}/export-{99 - len(self.log)}.csv",
+            f"Student,ID,SIS Login ID,Section,Quiz (2),{name} (1)\n" + "".join(
+                f"{who},{NAMES.index(who) + 1},{who},A,1,"
+                f"{'EX' * (who in excused)}\n" for who in self.facts.students))
+
+    def repeat(self, _):
+        words = list(self.last)
+        while "--withdraw" in words:
+            del words[words.index("--withdraw"):words.index("--withdraw") + 2]
+        self.checked(*words)
+
+    def conflict(self, name):
+        """A second file that contradicts the first changes nothing."""
+        student = next(iter(self.facts.labs[name].work))
+        said = self.checked(
+            "--report", self.top / f"{name}-results", "--roster",
+            self.write("other.csv", f"id,submitted\n{student},2027-06-01\n"),
+            statuses=[2])
+        self.test.assertRegex(said, "other.csv.*times.csv")
+
+    def term(self, _):
+        wanted = self.wanted()
+        words = "--term", "--out", self.top / "term.csv"
+        if PENDING in wanted.values():
+            self.checked(*words, statuses=[2])
+            return
+        self.checked(*words)
+        rows = self.test.table("term.csv", "name")
+        self.test.assertFalse(self.dropped & set(rows))
+        for student in set(self.facts.students) - self.dropped:
+            total = model.term_percent(self.facts, wanted, student)
+            if total == EXCUSED:
+                self.test.assertEqual(rows[student]["total, %"], "EX")
+            else:
+                self.test.assertAlmostEqual(
+                    float(rows[student]["total, %"]), total, delta=0.011)
+
+    # Properties
+
+    def wanted(self):
+        return {key: grade for key, grade in model.grades(self.facts).items()
+                if key[1] not in self.dropped}
+
+    def check_fairness(self, action, facts, name, student):
+        before, after = model.grades(facts), model.grades(self.facts)
+        lab, test = facts.labs[name], self.test
+        is_first = action == "submit" and student not in lab.work and \
+            student not in facts.team and not lab.points and not lab.overrides
+        for key, old in before.items():
+            if action in ("submit", "regrade", "extend", "override", "excuse"
+                          ) and key[1] != student and not (
+                    key[1] in facts.team and student in facts.team):
+                test.assertEqual(after[key], old)
+            if isinstance(old, tuple) and isinstance(after[key], tuple) and (
+                    action == "extend" or is_first and (
+                        key[0] == name or after[name, student] == (
+                            0, model.TESTS))):
+                test.assertGreaterEqual(after[key], old)
+
+    def check_files(self, name):
+        """Every file and page has the model's total."""
+        test, results = self.test, self.top / f"{name}-results"
+        rows = test.table(results / "marks.csv", "name")
+        page = (results / "index.html").read_text()
+        posted = test.table(results / "canvas.csv", "Student") \
+            if (results / "canvas.csv").exists() else {}
+        test.assertFalse(self.dropped & set(rows))
+        test.assertFalse(any("Quiz (2)" in row for row in posted.values()))
+        for (lab, student), grade in self.wanted().items():
+            if lab != name:
+                continue
+            row, is_number = rows[student], isinstance(grade, tuple)
+            final = f"{grade[0]:g}" if is_number else ""
+            test.assertEqual(
+                (row["final"], row["out of"] if is_number else row["status"]),
+                (final, str(grade[1]) if is_number else grade), (name, row))
+            test.assertEqual(row["id"], str(NAMES.index(student) + 41))
+            total = f"{final} of {grade[1]} points" if is_number else \
+                "not graded yet" if grade == PENDING else grade
+            folder = results / "students" / row["student"]
+            text = (folder / "for-student/grade.txt").read_text()
+            test.assertTrue(text.splitlines()[0].endswith(f": {total}"), text)
+            test.assertEqual(store.read_json(folder / "grade.json").get(
+                "final"), grade[0] if is_number else None)
+            line, = re.findall(f"<tr>.*>{student}</span>.*", page)
+            test.assertEqual("".join(re.findall("<b .*?>(.*?)</b>", line)),
+                             final)
+            if posted and row["status"] != "no submission":
+                test.assertEqual(posted[student][f"{name} (1)"],
+                                 "EX" if grade == EXCUSED else final)
+            shown = store.read_json(folder / "for-student/result.json")
+            if is_number and shown["labs"]:
+                test.assertEqual(shown["score"], grade[0])
+            if grade != PENDING:
+                with zipfile.ZipFile(results / "feedback-others.zip") as sent:
+                    test.assertEqual(sent.read(
+                        f"{row['student']}/grade.txt").decode(), text)
