@@ -27,8 +27,8 @@ _HINTS = (
      "call."),
     ("failed (an )?assertion",
      "An assertion in the kit states the rule that your code broke, in this "
-     "call or an earlier one. If the assertion is yours, check where the "
-     "values in its condition come from."),
+     "call or an earlier one. In your own code, check where the values in "
+     "the condition of the assertion come from."),
     ("endless loop",
      "Every loop must reach an await_ call that really waits; nothing else runs "
      "until then. An await_ call returns without waiting if it fails at once, "
