@@ -42,6 +42,7 @@ class _Build(NamedTuple):
 class Outcome(NamedTuple):
     """The cluster after one line. See Player for the fields."""
 
+    line: int
     view: View
     sentence: str
     facts: Dict[int, Dict[str, str]]
@@ -52,7 +53,7 @@ class Outcome(NamedTuple):
 
 
 def _outcome(player: Player) -> Outcome:
-    return Outcome(view_of(player), player.sentence,
+    return Outcome(player.line, view_of(player), player.sentence,
                    {node: player.facts(node) for node in player.states},
                    dict(player.impossible),
                    {line: one.observed for line, one in player.unmet.items()},
@@ -187,7 +188,11 @@ class Runner:
         if last not in found:
             raise GraderError(result.observed)
         if not result.passed:
-            found[last] = found[last]._replace(failure=result.observed)
+            line = found[last].line
+            found[last] = found[last]._replace(
+                failure=result.observed, sentence="The nodes did not start."
+                if not line else f"The run stopped at line {line}: "
+                                 f"{scenario.lines[line - 1]}")
         return {line: found.get(line, found[last])
                 for line in wanted & {*lines, last}}
 

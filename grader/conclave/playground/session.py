@@ -112,11 +112,11 @@ class Session:
         skeletons = self.runner.skeletons(scenario)
         if skeletons:
             alerts.append(["note", "Not written yet",
-                           f"You have not started {' or '.join(skeletons)}, "
+                           f"You have not started {', '.join(skeletons)}, "
                            "so these nodes cannot do much. This page updates "
                            "when you save a file."])
         if outcome.failure:
-            alerts.append(["bad", "The run stopped", outcome.failure])
+            alerts.append(["bad", "Failure", outcome.failure])
         reached = [one for one in outcome.violations
                    if one.rule in scenario.goal[:1]]
         if reached:

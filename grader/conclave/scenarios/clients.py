@@ -80,4 +80,4 @@ class Clients:
             if not life.ending:
                 raise
             return _REFUSALS["GONE"]
-        return "done" if reply in ("OK", b"OK") else str(reply)
+        return "done" if reply in ("OK", b"OK") else "failed"

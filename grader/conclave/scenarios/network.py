@@ -11,7 +11,7 @@ from ..observed.raft_state import RaftState, self_reported
 from ..worlds.sim_world import SimWorld
 from .syntax import KINDS, Pattern
 
-ALL_CLOCKS = -1
+ALL_CLOCKS, NO_CLOCK = -1, 0
 _METHODS = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES,
             Method.INSTALL_SNAPSHOT)
 

@@ -17,11 +17,13 @@ from ..worlds.sim_world import SimWorld
 from . import narration
 from .clients import Clients, let_tasks_run
 from .narration import nodes_text
-from .network import ALL_CLOCKS, Message, Network, last_index, term_at
+from .network import (ALL_CLOCKS, NO_CLOCK, Message, Network, last_index,
+                      term_at)
 from .syntax import MAX_MOVES, Move, Pattern
 
 MAX_SECONDS = 120  # of simulated time
 MAX_HELD = 1000    # messages in flight
+_GAP_US = 20_000   # separates the moves on the debugger's time axis
 _REPLY_MS = 40     # for a node to react
 _SEND_MS = 150     # for a node to send, or to retry
 _TIMEOUT_MS = 700  # for a node to start an election
@@ -46,6 +48,7 @@ class Player:
         self.c = c
         self.net = Network(c.proxy)
         self.states = self.net.states
+        self.line = 0  # of the latest move
         self.stalled: Set[int] = set()
         self.sides: Sequence[Sequence[int]] = ()
         self.clients = Clients(c)
@@ -67,6 +70,9 @@ class Player:
     async def play(self, move: Move) -> None:
         if move.verb == "say":
             return
+        if move.verb != "expect":
+            self.net.command("tick", _GAP_US, NO_CLOCK)
+        self.line = move.line
         self.c.note(f"line {move.line}: {move.text}")
         if move.verb == "expect":
             await self._expect(move, *move.args)

@@ -146,7 +146,9 @@ class Playground(unittest.TestCase):
                          (narrated, "2 of 7"))
         self.assertRegex(self.edit(CORRECT.replace(
             "raft.role = role;", "*(volatile int *)0 = 1;")),
-            r"The run stopped.*node 1.*election\.c:\d+")
+            r"Failure.*node 1.*election\.c:\d+")
+        self.assertEqual(page.text("caption"),
+                         "The run stopped at line 6: timeout 1")
         self.assertIn("You have not started labs/2-election,",
                       self.edit(self.skeleton))
         self.assertEqual(page.text("caption"),

@@ -3,7 +3,8 @@
  *
  *     manual settle         enters the mode, or follows up on another command
  *     manual tick US ID     one clock (ID -1: all) runs until a node sends a frame
- *                           or changes its Raft state, but for at most US
+ *                           or changes its Raft state, but for at most US. With an
+ *                           unused ID, only the world's time passes.
  *     manual run US         everything runs
  *     manual deliver|drop|duplicate FRAME
  *     manual stall 0|1 ID   whether the node's syncs are held
