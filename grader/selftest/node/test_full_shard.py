@@ -60,6 +60,7 @@ class FullShard(unittest.TestCase):
                 store("SET", "a", "kept")
                 for words in (("COPY", "a", "n"), ("COPY", "a", "n", "DB", 1),
                               ("SET", "k" * 1025, 1), ("RENAME", "a"),
+                              ("TXN", "TRANSFER", 1, "a", "n"),
                               ("SET", "n", "v" * 524_289)):
                     replies = store.pipeline(["MULTI"], words, ["DEL", "a"],
                                              ["EXEC"], ["GET", "a"])

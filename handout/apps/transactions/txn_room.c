@@ -162,6 +162,21 @@ static void prepare_overdraft(const struct txn_entry *step, struct buf *answer)
                           &(struct lock){step->stamp, step->shard, step->home});
 }
 
+static void prepare_within_limit(const struct txn_entry *step,
+                                 struct buf *answer)
+{
+    struct needs needs = needs_of(step);
+
+    if (shard_has_room(step->shard, needs.kept_bytes))
+        prepare(step, shard_is_upgraded(), answer);
+    /* One of the writes will fail, but a lock or a condition may come first. */
+    else if (shard_is_upgraded() && !has_space_to_grow(step->shard, &needs) &&
+             needs.keys <= KV_MAX_KEYS)
+        prepare(step, false, answer);
+    else
+        refuse(KV_SHARD_FULL, answer);
+}
+
 void txn_room_prepare(const struct txn_request *request, struct buf *answer)
 {
     const struct txn_entry *step = &request->step;
@@ -175,10 +190,8 @@ void txn_room_prepare(const struct txn_request *request, struct buf *answer)
         put_lock(answer, overdraft);
     } else if (request->is_overdraft) {
         prepare_overdraft(step, answer);
-    } else if (shard_has_room(step->shard, needs_of(step).kept_bytes)) {
-        prepare(step, shard_is_upgraded(), answer);
     } else {
-        refuse(KV_SHARD_FULL, answer);
+        prepare_within_limit(step, answer);
     }
 }
 

@@ -279,6 +279,7 @@ void txn_words_start(void)
 {
     client_add(&(struct client_command){.name = "TXN",
                                         .min_argc = 2,
+                                        .is_write = true,
                                         .is_abandonable = true,
                                         .parts = parts,
                                         .fn = await_part_with_deadline});
