@@ -131,7 +131,7 @@ class Structure(unittest.TestCase):
 
     def test_classroom_packages_import_only_earlier_ones(self):
         order = ("common results intake roster grading marks reports "
-                 "gradebooks interviews bake_off").split()
+                 "ledger gradebooks interviews bake_off").split()
         needs = python_needs("classroom")
         self.assertEqual(sorted(needs), sorted(order[1:]))
         self.assertEqual([file for package, others in needs.items()
