@@ -142,11 +142,23 @@ class Scratch:
             path.write_text("a secret that is long enough\n")
         (self.kit / "EXPORT.csv").write_text(
             "Student,ID,SIS User ID,SIS Login ID,Section,Lab 1 (7)\n"
-            "    Points Possible,,,,,100\nAlice,1,1,alice,A,\n")
+            "    Points Possible,,,,,100\nAlice,1,1,alice,A,\n"
+            "Bob,2,2,bob,A,\n")
+        (self.kit / "WORKSHEET.csv").write_text(
+            "Identifier,Full name,Grade,Maximum grade\n"
+            "Participant 1,Alice,,100\nParticipant 2,Bob,,100\n")
         for name in ("FILE.csv", "people.csv"):
-            (self.kit / name).write_text("name\nalice\n")
-        (self.kit / "lab2-results" / "students").mkdir(parents=True)
+            (self.kit / name).write_text("name\nalice\nbob\n")
         self.write_configuration()
+
+    def grade_classes_for(self, command: str) -> None:
+        """Creates the results that a command reads, if its page has not."""
+        for out, lab in (("RESULTS", "rpc"), ("LAST-YEARS-RESULTS", "rpc"),
+                         ("lab2-results", "election")):
+            if re.search(rf"(?<!--out) {out}\b", command) \
+                    and not (self.kit / out).exists():
+                self.run(f"grader/grade-class lab1/ --out {out} --lab {lab} "
+                         "--secret course-secret --allow-weak-sandbox")
 
     def write_configuration(self) -> None:
         """cluster.conf: three nodes of this machine."""
