@@ -310,6 +310,7 @@ class Run:
         key = re.sub(rb"\s", b"", generator.key())[:MAX_KEY + 1] or b"k"
         value = generator.value()[:1 << 20]
         before = self.state([self.request(b"get", key)])
+        before.pop(ENTRY_KEY, None)
         words = [name, key]
         if name in (b"set", b"cas"):
             words.append(b"%d" % rng.choice((0, LONG_TTL, 1 << 51, 1 << 63)))
