@@ -285,7 +285,7 @@ def _as_text(reply: Any) -> Any:
         if isinstance(reply, bytes) else reply
 
 
-async def coroutines(c: Any, node: int) -> int:
+async def coroutines(c: Any, node: int = 1) -> int:
     """How many a node of a cluster has, by its INFO."""
     with c.story.quiet():
         text = (await c.cmd(node, "INFO")).decode()

@@ -1,12 +1,24 @@
 """A course's tests can import every name that a released lab's tests had."""
 
 import importlib
+import pkgutil
 import unittest
 
 import names
+import signatures
 from conclave.course import discover
 from paths import ROOT
 from release_lists import released
+
+# A later released kit gave these positions another meaning, which is the one
+# that holds. The guard prevents any addition to this list.
+REDEFINED = [f"conclave_lab_{line}" for line in (
+    "4_persistence.damage.check_refusal c sentence region",
+    "4_persistence.steps.begin c state=",
+    "4_persistence.words.nothing_left c book most",
+    "4_persistence.words.states_kept c book",
+    "6_lease.leader.with_and_without c size needed",
+    "6_lease.words.refused c seat term own_term why rule=")]
 
 
 def missing(lines):
@@ -26,6 +38,28 @@ class LabNames(unittest.TestCase):
         self.assertEqual(list(missing(promised)), [],
                          "keep these names, or move them to the lab's "
                          "tests/retired.py")
+
+    def test_every_released_helper_takes_its_parameters(self):
+        discover.load_all(ROOT / "labs")
+        promised = {"conclave_lab_4_persistence.steps.begin c * state="}.union(
+            *released("signatures").values())
+        self.assertEqual(
+            [line for line in sorted(promised)
+             for name, *args in [line.split()]
+             if not signatures.accepts(pkgutil.resolve_name(name), args)],
+            REDEFINED)
+
+    def test_a_changed_parameter_is_noticed(self):
+        for function, is_compatible in (
+                (lambda a, b=0, c=0, d=0: 0, True),
+                (lambda a, b=0, **more: 0, True),
+                (lambda a, renamed=0, *, c=0: 0, False),
+                (lambda a, b, *, c=0: 0, False),
+                (lambda a, c=0, b=0: 0, False),
+                (lambda a, b=0, *, c=0, new: 0, False)):
+            self.assertEqual(
+                signatures.accepts(function, "a b= * c=".split()),
+                is_compatible)
 
     def test_a_lost_name_or_module_is_noticed(self):
         lost = ["conclave_lab_3_replication.absent.WAKES",
