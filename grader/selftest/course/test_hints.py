@@ -107,7 +107,7 @@ class Tasks(unittest.TestCase):
                           for one in tasks.sections(self.readme)],
                          [["vote.c:1  grant"], [], []])
 
-    def test_only_an_unwritten_task_hides_the_failures_of_later_tasks(self):
+    def test_a_failing_task_comes_first_however_later_tests_end(self):
         def explained(*later):
             tests = [result("vote", "failed", "no progress", True), *(
                 result(f"other{n}", status) for n, status in enumerate(later))]
@@ -117,8 +117,7 @@ class Tasks(unittest.TestCase):
                 return telling.most_telling(lab).name
 
         self.assertEqual(explained("failed", "failed", "passed"), "fake/vote")
-        self.assertEqual(explained("failed", "passed", "passed"),
-                         "fake/other0")
+        self.assertEqual(explained("failed", "passed", "passed"), "fake/vote")
 
 
 class Hints(unittest.TestCase):
