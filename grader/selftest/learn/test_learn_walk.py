@@ -3,7 +3,7 @@ at a time. Each check must fail before its task and pass after it, and `make
 learn` must invite the student to the right task each time.
 
     ONLY_LAB=election make test ARGS=learn_walk     walks through one lab
-    WALK_ALL=1 make test ARGS=learn_walk            runs every test up to each task
+    WALK_ALL=1 make test ARGS=learn_walk            runs all tests so far
 """
 
 import os
