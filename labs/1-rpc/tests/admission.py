@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import Any, Tuple
 
 from .words import (CALM, LONG_MS, SERVICE, begin_all, check_answer,
-                    cluster_test, linked, short)
+                    cluster_test, failed, linked, short)
 
 METHOD_SERVICES = 32
 LIMITED = (METHOD_SERVICES, "fail", 256, 65535)  # echo, an error, two unknown
-EXEMPT = (0, "health", METHOD_SERVICES - 1)
+EXEMPT = (1, 3, "health")
 RATE_ERROR = 0.02  # a node may round the time between two tokens
 CLOCK_ERROR_S = 0.001  # and may count whole milliseconds
 SETTLE_MS = 30
@@ -137,6 +137,17 @@ class Load:
         for method in (*LIMITED, *EXEMPT):
             await self.burst(1, method)
 
+    async def check_exempt_range(self) -> None:
+        """Kit 1.0 exempted only the health method and Raft's methods. A node
+        that exempts a range must exempt both of its ends."""
+        refused = [method for method in (0, METHOD_SERVICES - 1) if failed(
+            await self.c.cmd(1, "RPC.CALL", 1, method, ""), "RPC_REFUSED")]
+        self.bucket.take(0, 2)
+        self.c.check(len(refused) != 1, node=1,
+                     expected="node 1 admits all methods below "
+                              f"{METHOD_SERVICES} (METHOD_SERVICES)",
+                     observed=f"it refused method {min(refused, default=0)}")
+
 
 @cluster_test("A node admits neither more nor fewer requests than its limits "
               "allow", part="C", points=1, nodes=2, worlds=("sim",),
@@ -158,6 +169,7 @@ async def any_load(c: Any) -> None:
         await load.occupy(count)
         await c.sleep(1100)
         await load.every_method()
+    await load.check_exempt_range()
     await c.cmd(1, "RPC.CANCEL", "slow")
     await c.sleep(SETTLE_MS)
     await load.check_busy(0)

@@ -221,7 +221,7 @@ async def late_reply(c):
     """A call times out. While the next call waits, node 2 replies to the first
     call, then to a call that was never made, and then twice to the second
     call. Node 1 is paused, so it receives both replies to the second call at
-    once."""
+    once. A third call first gets replies that are too short."""
     [seat] = await around(c, 1, 2)
     first = await timed_out(c, 1, seat, "first", "TIMEOUT", 100)
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "second")
@@ -245,7 +245,15 @@ async def late_reply(c):
                  "reply, drop any further reply.")
 
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "third")
-    await seat.answer(await seat.asked(), body=b"the answer to third")
+    third = await seat.asked()
+    if c.kit_at_least("1.6"):
+        c.note("node 2 sends replies that are too short to hold an outcome")
+        for size in range(4):
+            await seat.asked_on.send("REPLY", Service.ECHO, third.call_id,
+                                     bytes(size))
+    await seat.answer(third, body=b"the answer to third")
     check_answer(c, await order.answer(), b"the answer to third",
-                 "reply to the third call")
+                 "reply to the third call",
+                 hint="Drop a reply that no call is waiting for, or that is "
+                      "too short to hold an outcome.")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")

@@ -363,6 +363,10 @@ async def pauses_differ(c):
                                                      "call node 3, which is "
                                                      "not running")
     if c.kit_at_least("1.6"):
+        c.check(seen >= 40, observed=f"it made {seen} attempts",
+                expected="node 1 tries to call node 3 for 20 s, at least once "
+                         "per RETRY_CAP_MS",
+                hint="Only the deadline limits the number of attempts.")
         await check_every_bound(c, seat)
 
 

@@ -187,6 +187,8 @@ async def logs_as_good_granted(c):
         (3, 3, "same length, and a later last term"),
         (1, 3, "shorter, but a later last term"),
         (9, 9, "longer, and a later last term"),
+        *((2 ** bits, 2, "same last term, and much longer")
+          for bits in (31, 32, 62) if c.kit_at_least("1.6")),
     ], True, "\"At least as up-to-date\" includes an equal log. A later last "
              "term wins regardless of length.")
 
