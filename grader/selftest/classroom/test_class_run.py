@@ -93,6 +93,13 @@ class Grading(Class):
     def grade(self, *more, status=1, jobs=3):
         return super().grade(*more, status=status, jobs=jobs)  # Ulf is told
 
+    def test_every_submission_that_counted_is_kept(self):
+        for version in range(3):
+            self.hand_in(ada=f"good {version}")
+            self.run_it("--one", self.handed / "ada")
+        self.assertEqual(
+            len({path.read_text() for path in self.out.rglob("f0.c")}), 3)
+
     def test_everybody_gets_a_folder_and_the_class_a_page(self):
         text = self.grade("--twice", 2)
         self.assertIn("[6/6]", text)

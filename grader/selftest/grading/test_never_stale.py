@@ -46,10 +46,8 @@ async def knob_{name}(c):
     imported="early.GOOD", lazy="late()", of_kit="knob()",
     read='"1" in (TOP / "outside.txt").read_text()',
     beside='"1" in (TOP / "tests/1-rpc/data.txt").read_text()').items())
-# With 0, the student's node exits before it starts.
-STUDENTS = """#include <stdlib.h>
-__attribute__((constructor)) static void start(void) {{ if (!{}) abort(); }}
-"""
+# With 0, the student's file is the skeleton again, and this test fails.
+STUDENTS, ITS_TEST = "1-rpc/warmup.c", "rpc/warmup_all"
 # With 0, the kit lacks the function that the lab calls.
 IN_C = "kit/handout/apps/rpc/knob.c"
 C_TEXT = "int knob_{}(void);\nint knob_{}(void) {{ return 0; }}\n"
@@ -85,7 +83,8 @@ class NeverStale(unittest.TestCase):
         if name == "c":
             self.write(IN_C, C_TEXT.format(value, value))
         elif name == "student":
-            self.write("kit/labs/1-rpc/start.c", STUDENTS.format(value))
+            source = ROOT / ("solution" if value else "labs") / STUDENTS
+            self.write(f"kit/labs/{STUDENTS}", source.read_text())
         else:
             self.write(FILES[name], f"GOOD = {value}\n")
 
@@ -94,16 +93,18 @@ class NeverStale(unittest.TestCase):
         path = self.top / "result.json"
         done = subprocess.run(
             [self.kit / "grader/grade", "rpc", "--only", "knob_", "--world",
-             "sim", "--no-memory-checks", "--json", path], text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+             "sim", "--only", ITS_TEST, "--no-memory-checks", "--json", path],
+            text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             env={**os.environ, "BUILD": "build", "CONCLAVE_REUSE": "1",
                  "CONCLAVE_COURSE": str(self.top / "course.ini")})
         self.assertIn(done.returncode, (0, 1, 3), done.stdout)
         result = json.loads(path.read_text())
         self.assertEqual(
-            {one["name"]: one["score"] for one in result["labs"][0]["tests"]},
-            {f"rpc/knob_{name}": self.state[name] * self.state["student"]
-             for name in FILES}, done.stdout)
+            {one["name"]: one["score"] > 0
+             for one in result["labs"][0]["tests"]},
+            {ITS_TEST: self.state["student"],
+             **{f"rpc/knob_{name}": self.state[name] for name in FILES}},
+            done.stdout)
         self.assertEqual(any("knob_1" in note for note in result["notes"]),
                          not self.state["c"], done.stdout)
         return result
