@@ -9,7 +9,7 @@ import re
 import unittest
 from xml.etree import ElementTree
 
-from conclave.playground import document, picture
+from conclave.playground import document, picture, tours
 from conclave.scenarios.syntax import LABS, parse
 from playing import alarms, reference
 from transcripts import assert_transcript
@@ -115,6 +115,15 @@ class Moves(unittest.TestCase):
                                for node in one.view["nodes"])
         self.assertGreater(commits, 4)
         self.assertGreater(claims, 20)
+
+    def test_changes_of_several_entries_are_told_truly(self):
+        for name in "figure7", "minority", "snapshot":
+            scenario = parse(tours.text_of(name))
+            steps = reference().run(scenario, *(
+                move.line for move in scenario.moves
+                if move.verb not in ("say", "expect")))
+            self.assertGreater(sum(map(self.check_sentence, steps, steps[1:])),
+                               3)
 
     def check_sentence(self, before, after):
         """Compares the claims about logs with a difference of sets."""

@@ -95,7 +95,8 @@ export function partitionMenu(step) {
     button.value = `partition ${side.join(",")}`;
     button.disabled = side.length === 0 || side.length === boxes.length;
   };
-  const labels = boxes.map((box) => make("label", { onchange }, box, ` Node ${box.value}`));
+  for (const box of boxes) box.onchange = onchange;
+  const labels = boxes.map((box) => make("label", {}, box, ` Node ${box.value}`));
   return open(byId("partition"), "Separate from the others", [...labels, button]);
 }
 
