@@ -21,13 +21,12 @@ Fields = Dict[str, Any]
 NO_NODE = -1
 SETTLE_MS = 50  # a node may poll and sync
 MAX_REQUESTS = 60  # of other kinds, before the one that a case waits for
+TERM_HINT = ("Pass the term of every request and reply to election_saw_term "
+             "first, whatever the node's role and the message's contents.")
 # The arguments of @test. With five nodes, one peer's reply commits nothing.
 SPEC: Fields = {
     "worlds": ("sim",),
     "rule": "Raft paper, Figure 2, Rules for Servers, All Servers",
-    "hint": "Pass the term of every request and reply to election_saw_term "
-            "first, whatever the node's role and the message's contents. A "
-            "message of an older term must change nothing.",
     "config": {"heartbeat_ms": 400, "rpc_timeout_ms": 390,
                "election_min_ms": 800, "election_max_ms": 900},
     "clusters": [{"ids": (1,), "peers": ()},
@@ -160,6 +159,7 @@ class Cases:
             state = replace(state, leader=NO_NODE)  # a vote may clear it
         cause = f"node 1, {before}, receives {what}"
         c.check(seen == state, node=1, observed=f"it is {seen}",
+                hint=TERM_HINT if seen.term < state.term else None,
                 expected=f"after {cause}, it is {state}")
         reply = await self.four.ask_vote(state.term, state.term, state.term)
         is_free = state.vote == NO_NODE
@@ -200,6 +200,7 @@ class Cases:
             return  # it started an election before it replied
         seen = {name: reply[name] for name in wanted}
         self.c.check(seen == wanted, node=1,
+                     hint=TERM_HINT if seen["term"] < term else None,
                      expected=f"node 1, {before}, answers {what} with "
                               + _listed(wanted), observed=_listed(seen))
         await self._check(before, what, asked[1:])
