@@ -40,7 +40,7 @@ class Happen(unittest.TestCase):
         (top / "sim.c").write_text(PROGRAM)
         (top / "helper.py").write_text("def copies(): return []\n")
         (top / "script").write_text(debug_gdb.gdb_script(
-            debug_gdb.Stop(1, "end", 1, 7, "alarm", None, b""), ["sim"],
+            debug_gdb.Stop(1, None, 1, 7, "alarm", None, b""), ["sim"],
             top / "helper.py", 1))
         subprocess.check_call(["cc", "-g", "sim.c", "-o", "sim"], cwd=top)
         text = subprocess.run(
