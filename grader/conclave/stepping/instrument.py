@@ -19,7 +19,7 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
-from typing import Iterator, List, NamedTuple, Optional, Sequence, Union
+from typing import Iterator, List, NamedTuple, Sequence, Set, Union
 
 SECTION = ".conclave_probes"
 TYPE_PREFIX = "conclave_type_"  # of a variable that points to a symbol's type
@@ -190,16 +190,16 @@ class _Rewriter:
                           *self._body(lines[start:])]) if start else found[0]
 
     def _body(self, lines: Sequence[str]) -> Iterator[str]:
-        place: List[str] = []  # the file and the line
-        probed: Optional[List[str]] = None
+        place = probed = ""  # a file and a line
+        seen: Set[str] = set()
         is_located = is_inline = False
         for line in lines:
             found = _INSTRUCTION.match(
                 line.partition(self._machine.comment)[0])
             if line.startswith("\t.loc") and line.split()[0] == ".loc":
-                place, is_located = line.split()[1:3], True
+                place, is_located = " ".join(line.split()[1:3]), True
             elif _JUMP_TARGET.match(line):
-                probed, is_located = None, False
+                probed, is_located = "", False
             elif re.fullmatch(r"\s*(#|//)(NO_)?APP", line):
                 is_inline = "NO_" not in line
             if found is None or is_inline:
@@ -207,10 +207,16 @@ class _Rewriter:
                 continue
             name, operands = found[1], found[2].strip()
             probes = self._machine.probes(name, operands)
-            # Glue after a label has no line, and only inherits the one above.
-            if place != probed and place[1:] != ["0"] \
-                    and (is_located or probes):
+            # Glue has no line: after a label it inherits the one above, and a
+            # jump may have that of an enclosing statement.
+            is_glue = not (is_located or probes) \
+                or name in ("jmp", "b", "nop") and place in seen
+            if place.endswith(" 0"):
+                probes = [one for one in probes
+                          if one.kind not in (READ, ADDRESS)]
+            elif place != probed and not is_glue:
                 yield self._call(Probe(LINE))
+                seen.add(place)
                 probed = place
             yield from map(self._call, probes)
             yield self._machine.instruction(name, operands)
@@ -230,10 +236,12 @@ def _end_of_prologue(lines: Sequence[str]) -> int:
     end = next((at for at in places if "prologue_end" in lines[at]), places[0])
     # A label here starts a loop, unless the prologue jumps to it.
     start = max(at for at in instructions if at < end) + 1
-    return next(
-        (at for at in range(start, end) if _JUMP_TARGET.match(lines[at])
-                 and not any(one.endswith(lines[at].partition(":")[0])
-                             for one in lines[:start])), end)
+    for at in range(start, end):
+        label = lines[at].partition(":")[0]
+        if _JUMP_TARGET.match(lines[at]) \
+                and not any(one.endswith(label) for one in lines[:start]):
+            return at
+    return end
 
 
 def add_probes(assembly: str) -> str:

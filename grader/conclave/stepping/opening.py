@@ -55,11 +55,10 @@ def choose(run: Dict[str, Any], lines: Sequence[Line]) -> List[Opening]:
                   if graph.decides(turn)), None)
     if run["why"] in ("waits", "last"):  # no message was wrong
         cause = Opening("waits", 0, -1) if run["why"] == "waits" else None
-    earlier = [turn
-               for turn in reversed(graph.visits) if turn[0] <= run["open"]]
-    named = next((found for line in lines
-                  for found in [graph.find(line, past + earlier)] if found),
-                 None)
+    earlier = [turn for turn in reversed(graph.visits)
+               if turn[0] <= run["open"]]
+    found = (graph.find(line, past + earlier) for line in lines)
+    named = next(filter(None, found), None)
     places = {one[1:]: one for one in (named, cause, event) if one}
     return list(places.values())
 
@@ -75,8 +74,8 @@ class _Graph:
                          for frame in one.get("sent", ())}
         for number, step in self.steps.items():
             for at in range(len(step.get("visits", ()))):
-                self.visits.setdefault(self._turn_at(number, at),
-                                       []).append(at)
+                turn = self._turn_at(number, at)
+                self.visits.setdefault(turn, []).append(at)
 
     def _call(self, number: int, position: int) -> List[int]:
         step = self.steps[number]
@@ -94,14 +93,14 @@ class _Graph:
     def turns_of(self, number: int) -> List[Turn]:
         """In order, so the first is the one that the step's cause woke."""
         count = len(self.steps.get(number, {}).get("turns", ()))
-        return [(number, at)
-                for at in range(count) if (number, at) in self.visits]
+        return [(number, at) for at in range(count)
+                if (number, at) in self.visits]
 
     def earlier_turns(self, number: int) -> List[Turn]:
         """Those of the node's latest step with code, or else of any node's."""
-        earlier = [step for step, _ in self.visits if step <= number
-                   and self.steps[step].get("copy") == self.steps[number].get(
-                       "copy")]
+        copy = self.steps[number].get("copy")
+        earlier = [step for step, _ in self.visits
+                   if step <= number and self.steps[step].get("copy") == copy]
         own = [step for step in earlier
                if self.steps[step]["node"] == self.steps[number]["node"]]
         return self.turns_of(max(own or earlier, default=0))
@@ -147,9 +146,10 @@ class _Graph:
 
     def find(self, line: Line, turns: Sequence[Turn]) -> Optional[Opening]:
         """In the first of these turns that ran the line."""
-        return next((
-            Opening("named", turn[0], at) for turn in turns
-            for at in reversed(self.visits[turn])
-            if self.steps[turn[0]]["visits"][at][1] == line[1]
-            and self._run["functions"][self._call(turn[0], at)[0]][1] == line[
-                0]), None)
+        for turn in turns:
+            number = turn[0]
+            for at in reversed(self.visits[turn]):
+                file = self._run["functions"][self._call(number, at)[0]][1]
+                if (file, self.steps[number]["visits"][at][1]) == line:
+                    return Opening("named", number, at)
+        return None

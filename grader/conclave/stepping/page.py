@@ -105,7 +105,8 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
         linked=[(time_us, node) for time_us, node, _ in page["history"]]))
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
-            "leads": leads, "openings": opening.choose(data, lines),
+            "leads": leads,
+            "openings": opening.choose(data, lines),
             "other_labs": [_name(folder.name) for folder in recipe.copies
                            if folder.name not in stages]}
 

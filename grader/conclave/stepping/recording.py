@@ -85,8 +85,7 @@ class Recording:
                 time_us = self.steps[-1].time_us if self.steps else 0
             self.steps.append(Step(
                 number, node, time_us, cause, peer - (peer >> 31 << 32),
-                probes,
-                trace_hash, end, copy))
+                probes, trace_hash, end, copy))
         self._starts.append(len(self._data))
 
     def records(self, step: int) -> Iterator[Record]:

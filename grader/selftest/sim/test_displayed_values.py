@@ -38,28 +38,39 @@ void election_start(void)
         co_spawn("generated", run, NULL);
 }
 """
-# Visits each line, and clicks one of its values to ask who set it.
-READ_PAGE = """
+# Reads a function's visits backward. One view shows the last visit of each
+# line, so it moves only if a line repeats or is abbreviated. It also clicks
+# some values, to ask who set them. Layout and the chart would only cost time.
+READ_FUNCTION = """
 document.body.style.display = "none";
-RUN.steps.flatMap((step) => step.visits.flatMap((visit, at) => {
-  const { name } = functionOf(step, visit);
-  if (!/^f\\d+$/.test(name)) return [];
-  go(step, at);
-  const here = document.querySelector("#source .here");
-  const reads = here.querySelectorAll("button.value");
-  const asked = reads[at % reads.length];
-  asked?.click();
-  return [[name, Number(here.dataset.line), [step.n, at],
-    [...here.querySelectorAll(".value")].map((one) => one.textContent),
-    asked?.textContent, [cursor.step.n, cursor.at]]];
-}))"""
+window.requestAnimationFrame = () => {};
+RUN.steps.flatMap((step) => {
+  const found = [];
+  let lines = [];
+  for (const [at, visit] of [...step.visits.entries()].reverse()) {
+    const line = visit[1];
+    if (functionOf(step, visit).name !== "f%d") continue;
+    if (!lines[line] || lines[line].querySelector('[title="Show all"]')) {
+      go(step, at);
+      lines = [null, ...document.querySelectorAll("#source .line")];
+    }
+    const reads = lines[line].querySelectorAll("button.value");
+    const asked = at %% 5 ? null : reads[at %% reads.length];
+    asked?.click();
+    found.unshift([lines[line].matches(".ran") ? line : 0, [step.n, at],
+      [...lines[line].querySelectorAll(".value")].map((e) => e.textContent),
+      asked?.textContent, [cursor.step.n, cursor.at]]);
+    lines[line] = null;
+  }
+  return found;
+})"""
 CHIP = re.compile(r"(\S+) ([=←]) (.*?)(?: \(was (.*)\))?")
+EXPRESSION = re.compile(r"^\S+(?<!\(\))(?= [=←])|(?<= &)\S+")
 # These return their first argument, which the twin does not print.
 COPIES = "memcpy()", "memset()", "strcpy()"
 
 
 class Shown(NamedTuple):
-    function: str
     line: int
     position: list
     chips: list
@@ -68,7 +79,7 @@ class Shown(NamedTuple):
 
 
 def write_page(functions, tools):
-    folder = recorded.FOLDER / "generated"
+    folder = recorded.FOLDER / f"generated-{tools.name}"
     shutil.rmtree(folder / "2-election", ignore_errors=True)
     (folder / "2-election").mkdir(parents=True)
     files = {"shared.h": generated_c.SHARED, **{
@@ -86,8 +97,8 @@ def write_page(functions, tools):
     run = recording.probed(tools.replay, program, details, 0, len(details),
                            False)
     own = {one.number: 0 for one in run.steps if one.probes and one.node == 1}
-    data = Encoder(program, run,
-                   run).data(window.Choice(min(own), max(own), own))
+    data = Encoder(program, run, run).data(
+        window.Choice(min(own), max(own), own))
     page = folder / "page.html"
     page.write_text(timeline.render({
         **timeline.data(make_scene(1),
@@ -117,16 +128,16 @@ class Displayed(unittest.TestCase):
                              for at in range(BATCH)]
                 page = write_page(functions, tools)
                 browser.open(f"{page.as_uri()}?{seed}")
-                shown = [Shown(*one) for one in browser.run(READ_PAGE)]
-                names = {name for one in shown for chip in one.chips for name
-                         in re.findall(r"^\S+(?<!\(\))(?= [=←])|(?<= &)\S+",
-                                       chip)}
+                shown = [
+                    [Shown(*one) for one in browser.run(READ_FUNCTION % at)]
+                    for at in range(BATCH)]
+                names = {name for visits in shown for one in visits
+                         for chip in one.chips
+                         for name in EXPRESSION.findall(chip)}
                 runs = generated_c.observe(functions, names, page.parent)
                 for number, lines in enumerate(functions):
                     with self.subTest(seed=seed, function=number):
-                        self.check_function(lines, runs[number], [
-                            one
-                            for one in shown if one.function == f"f{number}"])
+                        self.check_function(lines, runs[number], shown[number])
         print(tools.name, dict(self.counts))
         for kind in "read", "write", "result", "wait", "writer":
             self.assertGreater(self.counts[kind], COUNT // 4, kind)
@@ -178,8 +189,9 @@ class Displayed(unittest.TestCase):
         name, sign, text, old = CHIP.fullmatch(chip).groups()
         kind = "write" if sign == "←" else "result" if name.endswith("()") \
             else "read"
-        state = states[0 if kind == "read"
-                       and not (written and "for" in code) else -1]
+        # A loop's test reads its values after the increment.
+        is_early = kind == "read" and not (written and "for" in code)
+        state = states[0 if is_early else -1]
         self.counts[kind] += 1
         self.assertTrue(agrees(state, name, text),
                         (code, chip, state.texts.get(name)))

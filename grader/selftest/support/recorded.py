@@ -1,6 +1,7 @@
 """A small submission for the step debugger's tests: lab 2 with the worked
 example's bug, and with code that uses many kinds of variable."""
 
+import fcntl
 import os
 import pathlib
 import shutil
@@ -102,9 +103,13 @@ class Tools:
         self.replay = Replay("election", simulator, plan=PLAN)
 
     def make(self, *words):
-        subprocess.run(["make", "-s", *words, "STAGES=solution",
-                        "FLAVOUR=release", *self._variables],
-                       cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+        """Test files that run in parallel share the kit's objects."""
+        FOLDER.mkdir(parents=True, exist_ok=True)
+        with open(FOLDER / f"{self.name}.lock", "w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            subprocess.run(["make", "-s", *words, "STAGES=solution",
+                            "FLAVOUR=release", *self._variables],
+                           cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
 
     def graded(self, folder):
         out = folder / self.name

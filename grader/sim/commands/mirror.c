@@ -5,6 +5,7 @@
 
 #include "mirror.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <string.h>
@@ -55,6 +56,7 @@ void mirror_forget(void)
 static bool is_readable(uintptr_t address)
 {
     uintptr_t page = address / PAGE_BYTES;
+    int node_errno = errno;
     char byte;
 
     if (address < MIN_ADDRESS || address >= MAX_ADDRESS)
@@ -62,8 +64,10 @@ static bool is_readable(uintptr_t address)
     if (readable_pages[page % KNOWN_PAGES] == page)
         return true;
     if (write(test_pipe[1], (const void *)address, 1) != 1 ||
-        read(test_pipe[0], &byte, 1) != 1)
+        read(test_pipe[0], &byte, 1) != 1) {
+        errno = node_errno;
         return false;
+    }
     readable_pages[page % KNOWN_PAGES] = page;
     return true;
 }

@@ -6,7 +6,6 @@
  */
 #define _GNU_SOURCE
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,6 +18,9 @@
 #define MAX_WRITTEN_BYTES  4096     /* of one write; the rest has no writer */
 #define MAX_STEP_PROBES    20000    /* that are recorded */
 #define TEMPORARY_BYTES    256 /* of a frame, besides its locals; an estimate */
+#define LONG_STEP_PROBES   2000 /* see is_loop_local */
+#define LOOP_FRAME_BYTES   2048
+#define LOOP_LOCALS        8
 #define MAX_WALKED_FRAMES  64
 #define ADDRESS_MASK       ((UINT64_C(1) << 48) - 1) /* ARM64 may sign the rest */
 
@@ -32,6 +34,12 @@ static struct {
     struct writer writer;
 } pending;
 
+/* The locals whose writer is_loop_local has forgotten since the last call. */
+static struct {
+    const void *at;
+    size_t len;
+} loop_locals[LOOP_LOCALS];
+
 /* The coroutine that runs. */
 static struct {
     const void *coroutine; /* NULL: none */
@@ -44,16 +52,16 @@ static struct {
 
 static bool is_ours(void)
 {
-    return recorder.host != NULL && recorder.host == guest_running();
+    return recorder.host != NULL;
 }
 
-static uint32_t pc_of(void **frame)
+static inline uint32_t pc_of(void **frame)
 {
     return (uint32_t)(((uintptr_t)frame[1] & ADDRESS_MASK) - recorder.base);
 }
 
 /* The recorded function that called the function of this frame, or NULL. */
-static const struct function *caller_of(void **frame)
+static inline const struct function *caller_of(void **frame)
 {
     uintptr_t offset = ((uintptr_t)frame[1] & ADDRESS_MASK) - recorder.base -
                        recorder.code_from;
@@ -85,7 +93,7 @@ static size_t at_most(size_t len, size_t limit)
     return len < limit ? len : limit;
 }
 
-static void count_work(uint64_t probes)
+static inline void count_work(uint64_t probes)
 {
     if ((probe_count += probes) > MAX_PROBES)
         recorder_give_up();
@@ -109,8 +117,6 @@ static void note_write(const char *at, size_t len, struct writer writer)
 
 static void finish_write(void)
 {
-    if (pending.len == 0)
-        return;
     note_write(pending.at, pending.len, pending.writer);
     if (turn.is_recorded) {
         if (pending.len > MAX_RECORDED_BYTES)
@@ -123,7 +129,7 @@ static void finish_write(void)
 
 /* ---- Records ------------------------------------------------------------ */
 
-static bool should_record(void)
+static inline bool should_record(void)
 {
     return recorder.is_detailed && recorder.step->c >= recorder.skip &&
            recorder.step->c <= recorder.skip + MAX_STEP_PROBES;
@@ -209,11 +215,12 @@ static void put_result(enum record_kind kind, void **frame,
 /* ---- The probes --------------------------------------------------------- */
 
 /* Returns whether lab code of the current step has called a probe. */
-static bool arrive(void **frame)
+static inline bool arrive(void **frame)
 {
     if (!is_ours() || caller_of(frame) == NULL)
         return false;
-    finish_write();
+    if (pending.len > 0)
+        finish_write();
     return true;
 }
 
@@ -222,6 +229,7 @@ static void start_locals(void **frame)
 {
     const struct function *function = caller_of(frame);
 
+    memset(loop_locals, 0, sizeof(loop_locals));
     for (size_t i = 0; i < function->local_count; i++) {
         const struct local *local = &function->locals[i];
         char *at = (char *)frame[0] + local->offset;
@@ -312,9 +320,26 @@ void sim_record_read(void **frame, const void *at, size_t len)
     }
 }
 
+/* A loop over a large buffer would spend most of its time on the writers of its
+ * counters. In the unrecorded part of a long step, locals get no writer. */
+static inline bool is_loop_local(void **frame, const void *at, size_t len)
+{
+    size_t slot = (uintptr_t)at / 8 % LOOP_LOCALS;
+
+    if (turn.is_recorded || recorder.step->c < LONG_STEP_PROBES ||
+        (uintptr_t)at - (uintptr_t)frame >= LOOP_FRAME_BYTES)
+        return false;
+    if (loop_locals[slot].at != at || loop_locals[slot].len != len) {
+        writers_forget(at, len);
+        loop_locals[slot].at = at;
+        loop_locals[slot].len = len;
+    }
+    return true;
+}
+
 void sim_record_write(void **frame, const void *at, size_t len)
 {
-    if (!arrive(frame))
+    if (!arrive(frame) || is_loop_local(frame, at, len))
         return;
     count_work(1);
     pending.at = at;
@@ -333,7 +358,6 @@ bool sim_record_probe(const void *at, unsigned code, void **frame,
 {
     enum record_kind kind = code & 0xff;
     size_t len = code >> 8;
-    int saved_errno = errno;
 
     if (!arrive(frame))
         return turn.is_recorded;
@@ -349,7 +373,6 @@ bool sim_record_probe(const void *at, unsigned code, void **frame,
         reach(kind, frame, registers);
     if (kind == RECORD_RETURN)
         end_locals(frame, at);
-    errno = saved_errno;
     return turn.is_recorded;
 }
 
@@ -378,6 +401,7 @@ static struct waiter *waiter_of(const void *coroutine)
 void recorder_probes_end(void)
 {
     pending.len = 0; /* that write has crashed */
+    memset(loop_locals, 0, sizeof(loop_locals));
     memset(&turn, 0, sizeof(turn));
 }
 

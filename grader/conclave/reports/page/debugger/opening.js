@@ -13,7 +13,7 @@ const EVENTS = { wrong: "the first wrong event", answer: "the answer that failed
 /** @param {string} reason */
 function describe(reason) {
   const event = EVENTS[RUN.why] || "the end of the test";
-  return { named: "a line that the report points to (a guess)", waits: "a waiting coroutine",
+  return { named: "a line that the report suspects", waits: "a waiting coroutine",
     cause: `code that led to ${event}`, before: `your last code before ${event}`,
   }[reason] || event;
 }

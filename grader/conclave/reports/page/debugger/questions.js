@@ -33,8 +33,8 @@ export function whoSet(name, text, [number, at, place, caller]) {
     if (step) go(step);
     answer(subject, number
       ? ` was set in ${stepText(number)} by its initializer, libc, the kit or another lab.`
-      : ": no recorded line set this. It is an initial value, or it came from libc, the kit "
-        + "or another lab.",
+      : ": no recorded line set this. It is an initial value, or it came from libc, the kit, "
+        + "another lab, or the unrecorded part of a long step.",
     ...RUN.command && RUN.other_labs.length ? [" To record an earlier lab too, replay with ",
       mono(`--record-lab ${RUN.other_labs.at(-1)}`), "."] : []);
     return;
