@@ -39,14 +39,15 @@ static const struct rule elections[] = {
      "only if those terms are equal."},
     {"grant-term", "a reply that grants a vote carries the term of the request",
      FIGURE_2 "RequestVote, Results",
-     "Adopt the request's term before you reply, and put your current term in "
-     "the reply."},
+     "Set the reply's term after you adopt the request's term, and before the "
+     "sync. Another request can raise the node's term while you wait."},
     {"silence",
      "a node does not start an election while it is hearing from the leader",
      FIGURE_2 "Followers, and section 5.2",
      "Every request from the current leader must reset the election timer, "
      "whether or not it is accepted, and before any wait. The timeout must be "
-     "at least node_config()->election_min_ms, not a fixed number."},
+     "at least node_config()->election_min_ms, not a fixed number. "
+     "Multiply it by 1000 to get microseconds."},
     {"stands",
      "a node starts an election if it does not hear from the current leader "
      "for the maximum election timeout",

@@ -31,6 +31,10 @@
             "or free it while it is in use",                                 \
             init)
 
+/* Whether the current coroutine has asked for a sleep so long that its end
+ * overflowed the clock, as a negative delay does. Such a sleep ends at once. */
+bool conclave_sleep_wrapped(void);
+
 /* Does not follow a link that is a small number or is misaligned. */
 static inline bool contract_is_linked(const struct list *head)
 {

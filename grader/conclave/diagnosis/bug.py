@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import textwrap
 from dataclasses import dataclass, field
-from typing import Dict, List, Optional
+from typing import Dict, List, Optional, Sequence
 
 from ..worlds import sim_end
 from .sources import Place, Sources
@@ -106,9 +106,9 @@ class Bug:
     def hint(self) -> str:
         return sim_end.hint_for(self.kind)
 
-    def lines(self, most: int) -> List[str]:
+    def lines(self, most: int, shown: Sequence[Place] = ()) -> List[str]:
         """Its lines, in at most so many rows. Callers are dropped first, then
-        the quoted code."""
+        the quoted code. Lines that are already `shown` are left out."""
         history = [(f"{label} at", place)
                    for label, place in self.history.items()]
         callers = [("called from", place)
@@ -116,7 +116,8 @@ class Bug:
         first = [("at", place) for place in self.stack[:1]]
         while callers and 2 * len(first + callers + history) > most:
             callers.pop()
-        rows = first + callers + history
+        rows = [(label, place) for label, place in first + callers + history
+                if all(place[:2] != one[:2] for one in shown)]
         lines = []
         for number, (label, place) in enumerate(rows):
             lines += show(label, place, number < most - len(rows))

@@ -37,10 +37,11 @@ def explain(test: TestResult, sources: Sources) -> None:
             observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
         bug.stack = observed[:1]
     test.location = str(bug.stack[0])
-    loops = stacks.loops(bug.stack,
-                         sources) if bug.kind == "endless loop" else []
+    looping = bug.stack if bug.kind == "endless loop" else []
+    loops = stacks.loops(looping, sources)
     test.diagnosis = [*[bug.title] * recurses, *loops,
-                      *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops))]
+                      *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
+                                 stacks.loop_heads(looping, sources))]
     if test.world == REAL:  # the simulator has chosen its hint already
         test.hint = bug.hint or test.hint
 

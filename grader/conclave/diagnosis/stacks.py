@@ -45,11 +45,14 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
     return lines
 
 
-def loops(stack: Sequence[Place], sources: Sources) -> List[str]:
+def loop_heads(stack: Sequence[Place], sources: Sources) -> List[Place]:
     """The loops that were running: the outermost one of each function."""
-    found = [loop for place in stack for loop in [_loop_around(place, sources)]
-             if loop]
-    return [line for loop in found[:MAX_LOOPS]
+    return [loop for place in stack for loop in [_loop_around(place, sources)]
+            if loop][:MAX_LOOPS]
+
+
+def loops(stack: Sequence[Place], sources: Sources) -> List[str]:
+    return [line for loop in loop_heads(stack, sources)
             for line in show("in the loop at", loop)]
 
 

@@ -12,6 +12,7 @@ import dataclasses
 import io
 import json
 import os
+import pathlib
 import signal
 import sys
 from typing import Dict, List, Tuple
@@ -22,7 +23,7 @@ from ..course import tasks
 from ..course.results import Grade, LabResult, TestResult
 from ..engine import suspects
 from ..processes import reaper
-from ..reports import summary
+from ..reports import explanation, summary
 from ..reports.report import Report
 from .check import Outcome
 
@@ -51,6 +52,17 @@ class JsonReport(Report):
         print(json.dumps(dataclasses.asdict(self._outcome(grade))),
               file=self._pipe)
 
+    def problem(self, grade: Grade) -> List[str]:
+        """Also names the earlier task whose code the failing test is about."""
+        last, labs = self._last_failure(grade), self.workspace.submission
+        earlier = _earlier_task(last.test, last.lab, labs) \
+            if last and labs and not last.lab.counted.compile_errors else []
+        rows = explanation.rows(earlier, self._columns)
+        self._rows -= rows
+        lines = super().problem(grade)
+        self._rows += rows
+        return lines + earlier
+
     def _outcome(self, grade: Grade) -> Outcome:
         lab, = grade.labs
         tests = lab.counted.tests
@@ -69,6 +81,19 @@ class JsonReport(Report):
             warnings=[*grade.notes, *grade.warnings] if builds else [],
             table=summary.table(grade),
             page=str(pages / page) if pages and page else "")
+
+
+def _earlier_task(test: TestResult, lab: LabResult,
+                  submission: pathlib.Path) -> List[str]:
+    assignment = cli.ROOT / "labs" / lab.folder
+    about = tasks.section_of(assignment / "README.md", test.name, test.part)
+    checked = tasks.checked_by(assignment, test.name, test.part)
+    if not (isinstance(about, tasks.Task) and checked) or about == checked:
+        return []
+    directory = submission / lab.folder
+    return [f"This test is about {about.title} ({about.id}), so also check:",
+            *(f"  {explanation.short_path(directory)}/{place}"
+              for place in tasks.places(about, directory))]
 
 
 def _verdicts(lab: LabResult) -> Dict[str, bool]:

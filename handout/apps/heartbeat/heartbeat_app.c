@@ -133,6 +133,12 @@ static void await_compact(struct client_request *request)
     resp_int(request->reply, (int64_t)store_base_index());
 }
 
+/* VOTEDFOR, for tests: replies with raft.voted_for. */
+static void tell_vote(struct client_request *request)
+{
+    resp_int(request->reply, raft.voted_for);
+}
+
 /* Everything that has to wait for the store. */
 static void boot(void *arg)
 {
@@ -157,6 +163,7 @@ void app_start(void)
 {
     raft_init(0, NO_NODE);
     client_command("COMPACT", 1, 1, await_compact);
+    client_command("VOTEDFOR", 1, 1, tell_vote);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

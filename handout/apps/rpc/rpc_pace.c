@@ -2,14 +2,17 @@
  * rpc_pace.c - lab 1's node: runs the warm-up's ticker and its retry, and
  * writes down, step by step, what they made of the time.
  *
- *     WARMUP.TICKS period_ms count slow_tick cancel_at
- *     WARMUP.RETRY max_attempts base_ms cap_ms outcomes cancel_at
+ *     WARMUP.TICKS period_ms count slow_tick cancel_at [STRICT]
+ *     WARMUP.RETRY max_attempts base_ms cap_ms outcomes cancel_at [STRICT]
  *
  * outcomes is a list ("-6,-6,0"), one for each attempt. cancel_at: the caller's
  * token fires in that tick, or in that attempt; -1: never. See rpc_steps.h for
  * the answer.
  *
- * Nothing here asks how long something took, for a slow machine could not be
+ * STRICT also records a negative sleep, and a pause after the last attempt. It
+ * needs the simulator's clock.
+ *
+ * Nothing else asks how long something took, for a slow machine could not be
  * told from a slow program. Who waits too long is overtaken by a watch that
  * was set later, for longer.
  */
@@ -17,6 +20,7 @@
 
 #include "cancel.h"
 #include "co.h"
+#include "contract.h"
 #include "node.h"
 #include "rpc_app.h"
 #include "rpc_steps.h"
@@ -133,6 +137,8 @@ static void await_ticks_command(struct client_request *request)
         pace->start_us = node_now_us();
         int outcome = await_ticks((uint32_t)pace->base_ms, (int)count,
                                   await_tick, pace);
+        if (request->argc > 5 && conclave_sleep_wrapped())
+            step(&pace->steps, "negative sleep");
         pace_over(pace);
         steps_answer(&pace->steps, request, outcome_name(outcome));
     } else if (request->reply->len == 0) {
@@ -196,6 +202,9 @@ static void await_retry_command(struct client_request *request)
         cancel_open(&pace->scope);
         int outcome = await_retry((int)attempts, (uint32_t)pace->base_ms,
                                   (uint32_t)pace->cap_ms, await_attempt, pace);
+        if (request->argc > 6 && pace->steps.count > 0 &&
+            node_now_us() > pace->last_us + EARLY_US)
+            step(&pace->steps, "final pause");
         pace_over(pace);
         steps_answer(&pace->steps, request, outcome_name(outcome));
     }
@@ -204,6 +213,6 @@ static void await_retry_command(struct client_request *request)
 
 void rpc_pace_start(void)
 {
-    client_command("WARMUP.TICKS", 5, 5, await_ticks_command);
-    client_command("WARMUP.RETRY", 6, 6, await_retry_command);
+    client_command("WARMUP.TICKS", 5, 6, await_ticks_command);
+    client_command("WARMUP.RETRY", 6, 7, await_retry_command);
 }

@@ -3,11 +3,23 @@
 A course's tests still import them from the modules that had them.
 """
 
-from typing import Any
+from typing import Any, Callable, List
 
 from conclave import Frame
 
-from .words import FRAMES, fields
+from .words import FRAMES, fields, steps_of
+
+
+def check_steps(c: Any, reply: Any, holds: Callable[[List[str]], bool],
+                expected: str) -> None:
+    """A warm-up's steps are in order."""
+    steps = steps_of(reply)
+    try:
+        good = holds(steps)
+    except (ValueError, IndexError):  # a step is missing
+        good = False
+    c.check(good, expected=expected,
+            observed="the test recorded these events: " + "; ".join(steps))
 
 
 async def bad_links(c: Any) -> None:

@@ -6,11 +6,12 @@ beforehand.
 
 from __future__ import annotations
 
-from typing import Any, List, Sequence
+from typing import Any, List, Sequence, Set
 
 from conclave import test
 
-from .words import WARMUP, check_steps, steps_of
+from .events import check_events
+from .words import WARMUP, steps_of
 
 MAX_FAN_OUT = 64
 FAILURES = {-2: "RPC_UNREACHABLE", -5: "RPC_REFUSED", -6: "RPC_FAILED"}
@@ -34,6 +35,15 @@ def words(numbers: Sequence[int]) -> str:
     return ",".join(map(str, numbers))
 
 
+def starts(count: int) -> Set[str]:
+    return {f"start {i}" for i in range(count)}
+
+
+def strict(c: Any) -> List[str]:
+    """The option for checks that need an exact clock and kit 1.6's text."""
+    return ["STRICT"] if c.proxy.name == "sim" and c.kit_at_least("1.6") else []
+
+
 @test("future_start runs the job in a new coroutine", part="warmup", points=0,
       nodes=1, worlds=("sim",), rule=f"{WARMUP}, future_start")
 async def first_coroutine(c):
@@ -53,39 +63,32 @@ async def first_coroutine(c):
 
 @test("A future runs concurrently with its owner", part="warmup", points=2,
       nodes=1, rule=f"{WARMUP}, struct future",
-      hint="future_start spawns the job and returns. When the job finishes, "
-           "set an event that any number of coroutines can wait for. The "
-           "actual value lists the events in order, after an initial 'OK'. "
-           "'work' is the job, 'owner' is the coroutine that called "
-           "future_start, and 'neighbour' is a second coroutine that waits. "
-           "'owner: OK' means that the owner's await_future gave the outcome "
-           "OK.")
+      hint="await_future has two results. Return the result of await_event, "
+           "which is not OK if the wait was cancelled. After a successful "
+           "wait, store the event's value in *outcome, and leave the event "
+           "set.")
 async def warmup_future(c):
     """The owner (the coroutine that calls future_start) must continue without
     waiting for the job. The owner's first await_future times out, but the job
     keeps running. A second coroutine waits for the same future."""
-    before = ["OK", "owner continues", "work 0 begins",
+    before = ["owner continues", "work 0 begins",
               "owner with a timeout: RPC_TIMEOUT", "work may end", "work ends"]
     for outcome in some_failure(c), 0:
         name = NAMES[outcome]
-        steps = steps_of(await c.cmd(1, "WARMUP.FUTURE", outcome))
-        c.check(steps[:6] == before and sorted(steps[6:]) == [
-            f"neighbour: {name}", f"owner again: {name}", f"owner: {name}"],
-            expected="future_start returns before the job begins, the first "
-                     "await_future times out, the job finishes once with "
-                     f"{name}, and every waiter receives that outcome",
-            observed="; ".join(steps))
+        reply = await c.cmd(1, "WARMUP.FUTURE", outcome)
+        after = {f"{who}: {name}"
+                 for who in ("neighbour", "owner", "owner again")}
+        check_events(
+            c, reply, "await_future", "OK", [*before, after],
+            "an await_future that times out returns TIMED_OUT (shown as "
+            f"RPC_TIMEOUT); after the job returns {name}, every waiter "
+            "receives that outcome")
 
 
 @test("await_retry doubles its pause each time, up to the cap",
       part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
       hint="Pause for base_ms, then 2 * base_ms, and so on, but never longer "
-           "than cap_ms. Do not pause after the last attempt. The actual "
-           "value shows what await_retry returned, then the events in order. "
-           "'attempt 2' means that attempt 2 ran, and 'returned' marks when "
-           "await_retry returned. 'too early at 2' means that the pause "
-           "before attempt 2 was too short, and 'too late after 2' means "
-           "that the pause after attempt 2 was too long.")
+           "than cap_ms. Do not pause after the last attempt.")
 async def warmup_retry(c):
     """The test calls await_retry four times. In the first call, the job fails
     a few times and then succeeds. In the second, the job always fails, and
@@ -93,10 +96,11 @@ async def warmup_retry(c):
     fourth, the job succeeds on the last of 40 attempts."""
     fails = c.rng.randint(3, 6)
     outcomes = [some_failure(c) for _ in range(fails)]
-    reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1)
-    check_steps(c, reply, lambda steps: (
-        steps == ["OK", *(f"attempt {k}" for k in range(fails + 1)),
-                  "returned"]),
+    reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1,
+                        *strict(c))
+    check_events(
+        c, reply, "await_retry", "OK",
+        [*(f"attempt {k}" for k in range(fails + 1)), "returned"],
         f"attempts 0 to {fails} run and the last succeeds, with pauses of 30, "
         "60, 70, 70, ... ms")
 
@@ -104,60 +108,56 @@ async def warmup_retry(c):
     outcomes = c.rng.sample(sorted(FAILURES), 2)  # the last is unlike the first
     outcomes[1:1] = [some_failure(c) for _ in range(most - 2)]
     reply = await c.cmd(1, "WARMUP.RETRY", most, 60, 20, words([*outcomes, 0]),
-                        -1)
-    check_steps(c, reply, lambda steps: (
-        steps == [NAMES[outcomes[-1]], *(f"attempt {k}" for k in range(most)),
-                  "returned"]),
-        f"exactly {most} attempts, with pauses of 20 ms (base_ms is 60, "
-        "cap_ms is 20); the result is the last attempt's outcome, "
+                        -1, *strict(c))
+    check_events(
+        c, reply, "await_retry", NAMES[outcomes[-1]],
+        [*(f"attempt {k}" for k in range(most)), "returned"],
+        f"exactly {most} attempts, with pauses of 20 ms between them (base_ms "
+        "is 60, cap_ms is 20); the result is the last attempt's outcome, "
         f"{NAMES[outcomes[-1]]}")
 
     last = c.rng.randint(1, 3)
     outcomes = [some_failure(c) for _ in range(last + 2)]
     reply = await c.cmd(1, "WARMUP.RETRY", last + 4, 5, 100,
                         words([*outcomes, 0]), last)
-    check_steps(c, reply, lambda steps: (
-        steps == ["RPC_CANCELLED", *(f"attempt {k}" for k in range(last + 1)),
-                  "returned"]),
+    check_events(
+        c, reply, "await_retry", "RPC_CANCELLED",
+        [*(f"attempt {k}" for k in range(last + 1)), "returned"],
         f"the caller is cancelled during attempt {last}, so attempt {last + 1} "
         "does not run and await_retry returns RPC_CANCELLED")
 
     reply = await c.cmd(1, "WARMUP.RETRY", 40, 8, 16,
                         words([some_failure(c)] * 39 + [0]), -1)
-    wrong = [step for step in steps_of(reply) if step.startswith("too")]
-    c.check(steps_of(reply)[0] == "OK" and not wrong,
-            expected="OK from the last of 40 attempts, with pauses of 8, 16, "
-                     "16, ... ms throughout (39 doublings would overflow 32 "
-                     "bits)",
-            observed="; ".join([steps_of(reply)[0], *wrong]))
+    check_events(
+        c, reply, "await_retry", "OK",
+        [*(f"attempt {k}" for k in range(40)), "returned"],
+        "OK from the last of 40 attempts, with pauses of 8, 16, 16, ... ms "
+        "throughout (39 doublings would overflow 32 bits)")
 
 
 @test("await_ticks stays on schedule after a slow tick", part="warmup",
       points=2, nodes=1, rule=f"{WARMUP}, await_ticks",
       hint="Tick k is due at start + k * period_ms. Sleep until that time, "
-           "not for one period. The actual value shows what await_ticks "
-           "returned, then the events in order. 'tick 2' means that tick 2 "
-           "ran, and 'returned' marks when await_ticks returned. 'too early "
-           "at 2' means that tick 2 ran before it was due, and 'too late "
-           "after 2' means that tick 3 did not start in time.")
+           "not for one period. Times are unsigned, so compare them before "
+           "you subtract.")
 async def warmup_ticks(c):
     """One tick takes two and a half periods. The next two ticks are then
     overdue and must run immediately, and the tick after those two must be on
     time. In a second call, the caller is cancelled during a tick."""
     count = c.rng.randint(5, 9)
     slow = c.rng.randint(2, count - 3)
-    reply = await c.cmd(1, "WARMUP.TICKS", 40, count, slow, -1)
-    check_steps(c, reply, lambda steps: (
-        steps == ["OK", *(f"tick {k}" for k in range(1, count + 1)),
-                  "returned"]),
-        f"ticks 1 to {count} run; no tick is early, and a tick is late only "
-        f"if it was due while the slow tick {slow} was running")
+    reply = await c.cmd(1, "WARMUP.TICKS", 40, count, slow, -1, *strict(c))
+    check_events(
+        c, reply, "await_ticks", "OK",
+        [*(f"tick {k}" for k in range(1, count + 1)), "returned"],
+        f"ticks 1 to {count} run on schedule; those that become due during "
+        f"the slow tick {slow} follow it with no sleep or a sleep of 0")
 
     last = c.rng.randint(2, 5)
     reply = await c.cmd(1, "WARMUP.TICKS", 10, last + 3, -1, last)
-    check_steps(c, reply, lambda steps: (
-        steps == ["RPC_CANCELLED", *(f"tick {k}" for k in range(1, last + 1)),
-                  "returned"]),
+    check_events(
+        c, reply, "await_ticks", "RPC_CANCELLED",
+        [*(f"tick {k}" for k in range(1, last + 1)), "returned"],
         f"the caller is cancelled during tick {last}, so tick {last + 1} does "
         "not run and await_ticks returns RPC_CANCELLED")
 
@@ -167,11 +167,7 @@ async def warmup_ticks(c):
       hint="Start each job with co_spawn_under, and count the jobs that are "
            "still running. If the caller is cancelled, fire the jobs' token. "
            "Even then, wait until all jobs have finished, because they use "
-           "your stack. The actual value shows what await_all returned, then "
-           "the events in order, then the outcomes array. 'start 2', 'end 2' "
-           "and 'cancelled 2' are events of job 2, and 'returned' marks when "
-           "await_all returned. 'outcome 2: BAD_BYTES' means that your code "
-           "never set outcomes[2].")
+           "your stack.")
 async def warmup_all(c):
     """The test calls await_all twice. In the first call, no job can finish
     until all jobs have started, and the jobs finish in a shuffled order. In
@@ -182,12 +178,10 @@ async def warmup_all(c):
     outcomes = [c.rng.choice(sorted(NAMES)) for _ in order]
     outcomes[order[0]], outcomes[order[1]] = 0, some_failure(c)
     reply = await c.cmd(1, "WARMUP.ALL", words(outcomes), words(order))
-    check_steps(c, reply, lambda steps: (
-        steps[0] == "OK"
-        and set(steps[1:count + 1]) == {f"start {i}" for i in order}
-        and steps[count + 1:] == [
-            *(f"end {i}" for i in order), "returned",
-            *(f"outcome {i}: {NAMES[one]}" for i, one in enumerate(outcomes))]),
+    check_events(
+        c, reply, "await_all", "OK",
+        [starts(count), *(f"end {i}" for i in order), "returned",
+         *(f"outcome {i}: {NAMES[one]}" for i, one in enumerate(outcomes))],
         f"await_all returns OK after all {count} jobs have started and have "
         f"finished in the order {words(order)}; outcomes[i] is the outcome of "
         "job i")
@@ -197,13 +191,12 @@ async def warmup_all(c):
     outcomes[first] = some_failure(c)
     reply = await c.cmd(1, "WARMUP.ALL", words(outcomes),
                         words([first, second]), 2)
-    check_steps(c, reply, lambda steps: (
-        steps[0] == "RPC_CANCELLED"
-        and steps[5:7] == [f"end {first}", f"end {second}"]
-        and set(steps[7:9]) == {f"cancelled {i}" for i in left}
-        and steps[9] == "returned"
-        and {f"outcome {left[0]}: RPC_CANCELLED",
-             f"outcome {first}: {NAMES[outcomes[first]]}"} <= set(steps)),
+    known = {left[0]: "RPC_CANCELLED", first: NAMES[outcomes[first]]}
+    check_events(
+        c, reply, "await_all", "RPC_CANCELLED",
+        [starts(4), f"end {first}", f"end {second}",
+         {f"cancelled {i}" for i in left}, "returned",
+         *(f"outcome {i}: {known[i]}" if i in known else 1 for i in range(4))],
         f"the caller is cancelled after jobs {first} and {second} finish; the "
         "other jobs are cancelled and finish before await_all returns "
         "RPC_CANCELLED")
@@ -213,10 +206,7 @@ async def warmup_all(c):
       part="warmup", points=2,
       nodes=1, rule=f"{WARMUP}, await_race",
       hint="A job that fails does not win. When a job succeeds, cancel the "
-           "other jobs and wait until they have finished. An actual value "
-           "that is a list shows what await_race returned, then the events "
-           "in order. 'start 2', 'end 2' and 'cancelled 2' are events of job "
-           "2, and 'returned' marks when await_race returned.")
+           "other jobs and wait until they have finished.")
 async def warmup_race(c):
     """The test calls await_race four times. In the first race, one job fails,
     the next succeeds, and two never finish unless cancelled. In the second,
@@ -227,34 +217,31 @@ async def warmup_race(c):
     outcomes[loser] = some_failure(c)
     reply = await c.cmd(1, "WARMUP.RACE", words(outcomes),
                         words([loser, winner]))
-    check_steps(c, reply, lambda steps: (
-        steps[0] == str(winner)
-        and steps[5:7] == [f"end {loser}", f"end {winner}"]
-        and set(steps[7:9]) == {f"cancelled {i}" for i in left}
-        and steps[9] == "returned"),
+    check_events(
+        c, reply, "await_race", str(winner),
+        [starts(4), f"end {loser}", f"end {winner}",
+         {f"cancelled {i}" for i in left}, "returned"],
         f"job {winner} wins, jobs {left[0]} and {left[1]} are cancelled and "
         f"finish, and then await_race returns {winner}")
 
     low, winner, high = sorted([winner, *left])
     reply = await c.cmd(1, "WARMUP.RACE", words(outcomes),
                         words([loser, winner, high, low]))
-    check_steps(c, reply, lambda steps: (
-        steps[0] == str(winner) and steps[9] == "returned"),
+    check_events(
+        c, reply, "await_race", str(winner),
+        [8, "returned"],
         f"jobs {winner}, {high} and {low} all return OK, and job {winner} "
         "wins because it finishes first")
 
     reply = await c.cmd(1, "WARMUP.RACE", words([0, some_failure(c)]), "1,0")
-    check_steps(c, reply, lambda steps: steps[0] == "0",
-                "job 1 fails, then job 0 returns OK and wins")
+    check_events(c, reply, "await_race", "0", [],
+                 "job 1 fails, then job 0 returns OK and wins", is_prefix=True)
 
     order = mixed(c, MAX_FAN_OUT)
     outcomes = [some_failure(c) for _ in order]
-    steps = steps_of(await c.cmd(1, "WARMUP.RACE", words(outcomes),
-                                 words(order)))
-    c.check(steps[0] == "RPC_FAILED" and steps[1 + len(order):]
-            == [*(f"end {i}" for i in order), "returned"],
-            expected=f"all {len(order)} jobs fail, so await_race returns "
-                     "RPC_FAILED after the last job has finished",
-            observed=f"await_race returned {steps[0]}; the test recorded "
-                     f"{len(steps) - 1} events, and the last event was "
-                     f"'{steps[-1]}'")
+    reply = await c.cmd(1, "WARMUP.RACE", words(outcomes), words(order))
+    check_events(
+        c, reply, "await_race", "RPC_FAILED",
+        [starts(len(order)), *(f"end {i}" for i in order), "returned"],
+        f"all {len(order)} jobs fail, so await_race returns RPC_FAILED after "
+        "the last job has finished")

@@ -45,18 +45,6 @@ def steps_of(reply: Any) -> List[str]:
             for one in reply]
 
 
-def check_steps(c: Any, reply: Any, holds: Callable[[List[str]], bool],
-                expected: str) -> None:
-    """A warm-up's steps are in order."""
-    steps = steps_of(reply)
-    try:
-        good = holds(steps)
-    except (ValueError, IndexError):  # a step is missing
-        good = False
-    c.check(good, expected=expected,
-            observed="the test recorded these events: " + "; ".join(steps))
-
-
 def check_answer(c: Any, reply: Any, wanted: Any, what: str,
                  hint: Optional[str] = None) -> None:
     """A command was answered just so; wanted may name an error."""

@@ -21,8 +21,9 @@ TIMER_TEST = "heartbeats_keep_quiet"
 RULE = ("labs/2-election/README.md, Task 4: the election timeout lies between "
         "election_min_ms and election_max_ms")
 HINT = ("Choose each timeout between node_config()->election_min_ms and "
-        "election_max_ms. The tests change these values, so the paper's fixed "
-        "150 to 300 ms is wrong here.")
+        "election_max_ms, and multiply by 1000: node_now_us and deadline_us "
+        "are in microseconds. The tests change both settings, so the paper's "
+        "fixed 150 to 300 ms is wrong here.")
 
 
 async def _early_election(c: Any) -> Optional[Tuple[int, str]]:
@@ -36,11 +37,19 @@ async def _early_election(c: Any) -> Optional[Tuple[int, str]]:
             return frame.frm, (f"it requested votes in frame {frame.n}, "
                                f"after {frame.time_us // 1000} ms")
     # On a slow disk, a candidate may never get as far as sending a request.
+    # Without messages or an initial log, its term counts its elections.
+    is_silent = not c.spec.logs and not any(one.msg for one in c.frames)
     for node in c.nodes:
-        if SHORTEST_FIXED_MS <= c.now_ms() < limit_ms and c.alive(node):
-            with contextlib.suppress(Failure), c.story.quiet():
-                if (await c.status(node)).get("role") == "candidate":
-                    return node, f"it was a candidate at {c.now_ms():.0f} ms"
+        is_early = c.now_ms() < limit_ms
+        if c.now_ms() < SHORTEST_FIXED_MS or not c.alive(node) \
+                or not (is_early or is_silent):
+            continue
+        with contextlib.suppress(Failure), c.story.quiet():
+            status = await c.status(node)
+            if status.get("role") == "candidate" and (
+                    is_early or status["term"] * limit_ms > c.now_ms()):
+                return node, (f"it was a candidate at {c.now_ms():.0f} ms, in "
+                              f"term {status['term']}")
     return None
 
 

@@ -7,7 +7,7 @@ from typing import Dict, List
 
 from conclave import Method
 
-from .causes import test
+from .causes import HINT, test
 from .words import (BRISK, FOLLOWERS, LOG_CHECK, OF_FIVE, RESTLESS, SPLIT,
                     TIMING, campaigns, check_campaigns_justified, requests,
                     rounds_of_campaigns, sit, term_of)
@@ -35,7 +35,7 @@ async def campaigns_again(c):
                          f"election of term {term} starts at least "
                          f"{term * least_ms} ms after the node starts",
                 observed="the election started after "
-                         f"{first_ms[term] - began_ms:.0f} ms")
+                         f"{first_ms[term] - began_ms:.0f} ms", hint=HINT)
     gaps = [first_ms[high] - first_ms[low]
             for low, high in zip(terms, terms[1:]) if high == low + 1]
     # One late moment makes one distance long and the next one short: these two

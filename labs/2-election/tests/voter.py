@@ -36,6 +36,13 @@ async def adopts_term(c):
                      "In election_saw_term, adopt a higher term with set_vote "
                      "and become a follower. Change nothing for an equal or "
                      "lower term.")
+    if c.kit_at_least("1.6"):
+        vote = await c.cmd(1, "VOTEDFOR")
+        c.check(vote == -1,
+                expected="raft.voted_for is NO_NODE (-1) in a new term",
+                observed=f"raft.voted_for is {vote}",
+                hint="Pass NO_NODE to set_vote. 0 is a valid node id, so it "
+                     "would be a vote for node 0.")
 
 
 @test("A node grants its vote to the first candidate that asks",
@@ -79,12 +86,24 @@ async def one_vote_a_term(c):
       about="vote-once")
 async def two_ask_at_once(c):
     """Two candidates request a vote in the same term while a sync takes 300
-    ms."""
+    ms. Then a request of a higher term arrives while a vote is being synced."""
     two, three = await sit(c, 2, 3)
     answers = await asyncio.gather(two.ask_vote(5), three.ask_vote(5))
     c.check(any(answer["granted"] for answer in answers),
             expected="one of the two candidates gets the vote",
             observed="both requests were refused")
+    if c.kit_at_least("1.6"):
+        call = await two.send(Method.REQUEST_VOTE, budget_ms=60_000, term=6,
+                              candidate=2)
+        await c.sleep(100)
+        await three.ask_vote(7)
+        answer = await two.answer_to(call)
+        c.check(not answer["granted"] or answer["term"] == 6,
+                expected="a vote for node 2's request of term 6 carries term 6",
+                observed=f"the vote was granted with term {answer['term']}",
+                rule="labs/2-election/README.md, Task 2",
+                hint="Set the reply's term before await_store_sync. Another "
+                     "request can raise the node's term while you wait.")
 
 
 @test("A vote for node 0 counts as a vote", part="A", points=2,

@@ -1,0 +1,70 @@
+"""A learner's slip fails in its own task, with a screen that names it."""
+
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+from conclave.learn import main
+from paths import ROOT
+
+SLOW = 20
+WARMUP, ELECTION = "1-rpc/warmup.c", "2-election/election.c"
+LATE_TERM = ("put_vote_reply(", "answer.term = raft.current_term; "
+                                "put_vote_reply(")
+
+
+class Slips(unittest.TestCase):
+    def screen(self, task: str, file: str, right: str, wrong: str) -> str:
+        """The task's failure after one edit of the solution, on one line."""
+        work = pathlib.Path(tempfile.mkdtemp(prefix="cv-slip-"))
+        self.addCleanup(shutil.rmtree, work)
+        for folder in "1-rpc", "2-election":
+            shutil.copytree(ROOT / "solution" / folder, work / folder)
+        source = (work / file).read_text()
+        self.assertIn(right, source)
+        (work / file).write_text(source.replace(right, wrong))
+        outcome = main.grade(main.start(work).progress,
+                             [task, "--world", "sim", "--no-memory-checks"])
+        text = "\n".join(outcome.problem)
+        self.assertIs(outcome.passed.get(task), False, text)
+        return " ".join(text.split())
+
+    def test_an_ignored_cancellation(self) -> None:
+        self.assertIn(
+            "actual await_future with a timeout gave OK (expected at this "
+            "point: await_future with a timeout gave RPC_TIMEOUT) steps",
+            self.screen("rpc/0b", WARMUP, "int waited =", "int waited = OK;"))
+
+    def test_a_pause_after_the_last_attempt(self) -> None:
+        self.assertIn("paused after the last attempt", self.screen(
+            "rpc/0c", WARMUP, "k + 1 >= max_attempts",
+            "(k + 1 >= max_attempts && await_sleep(cap_ms) == OK)"))
+
+    def test_a_negative_sleep(self) -> None:
+        self.assertIn("was given a negative delay", self.screen(
+            "rpc/0d", WARMUP, "due_us > now_us ? due_us - now_us : 0",
+            "due_us - now_us"))
+
+    def test_an_endless_loop_is_quoted_once(self) -> None:
+        loop = "while (await_yield() == OK) {}"
+        text = self.screen("rpc/0d", WARMUP, "uint64_t due_us",
+                           f"{loop}\n    uint64_t due_us")
+        self.assertEqual(text.count(loop), 1, text)
+
+    def test_zero_for_no_vote(self) -> None:
+        self.assertIn("raft.voted_for is 0", self.screen(
+            "election/1", ELECTION, "(term, NO_NODE)", "(term, 0)"))
+
+    def test_a_term_that_is_read_after_the_sync(self) -> None:
+        text = self.screen("election/2", ELECTION, *LATE_TERM)
+        self.assertIn("Set the reply's term", text)
+        self.assertNotIn("This test is about", text)
+
+    def test_an_earlier_task_is_named_with_its_code(self) -> None:
+        self.assertRegex(self.screen("election/3", ELECTION, *LATE_TERM),
+                         r"This test is about Task 2.*c:\d+ await_vote")
+
+    def test_a_timeout_in_milliseconds(self) -> None:
+        self.assertIn("microseconds", self.screen(
+            "election/4", ELECTION, "1000 * (uint64_t)config", "config"))

@@ -1,0 +1,83 @@
+"""Compares a warm-up's events with the expected ones, and reports the first
+difference. handout/apps/rpc/rpc_steps.h describes the reply."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, List, Sequence, Set, Union
+
+from .words import steps_of
+
+# One event, several events in any order, or a number of unchecked events.
+Wanted = Union[str, Set[str], int]
+
+# Events that correct code never causes.
+_FAULTS = {
+    r"too early at (\d+)": r"{unit} \1 ran too early",
+    r"too late after (\d+)": r"the pause after {unit} \1 was too long",
+    r"stuck (\d+)": r"job \1 gave up waiting for the other jobs or for its "
+                    "cancellation",
+    "final pause": "{function} paused after the last attempt",
+    "negative sleep": "await_sleep_us was given a negative delay, which is a "
+                      "huge unsigned number",
+    r"outcome (\d+): BAD_BYTES": r"outcomes[\1] was never set",
+}
+_EVENTS = {
+    r"(attempt|tick) -?\d+": r"\g<0> ran",
+    r"start (\d+)": r"job \1 started",
+    r"end (\d+)": r"job \1 finished",
+    r"cancelled (\d+)": r"the cancelled job \1 finished",
+    r"outcome (\d+): (.*)": r"outcomes[\1] was \2",
+    "returned": "{function} returned",
+    "owner continues": "future_start returned",
+    r"work (\d+) begins": r"job \1 started",
+    "work may end": "the test let the job finish",
+    "work ends": "the job finished",
+    "owner with a timeout: (.*)": r"await_future with a timeout gave \1",
+    "owner: (.*)": r"await_future gave \1",
+    "owner again: (.*)": r"a repeated await_future gave \1",
+    "neighbour: (.*)": r"a second coroutine's await_future gave \1",
+}
+
+
+def _describe(event: str, function: str) -> str:
+    unit = "tick" if function == "await_ticks" else "attempt"
+    for pattern, text in {**_FAULTS, **_EVENTS}.items():
+        found = re.fullmatch(pattern, event)
+        if found:
+            return found.expand(text.format(function=function, unit=unit))
+    return event
+
+
+def _difference(events: List[str], wanted: Sequence[Wanted], function: str,
+                is_prefix: bool) -> str:
+    for item in wanted:
+        if isinstance(item, int):
+            del events[:item]
+            continue
+        missing = [item] if isinstance(item, str) else sorted(item)
+        while missing:
+            event = events.pop(0) if events else "nothing more happened"
+            if event in missing:
+                missing.remove(event)
+            elif any(re.fullmatch(fault, event) for fault in _FAULTS):
+                return _describe(event, function)
+            else:
+                subject = event.partition(":")[0] + ":"
+                right = max(missing, key=lambda one: one.startswith(subject))
+                return (f"{_describe(event, function)} (expected at this "
+                        f"point: {_describe(right, function)})")
+    return f"afterwards, {_describe(events[0], function)}" \
+        if events and not is_prefix else ""
+
+
+def check_events(c: Any, reply: Any, function: str, result: str,
+                 wanted: Sequence[Wanted], expected: str,
+                 is_prefix: bool = False) -> None:
+    """Checks a function's events, and then its result."""
+    returned, *events = steps_of(reply)
+    c.check(isinstance(reply, list), expected, f"the node replied {returned}")
+    difference = _difference(events, wanted, function, is_prefix)
+    c.check(not difference, expected, difference)
+    c.check(returned == result, expected,
+            f"{function} returned {returned} instead of {result}")
