@@ -14,9 +14,9 @@ KEYS = [f"{{a}}{n:05}" for n in range(40_000)]
 
 
 @contextlib.contextmanager
-def running(lab):
+def running(lab, groups=1):
     with tempfile.TemporaryDirectory() as name, \
-            Nodes(real_node(lab), pathlib.Path(name), 1) as nodes:
+            Nodes(real_node(lab), pathlib.Path(name), groups) as nodes:
         nodes.start()
         with Store(nodes.port(1)) as store:
             yield nodes, store
@@ -53,6 +53,11 @@ class FullShard(unittest.TestCase):
                 [b"multi"], *((b"set", key.encode(), b"1")
                               for key in KEYS[:9000]), [b"exec"]])
             self.assertEqual(store("DBSIZE"), 9000)
+
+    def test_pipelined_moves_run_one_after_another(self):
+        with running("sharding", 2) as (_, store):
+            self.assertEqual(store.pipeline(
+                ["SHARD", "MOVE", 2, 0], ["SHARD", "COUNT"]), ["+OK", 15])
 
     def test_a_refused_command_aborts_its_transaction(self):
         for lab in "kv", "transactions":
