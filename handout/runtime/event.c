@@ -31,7 +31,7 @@ static void wake_all(struct list *waiters)
     }
 }
 
-static int await_in(struct list *waiters, const char *what)
+static inline int await_in(struct list *waiters, const char *what)
 {
     struct waiter waiter = {.co = co_self()};
 

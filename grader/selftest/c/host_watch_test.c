@@ -7,9 +7,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "selftest.h"
 #include "../../../handout/uv/uv_host.h"
 #include "../../../handout/uv/watch.h"
+#include "selftest.h"
 
 #define TICKS 1000 /* each stands for 20 ms of CPU time */
 

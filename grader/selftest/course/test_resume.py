@@ -56,10 +56,10 @@ class Resume(unittest.TestCase):
         self.assertEqual(self.open(jobs=2).find(catch.bug), catch)
         self.assertIsNone(self.open(seed=2).find(catch.bug))
         with mock.patch.object(inputs, "of_kit",
-                               return_value=inputs.Kit("edited", True)):
+                               return_value=mock.Mock(digest="edited")):
             self.assertIsNone(self.open().find(catch.bug))
 
-    @mock.patch.object(inputs, "of_kit", lambda _: inputs.Kit("", True))
+    @mock.patch.object(inputs, "of_kit", lambda _: mock.Mock(digest=""))
     def test_a_journal_that_is_cut_anywhere_keeps_its_complete_lines(self):
         catches = [Catch(one, [[{"seed": 12}]], cost=10) for one in VARIANTS]
         whole, ends = self.open(), []

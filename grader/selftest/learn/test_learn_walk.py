@@ -83,7 +83,7 @@ class Walk(unittest.TestCase):
                 self.assertFalse(session.shows_failure, "it looks started")
         self.assertTrue(screen.places(self.progress, step))
 
-    def walk(self, folder, steps):
+    def do_lab(self, folder, steps):
         cuts = Tasks(ROOT / "solution" / folder)
         # The grader does not test a lab whose files are all unchanged.
         self.save(folder, {name: f"{content.decode()}/* Hello. */\n" for
@@ -125,7 +125,7 @@ class Walk(unittest.TestCase):
                      if one.folder == folder]
             self.assertIs(self.session.step, steps[0])
             if folder in chosen:
-                self.walk(folder, steps)
+                self.do_lab(folder, steps)
             self.save(folder, {
                 path.name: path.read_text(encoding="utf-8")
                 for path in (ROOT / "solution" / folder).glob("*.c")})

@@ -6,7 +6,7 @@ The stand-in is as strict as the strictest: an ordinary user without an
 account, 100 processes, no namespaces, files of 100 MB, a package that cannot
 be written to. A system's minutes are counted in CPU time of two processors:
 this machine may be busy. Of the tests a few are run; CONCLAVE_PLATFORMS=all
-runs all of them, with LABS and without, and compiles each package from scratch.
+runs all of them, with LABS and without, and shares no objects.
 """
 
 import json
