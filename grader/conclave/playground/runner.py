@@ -79,7 +79,13 @@ class Runner:
         self._scratch = scratch
         self._on_step = on_step
         self._builds: Dict[Tuple[str, str], _Build] = {}  # by lab and bug
-        self._sources = watch.snapshot(folder)
+        self._sources = self._snapshot()
+
+    def _snapshot(self) -> watch.Snapshot:
+        """Only the C files: saving a test does not change the nodes."""
+        return {path: state for path, state
+                in watch.snapshot(self.folder).items()
+                if path.suffix in (".c", ".h")}
 
     def _submission(self, folder: pathlib.Path, lab: str) -> Submission:
         return Submission(folder, self.root, list(self.labs.values()), [lab])
@@ -101,7 +107,7 @@ class Runner:
 
     def forget_edited(self) -> bool:
         """Drops the builds if a source file has changed, and says so."""
-        before, self._sources = self._sources, watch.snapshot(self.folder)
+        before, self._sources = self._sources, self._snapshot()
         while before != self._sources and self._builds:
             shutil.rmtree(self._builds.popitem()[1].builder.run)
         return before != self._sources

@@ -126,7 +126,9 @@ class Playground(unittest.TestCase):
                 f"expect {node} {role} term=1 log=none\n" for node, role
                 in enumerate(["leader", "follower", "candidate"], 1)))
         name = page.text("alerts").partition("grader/grade ")[2]
-        self.assertEqual(self.grade(name).returncode, 0)
+        graded = self.grade(name)
+        self.assertEqual(graded.returncode, 0, graded.stdout + graded.stderr)
+        self.assertIn(name, page.text("alerts"), "saving counted as an edit")
         self.assertRegex(self.edit(CORRECT + "oops"),
                          r"(?s)does not build.*election\.c:\d+")
         self.assertIn("Rule vote-once violated", self.edit(VOTES_TWICE))
