@@ -4,7 +4,7 @@ and valgrind, and with the stack switch of processors that have no own one."""
 import unittest
 
 import c_programs  # by name its test of one program would count as one of ours
-from c_programs import built, paths
+from c_programs import BUILD, built, paths
 
 SLOW = "handout/", "grader/", "solution/4-persistence/", "Makefile"
 
@@ -33,6 +33,7 @@ class Thorough(unittest.TestCase):
 
     def test_stack_switch_of_other_processors(self):
         wanted = [f"grader/selftest/c/{name}_test" for name in ("co", "event")]
-        folder = built("cc", "release", "selftest", name="ucontext",
-                       words=["CFLAGS=-DCO_UCONTEXT"])
+        folder = built("cc", "release", *(
+            f"{BUILD}/ucontext/release/{name}" for name in wanted),
+            name="ucontext", words=["CFLAGS=-DCO_UCONTEXT"])
         self.run_all([f"{folder}/{name}" for name in wanted])

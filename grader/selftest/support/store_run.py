@@ -98,7 +98,8 @@ class Run:
                            for one in requests[:10])
         replies = pipeline(self.nodes.connection(node),
                            [[*prefix, *one.words] for one in requests])
-        if any(one.words[0] == b"shard" for one in requests) \
+        if any(one.words[0] == b"shard" and not one.breaks_protocol
+               for one in requests) \
                 or self.nodes.is_sharded and requests[-1].words == [b"exec"]:
             self.nodes.read_map()
         return replies
