@@ -165,6 +165,8 @@ class Arm:
 
 _INSTRUCTION = re.compile(r"\s+([a-z]\S*)\s*(.*)")
 _JUMP_TARGET = re.compile(r"\.L(BB\d+_)?\d+:")
+_COMPARISON = re.compile(r"f?cm[pn]|te?st|u?comi")
+_JUMPS = "jmp", "b", "nop"  # the last is a jump to the next instruction
 _FUNCTION = re.compile(r"(?<=\.cfi_startproc\n).*?(?=\s\.cfi_endproc)", re.S)
 
 
@@ -193,7 +195,8 @@ class _Rewriter:
         place = probed = ""  # a file and a line
         seen: Set[str] = set()
         is_located = is_inline = False
-        for line in lines:
+        shared = _shared_jumps(lines)
+        for at, line in enumerate(lines):
             found = _INSTRUCTION.match(
                 line.partition(self._machine.comment)[0])
             if line.startswith("\t.loc") and line.split()[0] == ".loc":
@@ -209,8 +212,8 @@ class _Rewriter:
             probes = self._machine.probes(name, operands)
             # Glue has no line: after a label it inherits the one above, and a
             # jump may have that of an enclosing statement.
-            is_glue = not (is_located or probes) \
-                or name in ("jmp", "b", "nop") and place in seen
+            is_glue = not (is_located or probes) or at in shared \
+                or name in _JUMPS and place in seen
             if place.endswith(" 0"):
                 probes = [one for one in probes
                           if one.kind not in (READ, ADDRESS)]
@@ -222,6 +225,28 @@ class _Rewriter:
             yield self._machine.instruction(name, operands)
             if probes and probes[-1].kind == CALL:
                 yield self._call(probes[-1]._replace(kind=RESULT))
+
+
+def _shared_jumps(lines: Sequence[str]) -> Set[int]:
+    """The positions of the jumps that may stand for several statements.
+
+    gcc compiles `if (x) break; break;` to a comparison without a branch, and
+    one jump. Its line is that of one statement, whichever of them runs.
+    """
+    labels = {line.partition(":")[0]: at for at, line in enumerate(lines)
+              if _JUMP_TARGET.match(line)}
+    code = [_INSTRUCTION.match(line) for line in lines]
+    shared: Set[int] = set()
+    for at, first in enumerate(code, 1):
+        if first is None or not _COMPARISON.match(first[1]):
+            continue
+        while at < len(code) and at not in shared:
+            found = code[at]
+            if found and found[1] not in _JUMPS:
+                break
+            shared.add(at)
+            at = labels.get(found[2], at + 1) if found else at + 1
+    return shared
 
 
 def _end_of_prologue(lines: Sequence[str]) -> int:

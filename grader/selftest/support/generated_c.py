@@ -101,9 +101,8 @@ def _block(rng, depth, extra, is_in_loop):
             lines = ["{", f"‹int {counter};›", f"«store(&{counter}, @)»;",
                      *inner(counter), "}"]
         elif kind == 5:
-            # gcc compiles `if (x) break; break;` to one jump, with one line.
             lines = ["switch («(@) & 3») {", "case 0:", *inner(),
-                     "«copy = 0»;", "«»break;", "case 1:", *inner(),
+                     "«»break;", "case 1:", *inner(),
                      "default:", *inner(), "}"]
         elif kind == 6:
             lines = ["if («@ > 6»)", rng.choice(
