@@ -26,6 +26,9 @@ TYPE_PREFIX = "conclave_type_"  # of a variable that points to a symbol's type
 ENTER, LINE, CALL, RESULT, RETURN = "E", "L", "C", "D", "Q"
 READ, WRITE, ADDRESS, UNIT = "R", "W", "A", "U"
 _REPEATED = 0x80  # PROBE_REPEATED
+_INVARIANT = 0x80  # PROBE_INVARIANT
+_SKIP = 7701  # a local label that inline assembly is unlikely to use
+_IN_FRAME = re.compile(r"-?\d+\(%rbp\)|(sp|x29)(, #?-?\d+)?")
 
 _FLAGS = ["-O0", "-gdwarf-4", "-g2", "-w", "-fPIC", "-fno-omit-frame-pointer",
           "-mno-omit-leaf-frame-pointer", "-fno-stack-protector",
@@ -47,11 +50,17 @@ class Probe(NamedTuple):
 
     @property
     def code(self) -> int:
-        return ord(self.kind) | self.size << 8
+        return ord(self.kind) | _INVARIANT * self.is_invariant | self.size << 8
+
+    @property
+    def is_invariant(self) -> bool:
+        """Whether it reports the same each time within one call."""
+        return self.kind == LINE \
+            or self.kind == WRITE and bool(_IN_FRAME.fullmatch(self.operand))
 
     @property
     def entry(self) -> str:
-        return "conclave_probe" + "_detail" * (self.kind in (READ, ADDRESS))
+        return "conclave_probe" + "_invariant" * self.is_invariant
 
 
 class X86:
@@ -112,8 +121,14 @@ class X86:
         if probe.kind in (READ, WRITE, ADDRESS, RETURN):
             address = f"leaq {probe.operand}, %rdi\n" \
                 + "leaq 136(%rdi), %rdi\n" * ("(%rsp" in probe.operand)
-        return (f"leaq -128(%rsp), %rsp\npushq %rdi\n{address}"
+        call = (f"leaq -128(%rsp), %rsp\npushq %rdi\n{address}"
                 f"pushq ${probe.code}\ncall {probe.entry}\n{label}")
+        if probe.kind not in (READ, ADDRESS):
+            return call
+        saved = "conclave_saved_register(%rip)"
+        return (f"movq %rcx, {saved}\n"
+                f"movzbl conclave_is_recorded(%rip), %ecx\njrcxz {_SKIP}f\n"
+                f"movq {saved}, %rcx\n{call}{_SKIP}: movq {saved}, %rcx\n")
 
     def instruction(self, name: str, operands: str) -> str:
         return f"{name} {operands}"
@@ -151,9 +166,13 @@ class Arm:
                 address, offset = f"mov x30, {offset or 0}\n", "x30"
             address += f"add x0, {base}, {offset}\n" \
                 + "add x0, x0, 32\n" * (base == "sp")
-        return (f"stp x0, x30, [sp, -32]!\n{address}mov x30, {probe.code}\n"
+        guard = ("adrp x30, conclave_is_recorded\n"
+                 "ldrb w30, [x30, :lo12:conclave_is_recorded]\n"
+                 f"cbz w30, {_SKIP}f\n") * (probe.kind in (READ, ADDRESS))
+        return (f"stp x0, x30, [sp, -32]!\n{guard}{address}"
+                f"mov x30, {probe.code}\n"
                 f"str x30, [sp, 16]\nbl {probe.entry}\n{label}"
-                "ldp x0, x30, [sp], 32\n")
+                f"{_SKIP}: ldp x0, x30, [sp], 32\n")
 
     def instruction(self, name: str, operands: str) -> str:
         """The probes may put the target of a bit test beyond its 32 KiB."""

@@ -15,6 +15,7 @@ from .program import Program
 from .recording import Recording, Step
 
 MAX_STEP_PROBES = 2_000  # of one step; its end is kept
+_LOOP_PROBES = 10_000    # of a very long step
 _WINDOW_PROBES, _WINDOW_CODE_STEPS, _WINDOW_STEPS = 8_000, 300, 2_000
 _LATER_SHARE = 0.2       # of the window, for the steps after the opening one
 _EARLIER_PROBES, _EARLIER_STEPS = 6_000, 80
@@ -27,7 +28,13 @@ class Choice(NamedTuple):
 
 
 def skipped(step: Step) -> int:
-    return max(0, step.probes - MAX_STEP_PROBES)
+    """A very long step mostly ends in a loop over bytes. Its values all
+    differ, so that half as many probes fill the step's share of the page."""
+    return step.probes - _cost(step) // (1 + (step.probes > _LOOP_PROBES))
+
+
+def _cost(step: Step) -> int:
+    return min(step.probes, MAX_STEP_PROBES)
 
 
 def choose(survey: Recording, program: Program, focus: int,
@@ -47,9 +54,9 @@ def choose(survey: Recording, program: Program, focus: int,
         if not 0 < number <= len(steps) or number in details:
             continue
         step = steps[number - 1]
-        if count >= 1 and step.probes - skipped(step) <= probes:
+        if count >= 1 and _cost(step) <= probes:
             details[number] = skipped(step)
-            probes, count = probes - (step.probes - skipped(step)), count - 1
+            probes, count = probes - _cost(step), count - 1
     return Choice(before[-1].number, after[-1].number if after else focus,
                   details)
 
@@ -57,7 +64,7 @@ def choose(survey: Recording, program: Program, focus: int,
 def _affordable(steps: Sequence[Step], share: float) -> Iterator[Step]:
     probes = with_code = 0
     for step in steps[:int(_WINDOW_STEPS * share)]:
-        probes += step.probes - skipped(step)
+        probes += _cost(step)
         with_code += step.probes > 0
         if probes > _WINDOW_PROBES * share \
                 or with_code > _WINDOW_CODE_STEPS * share:

@@ -102,6 +102,7 @@ def _block(rng, depth, extra, is_in_loop):
                      *inner(counter), "}"]
         elif kind == 5:
             lines = ["switch («(@) & 3») {", "case 0:", *inner(),
+                     *["if («@ > 6»)", "«»break;"] * rng.randrange(2),
                      "«»break;", "case 1:", *inner(),
                      "default:", *inner(), "}"]
         elif kind == 6:

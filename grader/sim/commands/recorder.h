@@ -105,7 +105,8 @@ void recorder_delivered(uint64_t frame);
 void recorder_sent(uint64_t frame);
 void recorder_act(const char *what, uint64_t a, const void *data, size_t len);
 
-#define PROBE_REPEATED 0x80 /* in a size: multiply it by `count` */
+#define PROBE_REPEATED  0x80 /* in a size: multiply it by `count` */
+#define PROBE_INVARIANT 0x80 /* in a kind: it may be muted (muted.h) */
 
 struct probe_registers {
     uint64_t integers[2], real; /* a function's result */

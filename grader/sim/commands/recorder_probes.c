@@ -11,6 +11,7 @@
 
 #include "../world/memory.h"
 #include "mirror.h"
+#include "muted.h"
 #include "recorder_state.h"
 
 #define MAX_PROBES         60000000 /* in one run: about two CPU seconds */
@@ -21,6 +22,8 @@
 #define LONG_STEP_PROBES   2000 /* see is_loop_local */
 #define LOOP_FRAME_BYTES   2048
 #define LOOP_LOCALS        8
+#define MAX_MUTED_RUN      4096 /* probes between two checks of MAX_PROBES */
+#define MUTED_PER_PROBE    8    /* that count as the work of one */
 #define MAX_WALKED_FRAMES  64
 #define ADDRESS_MASK       ((UINT64_C(1) << 48) - 1) /* ARM64 may sign the rest */
 
@@ -353,10 +356,29 @@ void sim_record_write(void **frame, const void *at, size_t len)
         (struct record){.kind = RECORD_WRITE, .a = (uintptr_t)at, .b = len});
 }
 
+/* A long step needs a line, or a write for which is_loop_local holds, only once
+ * in each call. Muting ends before the first probe that must be recorded. */
+static void update_muted(unsigned code, void **frame)
+{
+    static void *muted_frame;
+    enum record_kind kind = code & (PROBE_INVARIANT - 1);
+    uint64_t *count = &recorder.step->c;
+    uint64_t times = turn.is_recorded || should_record() ? 0 : MAX_MUTED_RUN;
+
+    if (recorder.is_detailed && *count < recorder.skip)
+        times = at_most(times, recorder.skip - *count - 1);
+    count_work(muted_allow(times, count) / MUTED_PER_PROBE);
+    if (frame[0] != muted_frame)
+        muted_clear();
+    muted_frame = frame[0];
+    if ((code & PROBE_INVARIANT) && times > 0 && pending.len == 0)
+        muted_add((uintptr_t)frame[1], kind == RECORD_LINE);
+}
+
 bool sim_record_probe(const void *at, unsigned code, void **frame,
                       const struct probe_registers *registers)
 {
-    enum record_kind kind = code & 0xff;
+    enum record_kind kind = code & (PROBE_INVARIANT - 1);
     size_t len = code >> 8;
 
     if (!arrive(frame))
@@ -373,6 +395,8 @@ bool sim_record_probe(const void *at, unsigned code, void **frame,
         reach(kind, frame, registers);
     if (kind == RECORD_RETURN)
         end_locals(frame, at);
+    if (recorder.step->c >= LONG_STEP_PROBES)
+        update_muted(code, frame);
     return turn.is_recorded;
 }
 
@@ -401,6 +425,7 @@ static struct waiter *waiter_of(const void *coroutine)
 void recorder_probes_end(void)
 {
     pending.len = 0; /* that write has crashed */
+    muted_clear();
     memset(loop_locals, 0, sizeof(loop_locals));
     memset(&turn, 0, sizeof(turn));
 }

@@ -3,25 +3,49 @@
  *
  * A probe may be between any two instructions, so it preserves all registers and
  * flags. It passes an address in the first argument register, and its kind and
- * size on the stack. conclave_probe_detail does nothing unless the previous probe
- * was recorded. The saved registers start with a struct probe_registers.
+ * size on the stack. conclave_probe_invariant first looks for the probe in the table
+ * of commands/muted.c. The saved registers start with a struct probe_registers.
  */
+    .irp name, probe, probe_invariant, is_recorded, saved_register
+    .globl conclave_\name
+    .hidden conclave_\name
+    .endr
+    /* A read skips its probe unless the previous probe was recorded. */
+    .comm conclave_is_recorded, 1, 1
+    .comm conclave_saved_register, 8, 8
     .text
-    .globl conclave_probe, conclave_probe_detail
-    .hidden conclave_probe, conclave_probe_detail
-    .local is_recorded
-    .comm is_recorded, 1, 1
 
 #if defined(__x86_64__)
 
 /* The stack holds the return address, the code, rdi, and the red zone. */
-conclave_probe_detail:
+conclave_probe_invariant:
     pushq %rcx
-    movzbl is_recorded(%rip), %ecx
-    jrcxz 1f
+    pushq %rax
+    pushq %rdx
+    movq sim_record_muted@GOTPCREL(%rip), %rax
+    movq 24(%rsp), %rcx
+    movzwl %cx, %edx
+    leaq (%rdx, %rdx), %rdx
+    movq 16(%rax, %rdx, 8), %rax
+    leaq (%rcx, %rax), %rcx
+    jrcxz 2f
+1:  popq %rdx
+    popq %rax
     popq %rcx
     jmp conclave_probe
-1:  popq %rcx
+2:  movq sim_record_muted@GOTPCREL(%rip), %rax
+    movq (%rax), %rcx
+    jrcxz 1b
+    leaq -1(%rcx), %rcx
+    movq %rcx, (%rax)
+    movq 24(%rax, %rdx, 8), %rdx
+    movq 8(%rax), %rax
+    movq (%rax), %rcx
+    leaq (%rcx, %rdx), %rcx
+    movq %rcx, (%rax)
+    popq %rdx
+    popq %rax
+    popq %rcx
     movq 16(%rsp), %rdi
     ret $144
 
@@ -50,7 +74,7 @@ conclave_probe:
     movq %rbp, %rdx
     movq %rsp, %rcx
     call *sim_record_probe@GOTPCREL(%rip)
-    movb %al, is_recorded(%rip)
+    movb %al, conclave_is_recorded(%rip)
     .irp n, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15
     movaps 80 + 16 * \n(%rsp), %xmm\n
     .endr
@@ -83,14 +107,28 @@ conclave_probe:
     .endm
 
     .balign 4
-conclave_probe_detail:
+conclave_probe_invariant:
     str x1, [sp, 24]
-    adrp x1, is_recorded
-    ldrb w1, [x1, :lo12:is_recorded]
-    cbnz w1, 1f
+    stp x2, x3, [sp, -16]!
+    adrp x1, :got:sim_record_muted
+    ldr x1, [x1, :got_lo12:sim_record_muted]
+    add x2, x1, w30, uxth 4
+    ldp x2, x3, [x2, 16]
+    add x2, x2, x30
+    cbnz x2, 1f
+    ldr x2, [x1]
+    cbz x2, 1f
+    sub x2, x2, 1
+    str x2, [x1]
+    ldr x1, [x1, 8]
+    ldr x2, [x1]
+    add x2, x2, x3
+    str x2, [x1]
+    ldp x2, x3, [sp], 16
     ldr x1, [sp, 24]
     ret
-1:  ldr x1, [sp, 24]
+1:  ldp x2, x3, [sp], 16
+    ldr x1, [sp, 24]
 
 conclave_probe:
     stp x29, x30, [sp, -16]!
@@ -106,8 +144,8 @@ conclave_probe:
     mov x2, x29
     mov x3, sp
     bl sim_record_probe
-    adrp x1, is_recorded
-    strb w0, [x1, :lo12:is_recorded]
+    adrp x1, conclave_is_recorded
+    strb w0, [x1, :lo12:conclave_is_recorded]
     ldr x1, [sp, 32]
     msr nzcv, x1
     each_register ldr
