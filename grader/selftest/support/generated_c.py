@@ -59,6 +59,9 @@ _SIMPLE = ["$ = @", "$ = @", "$ += @", "($)++", "$ = 1", "$ = mix(@, @)",
 _LOOPS = ["for (‹int ›«I = 0»; «I < 3»; «I++») {",
           "for (‹int ›«I = 2»; «I > 0 && a != 7»; «I--») {",
           "for (‹struct item *›«W = head»; «W»; «W = W->next») {"]
+# gcc compiles both breaks to one jump. A small sample would rarely reach one.
+_SHARED_JUMP = ["switch («n & 2») {", "case 0:", "if («n > 6»)",
+                "«»break;", "«»break;", "default:", "«copy = 0»;", "}"]
 LOCALS = ["a", "b", "n", "small", "real", "s.x", "s.y", "text",
           *(f"held[{at}]" for at in range(4))]
 
@@ -116,7 +119,7 @@ def _block(rng, depth, extra, is_in_loop):
 def generate(rng, number):
     """The lines of a function's template."""
     return [f"static int f{number}(int n)", "{", *_START,
-            *_block(rng, 0, [], False), "return «a + b»;", "}"]
+            *_block(rng, 0, [], False), *_SHARED_JUMP, "return «a + b»;", "}"]
 
 
 def plain(lines):
