@@ -17,7 +17,7 @@
 #include "sharding_app.h"
 #include "store.h"
 
-#define METHOD_KIT         99
+#define METHOD_KIT         63
 #define PROBE_MS           1000 /* the timeout of one call */
 #define FIRST_PROBE_GAP_MS 10   /* doubles after each call, up to PROBE_MS */
 #define SNAPSHOT_MARK      UINT64_C(0x36314e43ffffffff)
