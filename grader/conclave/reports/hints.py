@@ -27,16 +27,19 @@ _HINTS = (
      "every pointer on this line is valid. %s needs a pointer to a string."),
 )
 _ABOUT_SYNCS = re.compile(r"sync|durabl", re.IGNORECASE)
-_NOTHING_LOST = ("No crash undid a write. Check that the node wrote this data "
-                 "before the crash, and that it reads the data back.")
+_NOTHING_LOST = "Check that the node wrote this data before the crash."
+BUFFERED = "A change may stay in memory until await_store_sync returns."
 
 
 def consistent(hint: str, evidence: Evidence) -> str:
-    """Removes a hint's advice about syncs if the run rules that cause out."""
+    """Replaces a hint's advice about syncs if no crash undid a write. The
+    data was then either never written, or not read back."""
     if not (evidence.lost_nothing and _ABOUT_SYNCS.search(hint)):
         return hint
-    return " ".join(one for one in re.split(r"(?<=[.?]) +", hint)
-                    if not _ABOUT_SYNCS.search(one)) or _NOTHING_LOST
+    others = [one for one in re.split(r"(?<=[.?]) +", hint)
+              if not _ABOUT_SYNCS.search(one)]
+    return " ".join([_NOTHING_LOST, *[BUFFERED] * (not evidence.has_own_files),
+                     *(others or ["Check that it is read back at startup."])])
 
 
 def hint_of(test: TestResult) -> str:

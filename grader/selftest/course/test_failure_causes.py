@@ -39,8 +39,11 @@ class Causes(unittest.TestCase):
             self.assertIn(cause, text, name)
 
     def test_a_missing_no_op_is_named_by_every_test_that_it_fails(self):
-        self.assert_all_say(self.failures("no-no-op", "replication", "*"),
-                            "did not send a no-op", at_least=9)
+        failures = self.failures("no-no-op", "replication", "*")
+        # It fails in a cluster of one, which sends nothing.
+        self.assertIn("appends a no-op",
+                      failures.pop("replication/append_terms"))
+        self.assert_all_say(failures, "did not send a no-op", at_least=9)
 
     def test_stopped_heartbeats_are_named(self):
         failures = self.failures(

@@ -13,6 +13,7 @@ import unittest
 from conclave.bugs import planted
 from conclave.course import discover
 from conclave.course.spec import SIM
+from conclave.reports.hints import BUFFERED
 from paths import ROOT
 from transcripts import assert_transcript
 
@@ -79,7 +80,8 @@ class Screens(unittest.TestCase):
         self.assertNotRegex(screen, r"\b(None|True|False)\b|[ \[(]b'|: ;")
         fields = fields_of(screen)
         if "undid no disk operation" in fields.get("disk", ""):
-            self.assertNotIn("sync", fields.get("hint", ""), screen)
+            hint = " ".join(fields.get("hint", "").split())
+            self.assertNotIn("sync", hint.replace(BUFFERED, ""), screen)
 
     def check_against_trace(self, report, fields):
         run = re.search(r"--replay (\S+)", fields["replay"])[1]

@@ -36,7 +36,9 @@ async def append_terms(c: Any) -> None:
 
     async def commit_alone(term: int) -> None:
         log.append((term, b""))
-        check_applied_are(c, 1, log, NO_OP)
+        check_applied_are(c, 1, log, NO_OP, hint=(
+            "A new leader appends a no-op. In a cluster of one, it commits "
+            "that entry after its own sync, because no reply will arrive."))
         log.append((term, b"in term %d" % term))
         await c.log.propose(1, log[-1][1], SOON_S)
 
