@@ -31,6 +31,15 @@ class FullShard(unittest.TestCase):
                 self.assertEqual(store("DBSIZE"), capacity)
                 self.check_commands(store, *KEYS[:2], *KEYS[-2:])
 
+    def test_a_failed_condition_in_any_shard_needs_no_space(self):
+        with running("transactions") as (_, store):
+            for tag in "{a}", "{b}":
+                store("SET", tag + "old", "x" * 500_000)
+            for full, other in ("{a}", "{b}"), ("{b}", "{a}"):
+                write = "MSETNX", full + "new", "x" * 500_000
+                self.assertEqual(store(*write, other + "old", 1), 0)
+                self.assertRegex(store(*write, other + "new", 1), "^-OOM")
+
     def check_commands(self, store, one, two, new, newer):
         for reply, *words in (
                 (1, "EXPIRE", one, 9999), (1, "EXPIRE", two, 9999, "NX"),

@@ -172,6 +172,35 @@ static bool fits_prepares(const struct kv_command commands[], uint32_t count)
     return fits;
 }
 
+static enum kv_kind kind_of(const struct buf *answer)
+{
+    struct wire_in in = wire_in(buf_span(answer));
+
+    return get_kv_answer(&in).kind;
+}
+
+/* A full shard can refuse before a later shard has checked its conditions. If one
+ * of those fails, nothing needed space, so that failure replaces the refusal. */
+static void await_failed_condition(const struct kv_command commands[],
+                                   uint32_t count, struct buf *refusal)
+{
+    struct buf answers = {0};
+    bool may_commit = false;
+    uint32_t checks = 0;
+
+    while (checks < count && commands[checks].op == KV_CHECK)
+        checks++;
+    if (checks > 0 &&
+        await_tracked_transaction(commands, checks, &answers, &may_commit) ==
+            TRANSACTED_REFUSED &&
+        kind_of(&answers) == KV_WRONG_VERSION) {
+        buf_free(refusal);
+        *refusal = answers;
+    } else {
+        buf_free(&answers);
+    }
+}
+
 /* kv_ask.h */
 static enum proposed await_together(const struct kv_command commands[],
                                     uint32_t count, struct buf *answers,
@@ -197,6 +226,8 @@ static enum proposed await_together(const struct kv_command commands[],
                                      ? await_tracked_transaction(
                                            all, count, answers, &may_commit)
                                      : TRANSACTED_LOST;
+    if (transacted == TRANSACTED_REFUSED && kind_of(answers) == KV_SHARD_FULL)
+        await_failed_condition(all, count, answers);
     free(all);
     if (transacted == TRANSACTED_OK)
         check_answers(buf_span(answers), count);
