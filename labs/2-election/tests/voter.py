@@ -36,7 +36,8 @@ async def adopts_term(c):
                      "In election_saw_term, adopt a higher term with set_vote "
                      "and become a follower. Change nothing for an equal or "
                      "lower term.")
-    if c.kit_at_least("1.6"):
+    # A node in another language does not have this command.
+    if c.proxy.name == "sim" and c.kit_at_least("1.6"):
         vote = await c.cmd(1, "VOTEDFOR")
         c.check(vote == -1,
                 expected="raft.voted_for is NO_NODE (-1) in a new term",
