@@ -145,8 +145,10 @@ class Scratch:
             "    Points Possible,,,,,100\nAlice,1,1,alice,A,\n"
             "Bob,2,2,bob,A,\n")
         (self.kit / "WORKSHEET.csv").write_text(
-            "Identifier,Full name,Grade,Maximum grade\n"
-            "Participant 1,Alice,,100\nParticipant 2,Bob,,100\n")
+            "Identifier,Full name,Status,Grade,Maximum grade,Grade can be "
+            "changed,Last modified (submission),Last modified (grade)\n"
+            "Participant 1,Alice,Submitted,,100.00,Yes,-,-\n"
+            "Participant 2,Bob,Submitted,,100.00,Yes,-,-\n")
         for name in ("FILE.csv", "people.csv"):
             (self.kit / name).write_text("name\nalice\nbob\n")
         self.write_configuration()
