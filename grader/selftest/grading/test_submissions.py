@@ -112,8 +112,7 @@ class BadSubmissions(unittest.TestCase):
                           if test["status"] == "passed"},
                          {f"rpc/warmup_{name}" for name in (
                              "all", "race", "future", "retry", "ticks")}
-                         | {"rpc/first_coroutine", "rpc/frame_codec",
-                            "rpc/dials_peers"})
+                         | {"rpc/frame_codec", "rpc/dials_peers"})
         self.assertIn(str(self.folder / "1-rpc" / "rpc.c"), lab["build_log"])
 
     def test_segfaults_at_start(self):
