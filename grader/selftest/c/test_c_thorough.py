@@ -6,7 +6,7 @@ import unittest
 import c_programs  # by name its test of one program would count as one of ours
 from c_programs import BUILD, built, paths
 
-SLOW = "handout/", "grader/", "solution/4-persistence/", "Makefile"
+SLOW = 230
 
 
 class Thorough(unittest.TestCase):

@@ -19,7 +19,7 @@ from classroom.intake.entries import entry_of
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = "grader/classroom/bake_off", "grader/rules/", "grader/sim/world/loader"
+SLOW = 100
 SEEDS = 20
 MISTAKES = (
     "answer-term-ignored", "append-not-durable", "apply-skips",

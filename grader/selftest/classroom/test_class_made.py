@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT, SELFTEST
 
-SLOW = "grader/classroom/", "grader/selftest/make_class.py"
+SLOW = 10
 REFUSED = ["dora", "egon", "farida", "jan", "ulf", "vera"]
 
 

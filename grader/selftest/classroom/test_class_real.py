@@ -11,7 +11,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "grader/classroom/", "grader/conclave/"
+SLOW = 30
 
 from classroom.results import store
 

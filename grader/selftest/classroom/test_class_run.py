@@ -15,7 +15,7 @@ from unittest import mock
 
 from paths import ROOT, SUPPORT
 
-SLOW = "grader/classroom/", "grader/conclave/"
+SLOW = 90
 
 from classroom.grading import grading
 from classroom.results import store

@@ -13,7 +13,7 @@ from conclave.bugs import planted
 from conclave.course import discover, kit
 from paths import ROOT
 
-SLOW = ""  # any change
+SLOW = 150
 BUGS, VARIANTS = 30, 6
 
 

@@ -9,7 +9,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "grader/packing/", "grader/conclave/course/"
+SLOW = 10
 TEST = '''from conclave import test
 
 

@@ -8,7 +8,7 @@ from conclave.bugs import coverage
 from conclave.reports.report import Report
 from paths import ROOT
 
-SLOW = "solution/", "labs/", "grader/sim/", "grader/conclave/bugs/"
+SLOW = 70
 
 
 def run(*arguments):

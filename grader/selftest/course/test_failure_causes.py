@@ -9,7 +9,7 @@ import unittest
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = "labs/2-election/", "labs/3-replication/", "solution/bugs/"
+SLOW = 40
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")

@@ -11,7 +11,7 @@ from conclave.course import discover, official, tasks
 from paths import ROOT
 from task_cuts import Tasks
 
-SLOW = "solution/", "labs/"
+SLOW = 10
 HIDDEN = ROOT / "solution" / "hidden"
 
 

@@ -20,7 +20,7 @@ from packing import files
 from test_bake_off_class import MISTAKES, RIGHT
 from paths import ROOT
 
-SLOW = "grader/conclave/", "labs/12-hunt/", "solution/12-hunt/"
+SLOW = 10
 
 NODES = """votes-twice
 asks-each-voter-once

@@ -11,7 +11,7 @@ from conclave.hunting.round import ENOUGH, Round, count
 from conclave.submissions.build import build_word
 from paths import ROOT
 
-SLOW = ("solution/12-hunt/", "grader/conclave/hunting/", "labs/12-hunt/")
+SLOW = 130
 
 
 class ReferenceHunts(unittest.TestCase):

@@ -9,7 +9,7 @@ import unittest
 
 from graded import ROOT, complaints, results
 
-SLOW = "handout/", "labs/", "solution/", "grader/", "Makefile"
+SLOW = 400
 
 
 class Thorough(unittest.TestCase):

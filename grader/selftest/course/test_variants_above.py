@@ -16,7 +16,7 @@ import unittest
 from paths import ROOT
 from test_bug_sample import commit
 
-SLOW = ("labs/", "grader/sim/", "handout/", "solution/right/")
+SLOW = 30
 SAMPLE = 3
 PAIRS = (
     "links-made-at-start-under-election",

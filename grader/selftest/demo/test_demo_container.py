@@ -15,7 +15,7 @@ from conclave.common import ports
 from conclave.processes import reaper
 from paths import ROOT
 
-SLOW = "grader/container", "grader/conclave/demo/"
+SLOW = 10
 TEXT_OFFSET = 100
 
 

@@ -11,8 +11,7 @@ import unittest
 from c_bugs import PART_A, TWO_TESTS, Planted
 from paths import ROOT
 
-SLOW = ("grader/conclave/diagnosis/", "grader/conclave/submissions/",
-        "grader/sim/", "handout/runtime/", "Makefile")
+SLOW = 80
 
 
 def has_sanitizer():

@@ -12,7 +12,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "grader/conclave/debug", "grader/sim/"
+SLOW = 40
 
 from conclave import debug_gdb
 from conclave.observed import frames

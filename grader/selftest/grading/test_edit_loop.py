@@ -14,9 +14,7 @@ import unittest
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = ("grader/conclave/cli.py", "grader/conclave/command/", "grader/editor/",
-        "grader/conclave/reports/", "grader/conclave/submissions/hand_in.py",
-        "grader/conclave/course/hand_in_warnings.py", "docs/student.md")
+SLOW = 50
 FREE = "raft.voted_for == NO_NODE || raft.voted_for == args->candidate"
 QUICK = "--world", "sim", "--no-memory-checks"
 _FORGET = ("BUILD", "FLAVOUR", "MAKEFLAGS", "MAKELEVEL", "PYTHONPATH")

@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "solution/hidden/", "grader/conclave/course/", "solution/bugs/"
+SLOW = 60
 
 from conclave.bugs import planted as bugs
 from conclave.common.failure import GraderError

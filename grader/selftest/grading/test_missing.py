@@ -11,7 +11,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "grader/conclave/submissions/", "labs/", "solution/"
+SLOW = 50
 
 from conclave.course import discover, kit, results
 from conclave.course.spec import REAL, SIM

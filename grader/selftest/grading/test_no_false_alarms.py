@@ -14,7 +14,7 @@ from conclave.bugs import planted
 from conclave.course import discover
 from paths import ROOT
 
-SLOW = "grader/conclave/diagnosis/", "grader/sim/", "handout/runtime/"
+SLOW = 40
 IS_ALL = os.environ.get("CONCLAVE_VARIANTS") == "all"
 STRIDE = 20  # between the variants of a lab that are graded by default
 

@@ -13,8 +13,7 @@ import unittest
 import sim_world
 from paths import ROOT
 
-SLOW = ("grader/conclave/", "labs/2-election/", "labs/3-replication/",
-        "labs/5-kv/", "solution/python-node/")
+SLOW = 80
 NODE = ROOT / "solution" / "python-node"
 
 

@@ -9,7 +9,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "grader/conclave/engine/", "grader/conclave/course/"
+SLOW = 10
 TESTS = '''from conclave import own_stages, test
 
 

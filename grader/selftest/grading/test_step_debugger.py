@@ -19,8 +19,7 @@ from conclave.submissions.build import build_word
 from paths import ROOT
 from recorded import TEST, line_of
 
-SLOW = ("grader/sim/", "grader/conclave/stepping/",
-        "grader/conclave/engine/", "grader/conclave/reports/")
+SLOW = 30
 
 
 def setUpModule():

@@ -9,8 +9,7 @@ import task_cuts
 from c_bugs import ONE_TEST, PART_A, TWO_TESTS, Planted
 from paths import ROOT
 
-SLOW = ("grader/conclave/diagnosis/", "grader/conclave/engine/", "grader/sim/",
-        "labs/2-election/", "Makefile")
+SLOW = 20
 LAB = ("--world", "sim", "--seeds", "2")
 
 

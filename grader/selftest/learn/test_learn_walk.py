@@ -20,7 +20,7 @@ from conclave.learn.code import skeletons
 from paths import ROOT
 from task_cuts import Tasks
 
-SLOW = 150
+SLOW = 190
 # Other self-tests run the complete reference solution with all seeds.
 QUICK = ["--seeds", "2", "--world", "sim", "--no-memory-checks"]
 WALK_ALL = bool(os.environ.get("WALK_ALL"))

@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = "handout/runtime/co"  # it has much built without optimisation
+SLOW = 10
 HELPER = ROOT / "handout" / "runtime" / "co_gdb.py"
 
 

@@ -15,9 +15,7 @@ from backups import UNVERIFIED, BackupCluster
 from conclave.common import ports
 from store_client import Store, wait_until
 
-SLOW = ("handout/uv/tool", "handout/uv/manifest",
-        "handout/apps/kv/kv_backup",
-        "solution/4-persistence/wal")
+SLOW = 10
 KEYS = 12
 
 

@@ -17,7 +17,7 @@ from conclave.scenarios.syntax import parse
 from paths import ROOT
 from playing import alarms, endings, reference
 
-SLOW = 25
+SLOW = 10
 SAMPLE = "ticking-timer", "begins-by-probing", "keeps-a-tail"
 SCENARIOS = {name: parse(tours.text_of(name)) for name in tours.TOURS}
 

@@ -15,7 +15,7 @@ from conclave.submissions.build import Builder
 from conclave.submissions.submission import Submission
 from paths import ROOT
 
-SLOW = "Makefile", "grader/words.mk", "grader/conclave/common/contents.py"
+SLOW = 20
 
 STAGES = {"STAGE_rpc": "1-rpc", "STAGE_election": "2-election"}
 

@@ -15,7 +15,7 @@ import update
 from classroom.results import store
 from paths import ROOT
 
-SLOW = "grader/conclave/", "grader/classroom/", "grader/update.py"
+SLOW = 40
 IDENTIFY = "import sys; print(*sys.version_info[:2], sys.executable)"
 COMPILE_ALL = """\
 import pathlib

@@ -17,7 +17,7 @@ import zipfile
 
 from paths import ROOT
 
-SLOW = "handout/", "labs/", "grader/", "Makefile"
+SLOW = 90
 
 from conclave.course import discover
 from packing import (archive, autograders, files,

@@ -18,7 +18,7 @@ from paths import ROOT
 
 RELEASED = sorted(path.parent
                   for path in ROOT.glob("solution/released/*/stages.tar.gz"))
-SLOW = "handout/", "labs/", "solution/released/", "solution/4-", "solution/5-"
+SLOW = 50
 BUILD = ROOT / (os.environ.get("BUILD") or "build") / "release"
 
 

@@ -24,7 +24,7 @@ import standin
 from shared_objects import share_objects
 from standin import ROOT, USER
 
-SLOW = "grader/packing/", "grader/adapters/", "grader/classroom/drive.py"
+SLOW = 60
 ALL = os.environ.get("CONCLAVE_PLATFORMS") == "all"
 SECRET = "a secret that is long enough\n"
 QUICK = ["--only", "rpc/warmup_all", "--only", "rpc/echo",

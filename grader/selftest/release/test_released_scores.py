@@ -23,8 +23,7 @@ from conclave.engine.runner import default_jobs
 from conclave.reports.report import Report
 from paths import ROOT
 
-SLOW = ("labs/", "grader/conclave/", "grader/rules/", "grader/sim/",
-        "handout/", "solution/released/")
+SLOW = 200
 ARCHIVES = sorted(ROOT.glob("solution/released/*/stages.tar.gz"))
 SEED = 424242
 

@@ -32,7 +32,7 @@ from dataclasses import dataclass
 
 from paths import ROOT, SELFTEST
 
-SLOW = "grader/confine/", "grader/conclave/", "grader/classroom/"
+SLOW = 110
 
 from conclave.course import discover
 from conclave.processes import reaper, sandbox, sandbox_probe

@@ -29,7 +29,7 @@ from conclave.worlds import sim_process
 from packing import reference as packed
 from paths import ROOT
 
-SLOW = "Makefile", "handout/", "grader/sim/", "grader/conclave/hunting/"
+SLOW = 70
 OTHER = architecture.cross(next(name for name in architecture.ARCHITECTURES
                                 if name != architecture.native().name))
 QEMU = [f"qemu-{OTHER.name}", "-L", f"/usr/{OTHER.name}-linux-gnu"]

@@ -8,7 +8,7 @@ from unittest import mock
 from test_sim_world import START, Built, agrees
 from conclave.engine import trial
 
-SLOW = "grader/sim/world/", "handout/runtime/co"
+SLOW = 10
 
 MISTAKES = """
 #include <limits.h>

@@ -10,10 +10,7 @@ import unittest
 
 from sim_world import ROOT, reference
 
-SLOW = ("handout/node/", "handout/apps/kv/kv_backup", "handout/raft/",
-        "grader/sim/explore/", "solution/2-election/",
-        "solution/3-replication/", "solution/4-persistence/",
-        "solution/6-lease/", "solution/9-membership/")
+SLOW = 40
 SEEDS = int(os.environ.get("OPERATED_SEEDS", 100))
 
 # Rules that do not apply. A successor campaigns as soon as the leader asks it

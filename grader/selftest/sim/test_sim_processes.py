@@ -8,7 +8,7 @@ import unittest
 
 from sim_world import ROOT, Base, World, reference
 
-SLOW = "grader/sim/", "grader/confine/"
+SLOW = 20
 PROCESSES = "--processes"
 
 

@@ -12,7 +12,7 @@ from conclave.worlds.sim_process import (SharedSimulator,
                                          Simulator, end_idle)
 
 
-SLOW = "grader/sim/", "handout/runtime/"
+SLOW = 60
 
 
 class Trials(Base):
