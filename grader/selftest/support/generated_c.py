@@ -62,6 +62,8 @@ _LOOPS = ["for (‹int ›«I = 0»; «I < 3»; «I++») {",
 # gcc compiles both breaks to one jump. A small sample would rarely reach one.
 _SHARED_JUMP = ["switch («n & 2») {", "case 0:", "if («n > 6»)",
                 "«»break;", "«»break;", "default:", "«copy = 0»;", "}"]
+# Before a switch, clang computes this address in the previous line.
+_EARLY_ADDRESS = ["«s = pair_of(b + 1)»;", "«q = &s»;", "«store(&b, q->x)»;"]
 LOCALS = ["a", "b", "n", "small", "real", "s.x", "s.y", "text",
           *(f"held[{at}]" for at in range(4))]
 
@@ -119,7 +121,8 @@ def _block(rng, depth, extra, is_in_loop):
 def generate(rng, number):
     """The lines of a function's template."""
     return [f"static int f{number}(int n)", "{", *_START,
-            *_block(rng, 0, [], False), *_SHARED_JUMP, "return «a + b»;", "}"]
+            *_block(rng, 0, [], False), *_EARLY_ADDRESS, *_SHARED_JUMP,
+            "return «a + b»;", "}"]
 
 
 def plain(lines):
