@@ -329,18 +329,14 @@ void files_settle(struct disk *disk, uint64_t covers, bool is_kept)
     files_forget_unused(disk);
 }
 
-static bool is_named(const struct disk *disk, const struct file *file)
+static void mark_named(struct disk *disk)
 {
     for (size_t i = 0; i < disk->live.count; i++)
-        if (disk->live.list[i].file == file)
-            return true;
+        disk->live.list[i].file->is_marked = true;
     for (size_t i = 0; i < disk->durable.count; i++)
-        if (disk->durable.list[i].file == file)
-            return true;
+        disk->durable.list[i].file->is_marked = true;
     for (const struct step *at = disk->steps; at != NULL; at = at->next)
-        if (at->file == file)
-            return true;
-    return false;
+        at->file->is_marked = true;
 }
 
 static void file_free(struct file *file)
@@ -356,10 +352,12 @@ void files_forget_unused(struct disk *disk)
 {
     struct file **at = &disk->files;
 
+    mark_named(disk);
     while (*at != NULL) {
         struct file *file = *at;
 
-        if (file->syncs > 0 || is_named(disk, file)) {
+        if (file->syncs > 0 || file->is_marked) {
+            file->is_marked = false;
             at = &file->next;
             continue;
         }

@@ -34,6 +34,7 @@ struct file {
     struct change *changes; /* what makes the one the other */
     uint64_t busy_us;       /* when its last sync ends */
     int syncs;              /* syncs under way */
+    bool is_marked; /* It has a name; set only within files_forget_unused. */
 };
 
 /* A name of a file. */
