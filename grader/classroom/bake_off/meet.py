@@ -20,8 +20,6 @@ from conclave.engine.trial import Trial
 
 from .authors import Author, Bench
 
-LOOP = "endless loop"  # takes seconds each time
-
 Pair = Tuple[str, str]
 
 
@@ -35,7 +33,7 @@ class Meeting:
 
     @property
     def loops(self) -> bool:
-        return any(LOOP in one.observed for one in self.failures)
+        return any(one.looped for one in self.failures)
 
     def author(self, failure: Found) -> str:
         """Whose node a rule names; "": nobody's."""
