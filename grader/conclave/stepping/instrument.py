@@ -1,6 +1,9 @@
 """Compiles lab code with the recorder's probes. grader/sim/memcheck.mk runs
 
-    python3 instrument.py COMPILER FLAGS... -c SOURCE -o OBJECT
+    python3 instrument.py OBJECT...
+
+For each missing object, OBJECT.command has the words `COMPILER FLAGS... -c
+SOURCE -o OBJECT`, each followed by NUL.
 
 It compiles to unoptimized assembly, and inserts a probe at each line, memory
 access, call and return (grader/sim/probes/entry.S). The sanitizers' probes
@@ -16,9 +19,11 @@ file's debug information. This script imports nothing of the grader.
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from typing import Iterator, List, NamedTuple, Sequence, Set, Union
 
 SECTION = ".conclave_probes"
@@ -344,8 +349,9 @@ def _compile(command: Sequence[str], source: str, target: str) -> str:
     return assembly
 
 
-def main(words: Sequence[str]) -> int:
-    *command, _, source, _, target = words
+def _build(target: str) -> int:
+    with open(f"{target}.command", "rb") as file:
+        *command, _, source, _, _ = os.fsdecode(file.read()).split("\0")[:-1]
     try:
         assembly = _compile(fixed_command(command), source, target)
     except subprocess.CalledProcessError as error:
@@ -355,6 +361,12 @@ def main(words: Sequence[str]) -> int:
     return subprocess.run(
         [*assembler, "-c", "-x", "assembler", "-", "-o", target],
         input=add_probes(assembly), encoding="latin-1").returncode
+
+
+def main(objects: Sequence[str]) -> int:
+    missing = [one for one in objects if not os.path.exists(one)]
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        return int(any(list(pool.map(_build, missing))))
 
 
 if __name__ == "__main__":
