@@ -7,6 +7,7 @@ import last_screens
 from conclave.diagnosis import functions, ranking
 from conclave.diagnosis.coverage import Event, Line
 from conclave.diagnosis.functions import GIVEN, STUB, WRITTEN
+from conclave.diagnosis.relevance import Topic
 from paths import ROOT
 
 SKELETON = """\
@@ -33,13 +34,13 @@ def events(text):
                      for one in text)
 
 
-def ranked(reported, failing, passing, source="", **origins):
+def ranked(reported, failing, passing, source="", topic=Topic(), **origins):
     names = set("".join([reported, *origins]).lower())
     return "".join(one.line.function for one in ranking.rank(ranking.Spectrum(
         events(reported), [*map(events, failing)], [*map(events, passing)],
         {ord(name): Line("2-lab/a.c", name, 1) for name in names},
         {("2-lab/a.c", name): origins.get(name, WRITTEN) for name in names},
-        {"2-lab/a.c": source})))
+        {"2-lab/a.c": source}, topic)))
 
 
 class Ranking(unittest.TestCase):
@@ -84,6 +85,40 @@ class Ranking(unittest.TestCase):
         case = "ab", ["b"] * 9, ["b", "", ""]
         self.assertEqual(ranked(*case), "ba")
         self.assertEqual(ranked(*case, z=STUB), "ab")
+
+
+class Relevance(unittest.TestCase):
+    """The functions have the same coverage, unless a test says otherwise."""
+
+    SOURCE = ("void a(void) { sendHeartbeat(); }\n"
+              "void b(void) { /* grant the vote */ d(); }\n"
+              "void c(void) { grant_vote(); }\n"
+              "void d(void) { b(); c(); }\n")
+
+    def ranked(self, title="", tasks=(), passing=("", "", ""), **origins):
+        topic = Topic(title, [*map(frozenset, tasks)], frozenset("abc"))
+        return ranked("abcd", [], passing, self.SOURCE, topic, **origins)
+
+    def test_a_task_includes_its_helpers_but_not_other_tasks(self):
+        self.assertEqual(self.ranked(), "abc")
+        self.assertEqual(self.ranked(tasks=["b"]), "bda")
+
+    def test_a_function_that_the_student_removed_is_ignored(self):
+        self.assertEqual(self.ranked(tasks=["cx", ""]), "cab")
+
+    def test_other_failures_tasks_count_only_in_a_finished_lab(self):
+        self.assertEqual(self.ranked(tasks="cbb"), "bdc")
+        self.assertEqual(self.ranked(tasks="cbb", z=STUB), "cab")
+
+    def test_identifiers_match_the_title_and_comments_do_not(self):
+        self.assertEqual(self.ranked("Votes are granted"), "cab")
+
+    def test_strong_coverage_outweighs_the_task(self):
+        self.assertEqual(
+            self.ranked(tasks="c", passing=["abc"] * 20 + [""]), "dca")
+
+    def test_a_stub_with_the_best_coverage_still_prevents_a_guess(self):
+        self.assertEqual(self.ranked(tasks="c", a=STUB), "")
 
 
 class Functions(unittest.TestCase):
