@@ -9,6 +9,9 @@ openings are, in order:
     cause   the nearest turn that changed the node's state or handled a request
     waits   instead, after a timeout: the page's first waiting coroutine
     event   the deciding step itself; "before" if no lab code ran in it
+
+A crash opens at its own line. A call of node_fatal opens at a suspect if there
+is one, because it usually detects a bug that is elsewhere.
 """
 
 from __future__ import annotations
@@ -48,16 +51,18 @@ def choose(run: Dict[str, Any], lines: Sequence[Line]) -> List[Opening]:
                         len(decided.get("visits", ())) - 1)
     else:
         event = graph.opening("event" if own else "before", start[0])
-    if run["why"] == "asked" or decided.get("stopped") and own:
+    if run["why"] == "asked" or decided.get("crashed") and own:
         return [event]
     past = graph.past(graph.senders(run["open"]) * (not own) + start)
     cause = next((graph.opening("cause", turn) for turn in past
                   if graph.decides(turn)), None)
     if run["why"] in ("waits", "last"):  # no message was wrong
         cause = Opening("waits", 0, -1) if run["why"] == "waits" else None
-    earlier = [turn for turn in reversed(graph.visits)
-               if turn[0] <= run["open"]]
-    found = (graph.find(line, past + earlier) for line in lines)
+    if decided.get("stopped") and own:
+        cause = None
+    others = sorted(reversed(graph.visits), key=lambda turn: (
+        turn[0] > run["open"], abs(turn[0] - run["open"])))
+    found = (graph.find(line, past + others) for line in lines)
     named = next(filter(None, found), None)
     places = {one[1:]: one for one in (named, cause, event) if one}
     return list(places.values())

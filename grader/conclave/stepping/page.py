@@ -95,7 +95,8 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
     node = build.make_covered(stages, "steps")
     program = Program(node, builder.root, _sources(builder, recipe, stages))
     leads = [*test.diagnosis, *test.suspects, *test.disk]
-    lines = opening.named_lines(leads, [one.path for one in program.sources])
+    lines = opening.named_lines([*test.suspects, *test.diagnosis, *test.disk],
+                                [one.path for one in program.sources])
     wrong, until_ms = page["wrong"], order.record_until_ms
     data = steps.record(steps.Request(
         replay=replay, graded=trial.binary, program=program, lines=lines,

@@ -66,8 +66,7 @@ def record(request: Request) -> Dict[str, Any]:
         survey = run({focus: 0}, focus, last, asks_raft)
         if not survey.repeats(graded, last):
             continue
-        named = [max((survey.line_steps(pc)[0]
-                      for pc in request.program.probes_of(*line)), default=0)
+        named = [_nearest_step(survey, request.program.probes_of(*line))
                  for line in request.lines]
         if why == "asked":  # the window leaves out most copies
             named += [one.number for one in survey.steps
@@ -86,6 +85,14 @@ def record(request: Request) -> Dict[str, Any]:
             raise NotRecorded(
                 "the source files and their values exceed the page's 1 MB")
     raise NotRecorded(_DIFFERS)
+
+
+def _nearest_step(survey: Recording, probes: Sequence[int]) -> int:
+    """The last step up to the focus that ran one of these probes, or else the
+    first one after it, or 0."""
+    steps = [survey.line_steps(pc) for pc in probes]
+    return max((last for last, _ in steps), default=0) \
+        or min((following for _, following in steps if following), default=0)
 
 
 def _step_at(upcalls: Sequence[Step], event: Event) -> int:

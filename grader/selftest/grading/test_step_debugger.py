@@ -69,6 +69,22 @@ class Recording(unittest.TestCase):
         self.assertEqual((cause[:2], event[:2]), (
             ("cause", reply["turns"][0][2]), ("event", reply["n"])))
 
+    def test_a_suspect_that_runs_only_after_the_event_is_an_opening(self):
+        first = RUN["steps"][0]["n"]
+        line = line_of(RUN, "stats.odd =")
+        named = opening.choose({**RUN, "open": first}, [(0, line)])[0]
+        self.assertEqual(named.reason, "named")
+        self.assertGreater(named.step, first)
+
+    def test_a_crash_opens_at_its_line_and_node_fatal_at_the_suspect(self):
+        lines = [(0, line_of(RUN, "stats.odd ="))]
+        number = opening.choose(RUN, lines)[0].step
+        for crashed, reasons in (True, ["event"]), (False, ["named", "event"]):
+            steps = [{**one, "stopped": True, "crashed": crashed}
+                     for one in RUN["steps"]]
+            self.assertEqual([one.reason for one in opening.choose(
+                {**RUN, "steps": steps, "open": number}, lines)], reasons)
+
     def test_a_line_that_never_ran_has_no_steps(self):
         ran = RUN["files"][0]["ran"]
         self.assertEqual(ran[str(line_of(RUN, "never runs"))], [])
@@ -187,6 +203,28 @@ class Safety(unittest.TestCase):
     def test_a_limit_leaves_the_timeline(self):
         self.check_fallback("limit", "for (;;) memset(malloc(4096), 1, 4096);",
                             "limit")
+
+    def test_a_run_with_too_many_steps_is_not_recorded(self):
+        lab = shutil.copytree(recorded.SOLUTION.parent,
+                              WORK / "busy/2-election")
+        for count, is_recorded in (90_000, True), (100_000, False):
+            (lab / "election.c").write_text(
+                recorded.SOLUTION.read_text().replace(
+                    "void election_start(void)\n{", """
+                static void spin(void *arg)
+                {
+                    for (int i = 0; i < %d; i++)
+                        await_sleep_us(1);
+                }
+                void election_start(void)
+                {
+                    if (node_id() == 1)
+                        co_spawn("spin", spin, NULL);""" % count))
+            _, _, data = recorded.grade(
+                lab.parent, WORK / f"busy-{count}", "--replay",
+                "election/stands:1:reference")
+            self.assertEqual("debugger" in data, is_recorded)
+        self.assertIn("limit", data["unrecorded"])
 
     def test_a_compiler_without_probes_leaves_the_timeline(self):
         self.check_fallback("probes", "#error no probes",

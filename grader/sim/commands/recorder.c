@@ -19,6 +19,7 @@
 #include "recorder_state.h"
 
 #define MAX_RECORDS     (1u << 21)
+#define MAX_STEPS       100000
 #define MAX_FUNCTIONS   4096
 #define MAX_LOCALS      32768
 #define MAX_VARIABLES   4096
@@ -268,6 +269,8 @@ static void begin_step(struct host *host, const struct upcall *upcall, int peer,
         return;
     if (recorder.number++ == last_step)
         _exit(0);
+    if (recorder.number > MAX_STEPS)
+        recorder_give_up();
     copy = its_copy;
 
     struct node *node = node_of(host);
