@@ -141,6 +141,14 @@ class Recording(unittest.TestCase):
 
 
 class Recovery(unittest.TestCase):
+    def test_a_failed_restart_is_reported_without_its_backtrace(self):
+        _, _, data = recorded.grade(
+            recorded.with_bug("torn-tail-refused"), WORK / "restart",
+            "--replay", "persistence/swarm:2:reference", lab="persistence",
+            CONCLAVE_STEPS="0")
+        self.assertRegex(data["test"]["observed"],
+                         r"^node 1: wal.* see docs/running.md \(seed 2\)$")
+
     def test_a_copy_that_stops_in_a_file_with_a_byte_order_mark_is_shown(self):
         lab = shutil.copytree(ROOT / "solution/4-persistence",
                               WORK / "labs/4-persistence")
