@@ -274,7 +274,6 @@ class Ending(NamedTuple):
 
     crashed: bool  # by a signal, a sanitizer or the watchdog
     text: str      # "ended by itself with exit status 0"
-    looped: bool = False  # The watchdog stopped an endless loop.
 
 
 def prevented(process: Process) -> Optional[GraderError]:
@@ -327,7 +326,7 @@ def explain_end(process: Process, program: pathlib.Path) -> Ending:
     if status == ENDLESS_LOOP_STATUS:
         said = _last(texts, _LOOP) or "endless loop"
         return Ending(True, f"was stopped in an {said}"
-                            + _place(texts, said, program), looped=True)
+                            + _place(texts, said, program))
     if status < 0:
         said = _last(texts, _CRASH) or f"crashed: {_signal_name(-status)}"
         return Ending(True, said + _place(texts, said, program))
