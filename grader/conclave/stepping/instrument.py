@@ -365,7 +365,8 @@ def _build(target: str) -> int:
 
 def main(objects: Sequence[str]) -> int:
     missing = [one for one in objects if not os.path.exists(one)]
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    jobs = int(os.environ.get("CONCLAVE_CPUS") or 1)  # as in the Makefile
+    with ThreadPoolExecutor(jobs) as pool:
         return int(any(list(pool.map(_build, missing))))
 
 
