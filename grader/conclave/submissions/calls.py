@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 from typing import Dict, Iterable, List, Set, Tuple
 
-from . import missing
+from ..common import c_source
 
 File = Tuple[str, str]  # ("1-rpc", "retry.c")
 PRELUDE = ".prelude"  # added to a file's name; the Makefile includes it first
@@ -148,7 +148,7 @@ class Calls:
 
     def _line_of(self, file: File, function: str) -> str:
         """":12" for the first line that calls a function, if there is one."""
-        code = missing.without_comments(
+        code = c_source.without_comments(
             self._contents.get(file, b"").decode(errors="replace"))
         code = _STRING.sub('""', code)
         found = re.search(rf"(?<![\w.>]){function}\s*\(", code) or \

@@ -6,11 +6,10 @@ from __future__ import annotations
 import re
 from typing import Iterable, Mapping, Sequence, Set
 
+from ..common import c_source
 from ..course.discover import Course
 from ..course.spec import PEER, SCENARIO, Lab
-from . import missing
 from .build import CHECKER, Builder
-from .salvage import defined_names
 from .submission import BadSubmission, Submission
 
 # The labs whose nodes have no store, and therefore no client histories.
@@ -34,9 +33,9 @@ def is_enough(builder: Builder, courses: Sequence[Course],
     # `sim check` needs the host's objects to refuse the use of their names.
     return used.isdisjoint(
         name for path in builder.root.glob("handout/uv/*.c")
-        for name in defined_names(path.read_text(errors="replace")))
+        for name in c_source.exported_names(path.read_text(errors="replace")))
 
 
 def _identifiers(sources: Iterable[bytes]) -> Set[str]:
     return {name for source in sources for name in re.findall(
-        r"\w+", missing.without_comments(source.decode(errors="replace")))}
+        r"\w+", c_source.without_comments(source.decode(errors="replace")))}

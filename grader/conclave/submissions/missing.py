@@ -13,6 +13,7 @@ import re
 from dataclasses import dataclass
 from typing import Dict, List, Mapping, Optional
 
+from ..common import c_source
 from ..course import kit
 
 # What `sim check` says of an object, and the linkers of a program.
@@ -23,7 +24,6 @@ _CHECKED = re.compile(r"^(?P<file>\S+)\.o calls (?P<name>\w+)\(\): "
 _LINKED = re.compile(r"(?P<file>[^\s:]+\.c)(?:\.o)?:[^\n]*undefined reference "
                      r"to \W(?P<name>\w+)")
 _LINKED_BY_LLD = re.compile(r"undefined symbol: (?P<name>\w+)(?P<file>)")
-_COMMENT = re.compile(r"//[^\n]*|/\*.*?\*/", re.DOTALL)
 
 Stages = Mapping[str, pathlib.Path]  # "3-replication" -> the submission's folder
 
@@ -97,16 +97,16 @@ class _Kit:
 
     def __init__(self, root: pathlib.Path, stages: Stages):
         self._stages = stages
-        self._sources = {
-            name: without_comments(content.decode("utf-8", "replace"))
+        self._functions = {
+            name: c_source.exported_functions(content.decode(errors="replace"))
             for name, content in kit.originals(root).items()
             if name.endswith(".c") and name.partition("/")[0] in stages}
 
     def home(self, name: str, caller: str) -> Optional[_Home]:
         """Where a function belongs, as far as it can be known; None: it does
         not belong to the submission."""
-        for path, code in self._sources.items():
-            if defines(code, name):
+        for path, names in self._functions.items():
+            if name in names:
                 stage, _, file = path.partition("/")
                 return _Home(stage, file,
                              (self._stages[stage] / file).is_file())
@@ -115,13 +115,3 @@ class _Kit:
                 return _Home(stage, caller=f"{stage}/"
                              f"{caller.rpartition('/')[2]}")
         return None
-
-
-def without_comments(code: str) -> str:
-    return _COMMENT.sub(lambda found: "\n" * found[0].count("\n") or " ", code)
-
-
-def defines(code: str, name: str) -> bool:
-    """Whether C code defines a function for others."""
-    return re.search(rf"^(?!static\b)[A-Za-z][\w \t*]*\b{name}"
-                     r"\([^;{}()]*\)\s*\{", code, re.MULTILINE) is not None

@@ -13,7 +13,9 @@ from paths import ROOT
 
 SLOW = 50
 
+from conclave.common import c_source
 from conclave.course import discover, kit, results
+from conclave.common import c_source
 from conclave.course.spec import REAL, SIM
 from conclave.submissions import missing, salvage
 from conclave.submissions.build import Builder
@@ -202,7 +204,7 @@ class Submissions(unittest.TestCase):
         for name, content in kit.originals(ROOT).items():
             if not name.endswith(".c"):
                 continue
-            text = missing.without_comments(content.decode())
+            text = c_source.without_comments(content.decode())
             defined = {found[1] for found in re.finditer(
                 r"(?ms)^(?!static)\w[^;{}()]*?\b(\w+)\([^;{}]*\)\n\{", text)}
             weak = set(re.findall(r"(?m)^#pragma weak (\w+)$",

@@ -3,7 +3,8 @@
 import re
 import unittest
 
-from lab_code import DEFINITION, code
+from conclave.common.c_source import functions_in
+from lab_code import code
 from manual import signatures
 from paths import ROOT
 
@@ -27,7 +28,7 @@ def used():
     """Yields each header with the names that the solution takes from it."""
     text = code(SOLUTION)
     words = set(re.findall(r"(?:struct|enum) \w+|\w+(?=\s*\()", text))
-    own = {*dict(DEFINITION.findall(text)), *TYPE.findall(text)}
+    own = {*functions_in(text), *TYPE.findall(text)}
     for path in ROOT.glob("handout/[rt]*/*.h"):
         header = code([path])
         yield path.name, words & {*FUNCTION.findall(header),

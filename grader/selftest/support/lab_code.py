@@ -2,28 +2,28 @@
 
 import re
 
+from conclave.common import c_source
 from paths import ROOT
 
-DEFINITION = re.compile(
-    r"^(?:\w[\w *]*[ *])?(\w+)\([^;{}]*\)\s*\n\{\n(.*?)^\}", re.S | re.M)
 KEYS = re.findall(r"^    NUMBER\((\w+),",
                   (ROOT / "handout/runtime/config.c").read_text(), re.M)
 
 
 def code(paths):
     """The text of C files, without comments and strings."""
-    return re.sub(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"', "",
-                  "".join(path.read_text() for path in paths), flags=re.S)
+    return re.sub(r'"(?:\\.|[^"\\\n])*"', "", c_source.without_comments(
+        "".join(path.read_text() for path in paths)))
 
 
 def stubs(folder):
     """The functions of a lab's skeletons that the student has to complete."""
     found = []
     for path in sorted((ROOT / "labs" / folder).glob("*.c")):
-        solved = dict(DEFINITION.findall(
-            (ROOT / "solution" / folder / path.name).read_text()))
-        found += [name for name, body in DEFINITION.findall(path.read_text())
-                  if solved.get(name) != body]
+        solved = c_source.functions_in(
+            (ROOT / "solution" / folder / path.name).read_text())
+        found += [name for name, one
+                  in c_source.functions_in(path.read_text()).items()
+                  if name not in solved or solved[name].code != one.code]
     return found
 
 

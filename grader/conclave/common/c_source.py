@@ -1,0 +1,167 @@
+"""The grader's reader of C source: comments, tokens and definitions.
+
+It accepts any text in any layout, in linear time. It expands no macro, and the
+only condition that it evaluates is `#if 0`. Removed text becomes spaces, so
+all offsets and line numbers are those of the source.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Dict, Iterator, List, Optional, Tuple
+
+GIVEN = "given"      # complete in the skeleton, and unchanged
+STUB = "stub"        # left for the student to write, and unchanged
+WRITTEN = "written"  # new or changed
+OPEN, CLOSE = ("(", "[", "{"), (")", "]", "}")
+
+_REST_OF_LINE = r"(?:\\\r?\n|[^\n])*"
+_LITERAL = re.compile(
+    r""""(?:\\\r?.|[^"\\\n])*"?|'(?:\\\r?.|[^'\\\n])*'?""", re.DOTALL)
+_COMMENT = re.compile(
+    rf"({_LITERAL.pattern})|/\*.*?(?:\*/|\Z)|//{_REST_OF_LINE}", re.DOTALL)
+_DIRECTIVE = re.compile(rf"^[\ufeff \t]*#[ \t]*(\w*)({_REST_OF_LINE})",
+                        re.MULTILINE)
+_TOKEN = re.compile(rf"{_LITERAL.pattern}|\w+|<<=?|>>=?|->|\+\+|--|&&|\|\||"
+                    r"[-+*/%&|^<>=!]=|[^\s\ufeff]", re.DOTALL)
+_ATTRIBUTE = re.compile(r"__attribute__\s*\(\((?:[^()]|\([^()]*\))*\)\)")
+# A name before its parameters, but not the "int" of "int (*f(void))(int)".
+_NAME = re.compile(r"\b([A-Za-z_]\w*)\s*\((?!\s*\*)|[()]")
+_VARIABLE = re.compile(r"\b([A-Za-z_]\w*)\s*(?:[\[=;])")
+_NOT_EXPORTED = re.compile(r"\b(?:static|extern|typedef)\b")
+_TAG = re.compile(r"\b(?:struct|union|enum)\s+\w+")
+_TO_DO = "Your code here"
+
+
+@dataclass(frozen=True)
+class Function:
+    """One definition."""
+
+    first: int      # the line of its name
+    last: int       # the line of its closing brace
+    start: int      # the offset of its first token
+    body: int       # the offset of its opening brace
+    end: int        # the offset after its closing brace
+    code: str       # without comments, strings and white space
+    is_static: bool
+    is_to_do: bool  # a comment asks the student for code
+
+
+def _blank(text: str) -> str:
+    return "\n".join(" " * len(line) for line in text.split("\n"))
+
+
+def without_comments(source: str) -> str:
+    return _COMMENT.sub(lambda one: one[1] or _blank(one[0]), source)
+
+
+def _compiled(source: str) -> str:
+    """The text without comments, directives and code under `#if 0`."""
+    text = without_comments(source)
+    pieces = []
+    at = skipping = 0  # the depth of conditionals, from an `#if 0` on
+    for one in _DIRECTIVE.finditer(text):
+        before = text[at:one.start()]
+        pieces += [_blank(before) if skipping else before, _blank(one[0])]
+        at = one.end()
+        if one[1].startswith("if") and (skipping or one[2].strip() == "0"):
+            skipping += 1
+        elif skipping and one[1] == "endif" or (
+                skipping == 1 and one[1] in ("else", "elif")):
+            skipping -= 1
+    return "".join([*pieces, text[at:]])
+
+
+def code_of(source: str) -> str:
+    """The text without comments, strings and directives."""
+    return _LITERAL.sub(lambda one: _blank(one[0]), _compiled(source))
+
+
+def tokens_in(source: str) -> List[re.Match[str]]:
+    """The tokens outside comments and directives, including strings."""
+    return list(_TOKEN.finditer(_compiled(source)))
+
+
+def paired(tokens: List[str]) -> Dict[int, int]:
+    """Maps the index of each matched bracket to that of its partner."""
+    partner: Dict[int, int] = {}
+    opened = []
+    for at, token in enumerate(tokens):
+        if token in OPEN:
+            opened.append(at)
+        elif token in CLOSE and opened:
+            partner[at] = opened.pop()
+            partner[partner[at]] = at
+    return partner
+
+
+def _top_level(source: str) -> Iterator[Tuple[int, str, str]]:
+    """Yields (offset, head, tail) of each item; a tail is ";" or a block."""
+    code = _ATTRIBUTE.sub(lambda one: _blank(one[0]), code_of(source))
+    depth = start = body = 0
+    for mark in re.finditer(r"[{};]", code):
+        body = body if depth else mark.start()
+        depth = max(0, depth + (mark[0] == "{") - (mark[0] == "}"))
+        if not depth:
+            head = code[start:body].lstrip()
+            yield body - len(head), head, code[body:mark.end()]
+            start = mark.end()
+
+
+def _function_name(head: str) -> Optional[re.Match[str]]:
+    """The last of the outermost names, since a macro call may precede it."""
+    if "=" in head or not head.rstrip().endswith(")"):
+        return None
+    name, depth, outermost = None, 0, len(head)
+    for one in _NAME.finditer(head):
+        if one[1] and depth <= outermost:
+            name, outermost = one, depth
+        depth += -1 if one[0] == ")" else 1
+    return name
+
+
+def functions_in(source: str) -> Dict[str, Function]:
+    """The functions that a file defines, by name."""
+    found = {}
+    line, counted = 1, 0
+    for start, head, tail in _top_level(source):
+        name = _function_name(head) if tail[0] == "{" else None
+        if name:
+            line += source.count("\n", counted, start + name.start())
+            counted, body = start + name.start(), start + len(head)
+            text, end = head[name.start():] + tail, body + len(tail)
+            found[name[1]] = Function(
+                line, line + text.count("\n"), start, body, end,
+                "".join(text.split()),
+                "static" in re.findall(r"\w+", head[:name.start()]),
+                _TO_DO in source[body:end])
+    return found
+
+
+def exported_functions(source: str) -> List[str]:
+    return [name for name, one in functions_in(source).items()
+            if not one.is_static]
+
+
+def exported_names(source: str) -> List[str]:
+    """The functions that a file defines for other files, and the variables
+    that have a named type and a declaration of their own."""
+    names = exported_functions(source)
+    for _, head, tail in _top_level(source):
+        head = _TAG.sub("type", head)
+        name = _VARIABLE.search(head + tail[0])
+        kind = head[:name.start()] if name else ""
+        if name and re.fullmatch(r"\w[\w\s*]*", kind) and \
+                not _NOT_EXPORTED.search(kind):
+            names.append(name[1])
+    return list(dict.fromkeys(names))
+
+
+def origin(name: str, function: Function, skeleton: Dict[str, Function]
+           ) -> str:
+    """GIVEN, STUB or WRITTEN."""
+    given = skeleton.get(name)
+    if given is None or given.code != function.code:
+        return WRITTEN
+    return STUB if given.is_to_do else GIVEN
