@@ -13,13 +13,9 @@ import re
 from dataclasses import dataclass
 from typing import Collection, Dict, Iterator, List, Mapping, Tuple
 
-_LITERAL = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
-_COMMENT = re.compile(rf"({_LITERAL})|/\*.*?(?:\*/|\Z)|//(?:\\\n|[^\n])*",
-                      re.S)
-_TOKEN = re.compile(
-    rf"(^[ \t]*#(?:\\\n|[^\n])*)|{_LITERAL}|\w+|<<=?|>>=?|->|\+\+|--|&&|\|\||"
-    r"[-+*/%&|^<>=!]=|\S", re.M)
-_OPEN, _CLOSE = ("(", "[", "{"), (")", "]", "}")
+from conclave.common import c_source
+from conclave.common.c_source import CLOSE, OPEN
+
 _ASSIGN = ("=", "+=", "-=", "|=", "&=")
 _STOPS = (";", ",", "?", ":", "return", "||", *_ASSIGN)
 _JUMPS = {"return", "continue", "break", "goto"}
@@ -65,8 +61,7 @@ def text_of(source: bytes) -> str:
 
 def without_comments(text: str) -> str:
     """The code with its line numbers. Comments would give answers away."""
-    text = _COMMENT.sub(
-        lambda found: found[1] or " " + "\n" * found[0].count("\n"), text)
+    text = c_source.without_comments(text)
     return "\n".join(line.rstrip() for line in text.split("\n"))
 
 
@@ -94,17 +89,10 @@ class _File:
 
     def __init__(self, name: str, text: str):
         self.name, self.text = name, text
-        self.found = [one for one in _TOKEN.finditer(text) if not one[1]]
+        self.found = c_source.tokens_in(text)
         self.tokens = [one[0] for one in self.found]
         self.starts = [0, *(one.end() for one in re.finditer("\n", text))]
-        self.mate: Dict[int, int] = {}
-        opened = []
-        for at, token in enumerate(self.tokens):
-            if token in _OPEN:
-                opened.append(at)
-            elif token in _CLOSE and opened:
-                self.mate[at] = opened.pop()
-                self.mate[self.mate[at]] = at
+        self.mate = c_source.paired(self.tokens)
 
     def mutants(self) -> Iterator[Mutant]:
         at = 1
@@ -196,7 +184,7 @@ class _File:
 
     def _reach(self, at: int, step: int, stops: Collection[str]) -> int:
         """The last token before a stop or the enclosing bracket."""
-        inner, outer = (_OPEN, _CLOSE) if step > 0 else (_CLOSE, _OPEN)
+        inner, outer = (OPEN, CLOSE) if step > 0 else (CLOSE, OPEN)
         at += step
         while self.tokens[at] not in stops and self.tokens[at] not in outer:
             at = (self.mate[at] if self.tokens[at] in inner else at) + step
