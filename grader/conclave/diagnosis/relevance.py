@@ -14,7 +14,7 @@ import re
 from collections import Counter
 from typing import Dict, FrozenSet, Mapping, NamedTuple, Sequence, Set, Tuple
 
-from .functions import code_of, functions_in
+from ..common.c_source import code_of, functions_in
 
 MAX_FACTOR = 10.0  # for the tasks, and again for the terms
 _STEM_LETTERS = 5

@@ -7,6 +7,8 @@ import pathlib
 import re
 from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
 
+from ..common import c_source
+
 # "labs/2-election/election.c:12 (ask)" from the simulator, or
 # "ask, 2-election/election.c:12" from a real process.
 _PLACE = re.compile(
@@ -78,14 +80,12 @@ class Sources:
         """The lines that match a pattern in the function around a line."""
         content = next(content for path, content in self._files.values()
                        if path == place.path)
-        lines = content.decode(errors="replace").split("\n")
-        ends = [number for number, line in enumerate(lines, 1)
-                if line.startswith("}")]
-        first = max((one for one in ends if one < place.line), default=0)
-        last = min((one for one in ends if one >= place.line),
-                   default=len(lines))
+        text = content.decode(errors="replace")
+        lines = c_source.code_of(text).split("\n")
         return {place._replace(line=number, code=_line(content, number)): found
-                for number in range(first + 1, last + 1)
+                for one in c_source.functions_in(text).values()
+                if one.first <= place.line <= one.last
+                for number in range(one.first, one.last + 1)
                 for found in [pattern.match(lines[number - 1])] if found}
 
 

@@ -4,9 +4,10 @@ import random
 import unittest
 
 import last_screens
-from conclave.diagnosis import functions, ranking
+from conclave.common import c_source
+from conclave.common.c_source import GIVEN, STUB, WRITTEN
+from conclave.diagnosis import ranking
 from conclave.diagnosis.coverage import Event, Line
-from conclave.diagnosis.functions import GIVEN, STUB, WRITTEN
 from conclave.diagnosis.relevance import Topic
 from paths import ROOT
 
@@ -123,13 +124,13 @@ class Relevance(unittest.TestCase):
 
 class Functions(unittest.TestCase):
     def origins(self, source):
-        skeleton = functions.functions_in(SKELETON)
-        return {name: functions.origin(name, one, skeleton)
-                for name, one in functions.functions_in(source).items()}
+        skeleton = c_source.functions_in(SKELETON)
+        return {name: c_source.origin(name, one, skeleton)
+                for name, one in c_source.functions_in(source).items()}
 
     def test_lines(self):
         self.assertEqual({name: (one.first, one.last) for name, one
-                          in functions.functions_in(SKELETON).items()},
+                          in c_source.functions_in(SKELETON).items()},
                          {"given": (5, 8), "stub": (10, 14)})
 
     def test_layout_and_comments_do_not_make_a_function_written(self):
@@ -149,7 +150,7 @@ class Functions(unittest.TestCase):
         pieces = [*"{}();=\"'#\\\n ", "/*", "*/", "//", "f(", "int g(void) {"]
         for _ in range(2000):
             text = "".join(rng.choices(pieces, k=rng.randrange(40)))
-            for name, one in functions.functions_in(text).items():
+            for name, one in c_source.functions_in(text).items():
                 self.assertIn(name, text.split("\n")[one.first - 1])
                 self.assertIn("}", text.split("\n")[one.last - 1])
 
@@ -158,7 +159,7 @@ class Functions(unittest.TestCase):
 class Benchmark(unittest.TestCase):
     def test_a_screen_names_the_functions_around_its_lines(self):
         solution = ROOT / "solution"
-        vote = functions.functions_in(
+        vote = c_source.functions_in(
             (solution / "2-election/election.c").read_text())["await_vote"]
         screen = (f"a/2-election/election.c:{vote.last} "
                   "2-election/election.c:1 2-election/other.c:50")
