@@ -11,17 +11,16 @@ from __future__ import annotations
 import bisect
 import re
 from dataclasses import dataclass
-from typing import Dict, List, Sequence
+from typing import List, Sequence
+
+from ..common import c_source
 
 PROBE = "sim_statement_ran"
 
-_TOKEN = re.compile(
-    r"(/\*.*?\*/|//[^\n]*|^#if.*?^#endif|^[ \t]*#(?:\\\n|[^\n])*)"
-    r"""|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S""", re.S | re.M)
+_CONDITIONAL = re.compile(r"^#if.*?^#endif", re.S | re.M)
 _SOLUTION = re.compile(r"// BEGIN SOLUTION.*?// END SOLUTION", re.S)
 _TYPE = re.compile(r"struct|enum|union|const|static|unsigned|int|bool|char|"
                    r"long|short|double|float|void|\w+_t|\w+_fn")
-_OPEN, _CLOSE = ("(", "[", "{"), (")", "]", "}")
 
 
 @dataclass(frozen=True)
@@ -57,20 +56,14 @@ class _Parser:
     """Knows only as much of C as it takes to tell where statements begin."""
 
     def __init__(self, source: str):
-        self._matches = [one for one in _TOKEN.finditer(source) if not one[1]]
+        self._matches = c_source.tokens_in(_CONDITIONAL.sub(
+            lambda one: " " * len(one[0]), source))
         self._tokens = [one[0] for one in self._matches]
         self._breaks = [one.start() for one in re.finditer("\n", source)]
         self._source = source
         self._function = ""
         self._found: List[Statement] = []
-        self._mate: Dict[int, int] = {}  # of each bracket
-        opened = []
-        for at, token in enumerate(self._tokens):
-            if token in _OPEN:
-                opened.append(at)
-            elif token in _CLOSE:
-                self._mate[at] = opened.pop()
-                self._mate[self._mate[at]] = at
+        self._mate = c_source.paired(self._tokens)
 
     def file(self) -> List[Statement]:
         at = 0
