@@ -40,7 +40,7 @@ from typing import Dict, List, Optional, Sequence
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECORD = ".skeletons"
 
-BEGIN = re.compile(r"^(\s*)// BEGIN SOLUTION:(.*)$")
+BEGIN = re.compile(r"^(\s*)// BEGIN SOLUTION(?::|\s*$)(.*)$")
 BAR = re.compile(r"^\s*// \|( (.*))?$")
 END = re.compile(r"^\s*// END SOLUTION$")
 MARK = re.compile(r"\b(BEGIN|END)\s+SOLUTION\b", re.IGNORECASE)

@@ -1,0 +1,102 @@
+"""Locates an exception in a lab's Python files, and says whose fault it is.
+
+A malformed reply can make a correct test raise an exception, and must cost
+points. A misspelled name or a wrong argument list fails whatever a node
+replies, and must not.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import linecache
+import os
+import traceback
+from types import FrameType
+from typing import Mapping, Optional, Tuple
+
+from .resp import RespError
+
+_LAB_PACKAGES = "conclave_"  # the prefix under which discover.py imports
+_REPLY_TYPES = (bytes, str, int, float, list, tuple, dict, RespError)
+
+
+def place(path: object, line: Optional[int]) -> str:
+    """Returns "FILE:LINE", relative if the file is below this directory."""
+    return f"{str(path).removeprefix(os.getcwd() + os.sep)}:{line}"
+
+
+def _lab_frame(error: BaseException) -> Optional[Tuple[FrameType, int]]:
+    """The innermost frame in a lab's or a course's file, and its line."""
+    return next((one for one in reversed([
+        *traceback.walk_tb(error.__traceback__)])
+        if one[0].f_globals.get("__name__", "").startswith(_LAB_PACKAGES)),
+        None)
+
+
+def location(error: BaseException) -> str:
+    """Returns "FILE:LINE", or "" if no file of a lab was running."""
+    if isinstance(error, SyntaxError):
+        return place(error.filename, error.lineno)
+    found = _lab_frame(error)
+    return place(found[0].f_code.co_filename, found[1]) if found else ""
+
+
+def is_mistake_in_test(error: BaseException) -> bool:
+    """Whether the failing line is wrong for every reply of a node."""
+    found = _lab_frame(error)
+    if found is None:
+        return False
+    frame, line = found
+    names = {**frame.f_globals, **frame.f_locals}
+    source = "".join(linecache.getlines(frame.f_code.co_filename))
+    return any(_explains(node, names, error)
+               for node in ast.walk(ast.parse(source))
+               if isinstance(node, ast.expr)
+               and node.lineno <= line <= (node.end_lineno or 0))
+
+
+def _explains(node: ast.expr, names: Mapping[str, object],
+              error: BaseException) -> bool:
+    if isinstance(error, AttributeError) and isinstance(node, ast.Attribute):
+        owner = _value(node.value, names)
+        if owner is None or hasattr(owner, node.attr):
+            return False
+        return not isinstance(owner, _REPLY_TYPES) or not any(
+            hasattr(kind, node.attr) for kind in _REPLY_TYPES)
+    if not isinstance(error, TypeError):
+        return False
+    if isinstance(node, ast.Call):
+        return _has_wrong_arguments(node, _value(node.func, names))
+    if isinstance(node, ast.Await) and isinstance(node.value, ast.Call):
+        called = _value(node.value.func, names)
+        return not inspect.iscoroutinefunction(called) and getattr(
+            called, "__annotations__", {}).get("return") in ("None", "bool")
+    value = _value(node, names)  # A coroutine here means a missing `await`.
+    return inspect.iscoroutine(value) and \
+        inspect.getcoroutinestate(value) == inspect.CORO_CREATED
+
+
+def _value(node: ast.expr, names: Mapping[str, object]) -> object:
+    """The value of a name such as `c.log.commit`; None if it is unknown."""
+    if isinstance(node, ast.Name):
+        return names.get(node.id)
+    if isinstance(node, ast.Attribute):
+        owner = _value(node.value, names)
+        if not isinstance(getattr(type(owner), node.attr, None), property):
+            return getattr(owner, node.attr, None)
+    return None
+
+
+def _has_wrong_arguments(call: ast.Call, function: object) -> bool:
+    keywords = {one.arg: None for one in call.keywords if one.arg}
+    is_unpacked = len(keywords) < len(call.keywords) or any(
+        isinstance(one, ast.Starred) for one in call.args)
+    if is_unpacked or not (inspect.isfunction(function)
+                           or inspect.ismethod(function)):
+        return False
+    try:
+        inspect.signature(function).bind(*call.args, **keywords)
+    except TypeError:
+        return True
+    return False
