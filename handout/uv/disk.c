@@ -209,6 +209,7 @@ static int write_file(struct host_disk *disk, const struct disk_op *op,
     }
     disk_file_write(file, op->kind == DISK_APPEND ? file->len : op->offset,
                     bytes_of(op->data, op->len));
+    file->is_used = true;
     disk->unsynced_bytes += op->len;
     *size = file->len;
     return OK;
@@ -238,6 +239,7 @@ static int use_file(struct host_disk *disk, const struct disk_op *op,
         return DISK_NOT_FOUND;
     switch (op->kind) {
     case DISK_READ:
+        file->is_used = true;
         return read_file(file, op, &completion->data);
     case DISK_SIZE:
         completion->size = file->len;

@@ -42,6 +42,7 @@ struct disk_file {
     uint64_t len;                   /* length in bytes as the node sees it */
     struct list changes;            /* that no sync covers yet */
     struct list syncs;              /* struct disk_sync, oldest first */
+    bool is_used;                   /* the node has read or written it */
 };
 
 /* A sync that has been issued: of a file, or of the folder. */

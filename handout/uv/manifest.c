@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "disk_names.h"
 #include "folder.h"
 #include "wire.h"
 
@@ -56,7 +57,7 @@ static bool summarize(int folder_fd, const char *name, struct summary *summary)
     return is_read;
 }
 
-static bool list_files(int folder_fd, FILE *manifest)
+static bool list_files(int folder_fd, struct host_disk *disk, FILE *manifest)
 {
     int fd = openat(folder_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *directory = fd < 0 ? NULL : fdopendir(fd);
@@ -70,6 +71,9 @@ static bool list_files(int folder_fd, FILE *manifest)
         if (name[0] == '.' || (fstatat(folder_fd, name, &facts, 0) == 0 &&
                                !S_ISREG(facts.st_mode)))
             continue;
+        const struct disk_file *file = disk ? disk_find(disk, name) : NULL;
+        if (file && file->is_used)
+            fputc('+', manifest);
         is_listed = summarize(folder_fd, name, &summary) &&
                     fprintf(manifest, "%" PRIu64 " %" PRIx64 " %s\n",
                             summary.size_bytes, summary.checksum, name) > 0;
@@ -80,7 +84,7 @@ static bool list_files(int folder_fd, FILE *manifest)
 }
 
 /* The list needs no sync: one that lacks its last line proves nothing. */
-void manifest_write(int folder_fd)
+void manifest_write_used(int folder_fd, struct host_disk *disk)
 {
     FILE *manifest = open_file(folder_fd, MANIFEST,
                                O_WRONLY | O_CREAT | O_TRUNC);
@@ -88,9 +92,14 @@ void manifest_write(int folder_fd)
     if (!manifest)
         return;
     fprintf(manifest, "%" PRIu64 "\n", folder_incarnation(folder_fd));
-    if (list_files(folder_fd, manifest))
+    if (list_files(folder_fd, disk, manifest))
         fputs(LAST_LINE, manifest);
     fclose(manifest);
+}
+
+void manifest_write(int folder_fd)
+{
+    manifest_write_used(folder_fd, NULL);
 }
 
 void manifest_remove(int folder_fd)
@@ -98,12 +107,21 @@ void manifest_remove(int folder_fd)
     (void)unlinkat(folder_fd, MANIFEST, 0);
 }
 
-/* Whether a file is the program, its output or its configuration (may be NULL). */
-static bool is_operators(int folder_fd, const char *name,
-                         const char *config_path)
+/* Whether a listed file holds the node's data. The lists of older kits and of a
+ * restore have no marks, so the reference solution's names always count. */
+static bool is_data(const char *line, const char *name)
+{
+    int len = 0;
+
+    sscanf(name, "wal.%*[0-9a-f]%n", &len);
+    return line[0] == '+' || name[len] == 0 || strcmp(name, "snapshot") == 0;
+}
+
+/* Whether a file is the program or its output. */
+static bool is_operators(int folder_fd, const char *name)
 {
     const char *paths[] = {"/proc/self/exe", "/dev/stdout", "/dev/stderr",
-                           config_path, NULL};
+                           NULL};
     struct stat file, other;
 
     if (fstatat(folder_fd, name, &file, 0) != 0)
@@ -117,7 +135,7 @@ static bool is_operators(int folder_fd, const char *name,
 
 /* Checks the file that one line names. */
 static enum manifest_verdict check_file(int folder_fd, const char *line,
-                                        const char *config_path, char *reason,
+                                        bool is_start, char *reason,
                                         size_t reason_bytes)
 {
     struct summary listed, found;
@@ -127,7 +145,7 @@ static enum manifest_verdict check_file(int folder_fd, const char *line,
                &listed.checksum, name, &end) != 4 ||
         end != '\n')
         return MANIFEST_UNKNOWN;
-    if (is_operators(folder_fd, name, config_path))
+    if ((is_start && !is_data(line, name)) || is_operators(folder_fd, name))
         return MANIFEST_COMPLETE;
     if (!summarize(folder_fd, name, &found))
         snprintf(reason, reason_bytes, "cannot read %.64s: %s", name,
@@ -145,7 +163,7 @@ static enum manifest_verdict check_file(int folder_fd, const char *line,
 }
 
 static enum manifest_verdict check_lines(int folder_fd, FILE *manifest,
-                                         const char *config_path, char *reason,
+                                         bool is_start, char *reason,
                                          size_t reason_bytes)
 {
     char line[LINE_BYTES];
@@ -159,7 +177,7 @@ static enum manifest_verdict check_lines(int folder_fd, FILE *manifest,
     while (fgets(line, sizeof line, manifest)) {
         if (strcmp(line, LAST_LINE) == 0)
             return MANIFEST_COMPLETE;
-        enum manifest_verdict verdict = check_file(folder_fd, line, config_path,
+        enum manifest_verdict verdict = check_file(folder_fd, line, is_start,
                                                    reason, reason_bytes);
         if (verdict != MANIFEST_COMPLETE)
             return verdict;
@@ -167,15 +185,15 @@ static enum manifest_verdict check_lines(int folder_fd, FILE *manifest,
     return MANIFEST_UNKNOWN;
 }
 
-static enum manifest_verdict check(int folder_fd, const char *config_path,
-                                   char *reason, size_t reason_bytes)
+static enum manifest_verdict check(int folder_fd, bool is_start, char *reason,
+                                   size_t reason_bytes)
 {
     FILE *manifest = open_file(folder_fd, MANIFEST, O_RDONLY);
 
     if (!manifest)
         return MANIFEST_UNKNOWN;
-    enum manifest_verdict verdict = check_lines(
-        folder_fd, manifest, config_path, reason, reason_bytes);
+    enum manifest_verdict verdict = check_lines(folder_fd, manifest, is_start,
+                                                reason, reason_bytes);
     fclose(manifest);
     return verdict;
 }
@@ -183,7 +201,7 @@ static enum manifest_verdict check(int folder_fd, const char *config_path,
 enum manifest_verdict manifest_check(int folder_fd, char *reason,
                                      size_t reason_bytes)
 {
-    return check(folder_fd, NULL, reason, reason_bytes);
+    return check(folder_fd, false, reason, reason_bytes);
 }
 
 int manifest_admit(int folder_fd, const char *config_path, char *error,
@@ -191,15 +209,13 @@ int manifest_admit(int folder_fd, const char *config_path, char *error,
 {
     char reason[LINE_BYTES];
 
-    if (check(folder_fd, config_path, reason, sizeof reason) !=
-        MANIFEST_INCOMPLETE)
+    if (check(folder_fd, true, reason, sizeof reason) != MANIFEST_INCOMPLETE)
         return 0;
     snprintf(
         error, error_bytes,
         "the data directory is incomplete or damaged: %s. Copy it again, or "
         "start this node on a new directory while the others run. If no "
-        "other node has the data, use --restore with --allow-incomplete. If "
-        "the file is not the node's, delete its line from " MANIFEST,
+        "other node has the data, use --restore with --allow-incomplete",
         reason);
     return -1;
 }

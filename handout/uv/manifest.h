@@ -5,7 +5,7 @@
  * depend on the names and formats that lab 4's code uses:
  *
  *     INCARNATION                  the start after which the list was written
- *     SIZE CHECKSUM NAME           a line for each file
+ *     [+]SIZE CHECKSUM NAME        a line for each file; +: the node has used it
  *     end
  */
 #ifndef CONCLAVE_UV_MANIFEST_H
@@ -23,6 +23,10 @@ enum manifest_verdict {
  * is no list. */
 void manifest_write(int folder_fd);
 
+/* Like manifest_write, and marks the files that the node has read or written. */
+struct host_disk;
+void manifest_write_used(int folder_fd, struct host_disk *disk);
+
 /* Must be called before the files change again. */
 void manifest_remove(int folder_fd);
 
@@ -30,8 +34,8 @@ void manifest_remove(int folder_fd);
 enum manifest_verdict manifest_check(int folder_fd, char *reason,
                                      size_t reason_bytes);
 
-/* The check of a node that starts. It ignores the node's program, output and
- * configuration, which may be in the directory. Returns 0, or -1 and a message. */
+/* The check of a node that starts. It ignores an operator's files, such as a pid
+ * file, the output and the configuration. Returns 0, or -1 and a message. */
 int manifest_admit(int folder_fd, const char *config_path, char *error,
                    size_t error_bytes);
 

@@ -83,6 +83,23 @@ class Restore(BackupCluster):
         with self.cluster:
             self.assertEqual(self.ask("DBSIZE"), KEYS)
 
+    def test_a_node_starts_although_an_operators_files_have_changed(self):
+        data = self.where / "1"
+        for mark in "+", "":   # Kits 1.5 and 1.6 write no marks.
+            with self.cluster:
+                for name in "node.pid", "wal.1.bak":
+                    (data / name).write_text("1")
+                self.stop_cleanly()
+            listed = (data / ".manifest").read_text()
+            self.assertRegex(listed, r"\n\+.* snapshot\n")
+            (data / ".manifest").write_text(listed.replace("+", mark))
+            (data / "node.pid").unlink()
+            (data / "wal.1.bak").write_text("22")
+            (self.copy() / self.logs[0].name).unlink()
+            self.fails("cannot read wal", "--id", 1, "--data", "copy")
+            with self.cluster:
+                self.assertEqual(self.ask("DBSIZE"), KEYS)
+
     def test_a_zeroed_tail_is_refused(self):
         log = self.copy() / self.logs[-2].name
         os.truncate(log, 30)
