@@ -57,7 +57,25 @@ async def may_be_done(c):
     await says(c, 5, [b"1", b"1"], "MGET", first, second)
 
 
+@test("A move to a silent group is refused", points=1, groups=FIVE,
+      config={**ALONE, "pre_vote": 1})
+async def move_refused(c):
+    """The target is killed or paused before the move."""
+    first, _, _ = await spread(c)
+    await says(c, 1, 0, "DBSIZE")
+    await says(c, 1, b"OK", "SET", first, 1)
+    for stop, group in (c.kill, 2), (c.pause, 3):
+        await stop(group)
+        reply = await c.cmd(4, "SHARD", "MOVE", group, SPREAD[0],
+                            timeout_s=600)
+        c.check(str(reply).startswith(f"CLUSTERDOWN replica group {group}"),
+                expected="a refusal", observed=repr(reply))
+        await says(c, 1, b"1", "GET", first)
+    await says(c, 1, 1, "DBSIZE")
+    await says(c, 4, b"OK", "SHARD", "MOVE", 5, SPREAD[0])
+
+
 class DeadGroup(unittest.TestCase):
     def test_holds_in_the_simulator(self):
-        for scenario in nothing_done, may_be_done:
+        for scenario in nothing_done, may_be_done, move_refused:
             holds(self, "transactions", scenario, [1])

@@ -41,9 +41,9 @@ class Upgrades(unittest.TestCase):
                     nodes.ask(1, b"set", keys[0], b"z" * 10_000), OK)
                 state = stable(nodes.read(keys))
 
-    def check_waits_for_node_3(self, nodes):
+    def check_waits_for_node_3(self, nodes, *more):
         self.assertEqual(nodes.ask(1, b"set", b"a", bytes(310_000)), OK)
-        for words in OVERDRAFT, (b"copy", b"a", b"b"):
+        for words in (b"copy", b"a", b"b"), *more:
             self.assertIn(b"runs kit 1.6", nodes.ask(1, *words)[1])
 
     def test_a_leader_waits_for_an_old_node_even_if_it_is_down(self):
@@ -51,9 +51,10 @@ class Upgrades(unittest.TestCase):
             nodes.binaries[3] = self.old
             nodes.start(1, 2)
             self.check_waits_for_node_3(nodes)
+            self.assertEqual(nodes.ask(1, *OVERDRAFT), (":", 1))  # as in 1.5
             nodes.start(3)
             nodes.stop(2)   # now every entry needs the old node
-            self.check_waits_for_node_3(nodes)
+            self.check_waits_for_node_3(nodes, OVERDRAFT)
             self.assertEqual(nodes.exits(), [])
             nodes.start(2)
             nodes.restart(3, self.new)
@@ -62,4 +63,4 @@ class Upgrades(unittest.TestCase):
             self.assertEqual(nodes.ask(1, b"snapshot"), OK)
             nodes.stop()
             nodes.start(1, 2)
-            self.assertEqual(nodes.ask(1, *OVERDRAFT), (":", 1))
+            self.assertEqual(nodes.ask(1, b"copy", b"a", b"b"), (":", 1))

@@ -123,6 +123,9 @@ struct kv_below {
 
     /* With shards: the group that last made a request miss its deadline. */
     int silent_group;
+
+    /* With shards: the key of the shard map, which is not a client's key. */
+    struct bytes own_key;
 };
 extern struct kv_below kv_below;
 

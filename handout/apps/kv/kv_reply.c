@@ -42,7 +42,7 @@ static void put_shard_error(struct buf *out, const char *error)
     else
         resp_error(out,
                    "%s; nothing was done. Stricter limits apply until node %d "
-                   "runs kit 1.6 or later",
+                   "is up and runs kit 1.6 or later",
                    error, old);
 }
 

@@ -8,6 +8,7 @@
 
 #include "kv_ask.h"
 #include "kv_expiry.h"
+#include "kv_pairs.h"
 #include "node.h"
 
 #define SYNTAX       "ERR syntax error"
@@ -269,6 +270,16 @@ static const char *read_getex(struct kv_ask *ask, struct kv_list *list)
     return options.has_no_time ? kv_persist_read(ask, list) : NULL;
 }
 
+static void reply_size(const struct kv_ask *ask, struct wire_in *answers,
+                       struct buf *out)
+{
+    int64_t count = get_kv_answer(answers).number;
+
+    if (count > 0 && kv_below.own_key.len > 0 && pair_find(kv_below.own_key))
+        count--;
+    resp_int(out, count);
+}
+
 /* ---- All of them ---------------------------------------------------------- */
 
 const struct kv_word kv_words[] = {
@@ -310,7 +321,7 @@ const struct kv_word kv_words[] = {
     {"expireat", 3, 0, {1, 1, 1}, true, 0, kv_expire_read, kv_reply_number},
     {"pexpireat", 3, 0, {1, 1, 1}, true, 0, kv_expire_read, kv_reply_number},
     {"persist", 2, 2, {1, 1, 1}, true, 0, kv_persist_read, kv_reply_number},
-    {"dbsize", 1, 1, {0, 0, 0}, false, KV_DBSIZE, read_keys, kv_reply_number},
+    {"dbsize", 1, 1, {0, 0, 0}, false, KV_DBSIZE, read_keys, reply_size},
     {"getm", 2, 2, {1, 1, 1}, false, KV_GET, read_keys, kv_reply_version},
     {"cas", 4, 4, {1, 1, 1}, true, 0, read_cas, kv_reply_written},
     {"session", 1, 2, {1, 1, 1}, true, KV_OPEN, read_open, kv_reply_number},

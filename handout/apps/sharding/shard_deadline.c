@@ -33,9 +33,8 @@ static uint64_t oldest_age_us(void)
            list_entry(requests.next, struct shard_deadline, link)->started_us;
 }
 
-static void probe(void *arg)
+int await_group_probe(int group)
 {
-    int group = (int)(intptr_t)arg;
     struct bytes key = bytes_text("kit-probe");
     struct kv_command read = {.op = KV_EXISTS, .key_count = 1, .keys = &key};
     struct buf entry = {0};
@@ -43,14 +42,21 @@ static void probe(void *arg)
 
     put_kv_head(&entry, 0, 1);
     put_kv_command(&entry, &read);
-    do {
-        buf_clear(&answer);
-        asked_us[group] = node_upcall_us();
-        await_group(group, buf_span(&entry), &answer);
-        asked_us[group] = 0;
-    } while (await_sleep(PROBE_GAP_MS) == OK);
+    int outcome = await_group(group, buf_span(&entry), &answer);
     buf_free(&entry);
     buf_free(&answer);
+    return outcome;
+}
+
+static void probe(void *arg)
+{
+    int group = (int)(intptr_t)arg;
+
+    do {
+        asked_us[group] = node_upcall_us();
+        await_group_probe(group);
+        asked_us[group] = 0;
+    } while (await_sleep(PROBE_GAP_MS) == OK);
 }
 
 static void expire_overdue(int group)

@@ -28,6 +28,9 @@ struct shard_deadline {
 
 void shard_deadline_start(void);
 
+/* Waits until a group has answered a read. Returns OK or CANCELLED. */
+int await_group_probe(int group);
+
 /* Opens a scope (cancel.h). If the current token has a deadline, only that applies. */
 void shard_deadline_open(struct shard_deadline *deadline);
 

@@ -197,6 +197,7 @@ void shard_route_start(void)
     shard_upgrade_start();
     shard_deadline_start();
     kv_below.await = await_with_deadline;
+    kv_below.own_key = shard_map_key();
     kv_below.refuse = refuse;
     kv_below.add_guard = add_guard;
     kv_below.put_elsewhere = put_elsewhere;

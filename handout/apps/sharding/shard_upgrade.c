@@ -115,6 +115,18 @@ static int find_old_node(void)
     return NO_NODE;
 }
 
+bool shard_has_old_node(void)
+{
+    const struct config *group = node_config();
+
+    for (int i = 0; i < group->node_count && !is_upgraded; i++) {
+        int id = group->nodes[i].id;
+        if (!is_new(id) && (old_nodes >> id & 1 || rpc_is_up(id)))
+            return true;
+    }
+    return false;
+}
+
 static void note_new(int id)
 {
     new_nodes |= 1u << id;
@@ -220,7 +232,8 @@ static void upgrade(void *unused)
 
 void await_shard_upgrade(size_t needed_bytes)
 {
-    if (!can_upgrade() || !may_run_out(needed_bytes))
+    if (!can_upgrade() ||
+        !(node_config()->pre_vote || may_run_out(needed_bytes)))
         return;
     if (!is_upgrading)
         co_spawn("upgrade the group", upgrade, NULL);

@@ -244,7 +244,7 @@ static bool is_valid_entry(struct bytes entry)
     if (!get_txn_request(entry, &request))
         return shard_entry_is_valid(entry);
     return txn_step_is_valid(&request.step) &&
-           (!request.is_overdraft || shard_is_upgraded()) &&
+           (!request.is_overdraft || !shard_has_old_node()) &&
            (request.lane == NO_LANE || txn_lanes_are_enabled());
 }
 
