@@ -1,6 +1,6 @@
 """A cluster of bare node processes on loopback, and a load on its leader.
 
-For benchmarks alone: no proxy between the nodes, no record, nobody who judges.
+For benchmarks and self-tests: no proxy between the nodes, no record, nobody who judges.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ import subprocess
 import sys
 import time
 from dataclasses import dataclass
-from typing import Dict, Iterator, List, Sequence
+from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from conclave.common import ports  # noqa: E402
+from conclave.common import ports, resp  # noqa: E402
 
 LIMIT_S = 300   # for one run: something hangs
 
@@ -43,12 +43,48 @@ def started(*command: object, log: str = os.devnull) \
     try:
         assert process.stdout is not None
         if process.stdout.readline().strip() != "ready":
-            raise SystemExit(f"{command[0]} did not start: run it by hand "
-                             "to see why")
+            raise SystemExit(f"{command[0]} did not start: " + (
+                pathlib.Path(log).read_text("latin1")[-2000:]
+                or "run it by hand to see why"))
         yield process
     finally:
         process.kill()
         process.wait()
+        process.stdout.close()
+
+
+class Connection:
+    """A blocking RESP client that keeps the type of each reply."""
+
+    def __init__(self, port: int, timeout_s: float = 2 * LIMIT_S):
+        self.port, self.timeout_s = port, timeout_s
+        self.open()
+
+    def open(self) -> None:
+        self.socket = socket.create_connection((ports.HOST, self.port),
+                                               self.timeout_s)
+        self.replies = self.socket.makefile("rb")
+
+    def close(self) -> None:
+        self.replies.close()
+        self.socket.close()
+
+    def ask(self, *words: resp.Word) -> Tuple[str, Any]:
+        self.socket.sendall(resp.encode_command(*words))
+        return self.reply()
+
+    def reply(self) -> Tuple[str, Any]:
+        """(kind, what it holds)."""
+        line = self.replies.readline()
+        if not line:
+            return "closed", None
+        kind, rest = line[:1].decode(), line[1:-2]
+        if kind in "$=" and rest != b"-1":
+            return kind, self.replies.read(int(rest) + 2)[:-2]
+        if kind in "*~%" and rest != b"-1":
+            count = int(rest) * (2 if kind == "%" else 1)
+            return kind, [self.reply() for _ in range(count)]
+        return kind, int(rest) if kind == ":" else rest
 
 
 def ask(port: int, word: str) -> List[str]:
@@ -65,7 +101,33 @@ def info(port: int) -> Dict[str, str]:
                 if ":" in line)
 
 
-class Cluster:
+class Launcher:
+    """Starts and kills nodes, whose files are in one directory."""
+
+    def __init__(self, where: pathlib.Path):
+        self.where = where
+        self.processes: Dict[int, subprocess.Popen] = {}
+        self._stack = contextlib.ExitStack()
+
+    def __exit__(self, *unused: object) -> None:
+        self._stack.close()
+
+    def launch(self, node: int, config: str, *command: object) -> None:
+        self.processes[node] = self._stack.enter_context(started(
+            *command, "--config", self.where / config, "--id", node, "--data",
+            self.where / str(node), log=self.log(node)))
+
+    def log(self, node: int) -> str:
+        """The file of a node's standard error."""
+        return str(self.where / f"{node}.log")
+
+    def stop(self, node: int) -> None:
+        """Kills a node."""
+        self.processes[node].kill()
+        self.processes[node].wait()
+
+
+class Cluster(Launcher):
     """Nodes that have found a leader, if they elect one, until the end of the
     block."""
 
@@ -76,12 +138,11 @@ class Cluster:
         self.binary = binary
         self.has_leader = has_leader
         self.under = under      # a command that runs the nodes' one
-        self.where = where
-        self.processes: Dict[int, subprocess.Popen] = {}
+        super().__init__(where)
         self.clients = {node: block[node * 2 - 1]
                         for node in range(1, nodes + 1)}
-        lines = ["cluster 1"] + [f"{name} {value}"
-                                 for name, value in config.items()]
+        lines = [f"{name} {value}"
+                 for name, value in {"cluster": 1, **config}.items()]
         for node, client in self.clients.items():
             listen = ports.address(block[node * 2 - 2])
             lines.append(f"node {node} listen={listen} dial={listen} "
@@ -89,31 +150,15 @@ class Cluster:
         (where / "cluster.conf").write_text("\n".join(lines) + "\n")
 
     def __enter__(self) -> "Cluster":
-        self._stack = contextlib.ExitStack()
         for node in self.clients:
             self.start(node)
         if self.has_leader:
             self.leader()
         return self
 
-    def __exit__(self, *unused: object) -> None:
-        self._stack.close()
-
     def start(self, node: int) -> None:
         """Starts a node, again perhaps, on the folder that it has."""
-        self.processes[node] = self._stack.enter_context(started(
-            *self.under, self.binary, "--config",
-            self.where / "cluster.conf", "--id", node, "--data",
-            self.where / str(node), log=self.log(node)))
-
-    def log(self, node: int) -> str:
-        """The file of what a node says of itself."""
-        return str(self.where / f"{node}.log")
-
-    def stop(self, node: int) -> None:
-        """Kills a node."""
-        self.processes[node].kill()
-        self.processes[node].wait()
+        self.launch(node, "cluster.conf", *self.under, self.binary)
 
     def leader(self) -> int:
         """The node that leads and has applied all that it committed."""

@@ -8,22 +8,13 @@ the answers that any later kit has to give (test_older.py).
 from __future__ import annotations
 
 import contextlib
-import io
 import pathlib
-import signal
-import socket
-import subprocess
 import tarfile
 import tempfile
-import time
-from typing import Iterator, List, Sequence
+from typing import Any, Callable, Iterator
 
-PATIENCE_S = 60.0
-CONFIG = """\
-cluster 7
-segment_bytes 65536
-node 1 listen=127.0.0.1:{} client=127.0.0.1:{}
-"""
+from cluster_bench import Cluster, Connection
+from conclave.common import ports
 
 # What is written, and read back, line by line; "SNAPSHOT" parts snapshot and
 # log.
@@ -48,90 +39,45 @@ READ = {
            "CAS guarded 0 second", "SET next x", "GETM next"],
     "persistence": ["LEDGER"],
 }
-# What is asked until the node leads, and has applied all that there is.
+# The first request after a start; the recorded replies depend on it.
 FIRST = {"kv": "DEL nothing", "persistence": "PROPOSE six"}
 
 
-class Node:
-    """One that is alone in its cluster."""
-
-    def __init__(self, program: pathlib.Path, data: pathlib.Path):
-        with socket.socket() as one, socket.socket() as other:
-            one.bind(("127.0.0.1", 0))
-            other.bind(("127.0.0.1", 0))
-            ports = one.getsockname()[1], other.getsockname()[1]
-        self._port = ports[1]
-        config = data.parent / f"{data.name}.conf"
-        config.write_text(CONFIG.format(*ports))
-        self._log = data.parent / f"{data.name}.log"
-        with open(self._log, "w") as log:
-            self._process = subprocess.Popen(
-                [program, "--config", config, "--id", "1", "--data", data],
-                stdout=log, stderr=log)
-
-    def ask(self, lines: Sequence[str]) -> List[bytes]:
-        """The answers, as soon as it leads."""
-        until = time.monotonic() + PATIENCE_S
-        while time.monotonic() < until and self._process.poll() is None:
-            with contextlib.suppress(OSError), socket.create_connection(
-                    ("127.0.0.1", self._port), PATIENCE_S) as client:
-                file = client.makefile("rwb")
-                said = [_ask(file, lines[0])]
-                if not said[0].startswith(b"-CLUSTERDOWN"):
-                    return said + [_ask(file, line) for line in lines[1:]]
-            time.sleep(0.05)
-        raise AssertionError(f"no answer: {self._log.read_text()}")
-
-    def kill(self) -> None:
-        self._process.send_signal(signal.SIGKILL)
-        self._process.wait()
-
-
-def _ask(file: io.BufferedRWPair, line: str) -> bytes:
-    file.write(line.encode() + b"\r\n")
-    file.flush()
-    return _read(file)
-
-
-def _read(file: io.BufferedRWPair) -> bytes:
-    """One answer, its parts with blanks between them."""
-    line = file.readline()
-    if not line:
-        raise OSError("it has closed the connection")
-    kind, text = line[:1], line[1:-2]
-    if kind == b"$" and text != b"-1":
-        return file.read(int(text) + 2)[:-2]
-    if kind == b"*" and text != b"-1":
-        return b" ".join(_read(file) for _ in range(int(text)))
-    return line[:-2]
+def _text(kind: str, value: Any) -> str:
+    """A reply, with spaces between its parts."""
+    if isinstance(value, list):
+        return " ".join(_text(*one) for one in value)
+    text = value.decode() if isinstance(value, bytes) else str(value)
+    return text if kind == "$" and text != "-1" else kind + text
 
 
 @contextlib.contextmanager
-def running(program: pathlib.Path, data: pathlib.Path) -> Iterator[Node]:
-    node = Node(program, data)
-    try:
-        yield node
-    finally:
-        node.kill()
+def running(program: pathlib.Path, where: pathlib.Path
+            ) -> Iterator[Callable[[str], str]]:
+    """Runs a single node on where/1. Yields a function that sends a line."""
+    with ports.claim(2) as block, \
+            Cluster(program, where, block.ports, 1, cluster=7,
+                    segment_bytes=65536) as cluster, \
+            contextlib.closing(Connection(cluster.clients[1])) as client:
+        yield lambda line: _text(*client.ask(*line.split()))
 
 
 def keep(program: pathlib.Path, name: str, into: pathlib.Path) -> None:
     """Makes a folder, and asks the same program what there is."""
     with tempfile.TemporaryDirectory() as top:
-        data = pathlib.Path(top) / "data"
-        data.mkdir()
-        with running(program, data) as node:
+        data = pathlib.Path(top) / "1"
+        with running(program, data.parent) as ask:
             session = "0"
             for line in WRITTEN[name]:
-                said = node.ask([line.format(session=session)])[0]
+                said = ask(line.format(session=session))
                 if line == "SESSION":
-                    session = said.decode().strip(":")
+                    session = said.strip(":")
         with tarfile.open(into / f"{name}.tar.gz", "w:gz") as archive:
             for path in sorted(data.iterdir()):
                 archive.add(path, path.name)
         lines = [line.format(session=session) for line in READ[name]]
-        with running(program, data) as node:
-            said = node.ask([FIRST[name], *lines])[1:]
+        with running(program, data.parent) as ask:
+            said = [ask(line) for line in (FIRST[name], *lines)][1:]
         (into / f"{name}.said").write_text("".join(
-            f"{line}\t{answer.decode()}\n"
+            f"{line}\t{answer}\n"
             for line, answer in zip(lines, said)))

@@ -18,7 +18,7 @@ import tempfile
 import unittest
 
 from conclave.common import ports
-from redis_oracle import Connection, redis
+from redis_oracle import redis
 from sim_world import BUILD, ROOT, SOLUTION, make, real_node
 from store_nodes import Nodes, pipeline
 from store_run import Run

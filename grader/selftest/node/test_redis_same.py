@@ -15,9 +15,9 @@ import tempfile
 import time
 import unittest
 
-from cluster_bench import Cluster, ask
+from cluster_bench import Cluster, Connection, ask
 from conclave.common import ports
-from redis_oracle import Connection, redis, same
+from redis_oracle import redis, same
 from redis_words import (
     BROKEN, Commands, as_array, as_line)
 from sim_world import real_node

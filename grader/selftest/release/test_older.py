@@ -75,16 +75,16 @@ class Released(unittest.TestCase):
         """Its answers are those of that day, and once more after a kill."""
         import samples
         data = self.folder / f"{kit.name}-{lab}-{node.parent.name}"
-        unpack(kit / f"{lab}.tar.gz", data)
+        unpack(kit / f"{lab}.tar.gz", data / "1")
         told = [line.split("\t") for line in
                 (kit / f"{lab}.said").read_text().splitlines()]
         for turn in "as it was left", "after a kill":
-            with samples.running(node, data) as one:
-                said = one.ask([samples.FIRST[lab],
-                                *(line for line, _ in told)])
+            with samples.running(node, data) as ask:
+                ask(samples.FIRST[lab])
+                said = [ask(line) for line, _ in told]
             with self.subTest(turn):
-                for (line, expected), answer in zip(told, said[1:]):
-                    self.assertEqual(about(line, answer.decode()),
+                for (line, expected), answer in zip(told, said):
+                    self.assertEqual(about(line, answer),
                                      about(line, expected), line)
             if lab == "persistence":
                 break  # it is another command each time

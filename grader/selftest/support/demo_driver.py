@@ -1,16 +1,16 @@
 """What tests of the demo have in common: a demo that is driven through pipes,
-and a client that knows nothing of the grader's own."""
+and a client that follows redirects."""
 
 import os
 import queue
 import re
 import signal
-import socket
 import subprocess
 import sys
 import threading
 import time
 
+from cluster_bench import Connection
 from paths import ROOT
 
 LIMIT_S = 180.0           # for anything that has to come
@@ -112,21 +112,9 @@ class Bare:
         """One reply's first byte and what follows, or None: no answer."""
         try:
             if self.stream is None:
-                host, port = self.addresses[self.at]
-                with socket.create_connection((host, port),
-                                              SILENCE_S) as made:
-                    self.stream = made.makefile("rwb")
-            self.stream.write(b"*%d\r\n" % len(words))
-            for word in words:
-                self.stream.write(b"$%d\r\n%s\r\n" % (len(word),
-                                                      word.encode()))
-            self.stream.flush()
-            head = self.stream.readline()
-            if not head.endswith(b"\r\n"):
-                raise OSError("it ended")
-            if head[:1] != b"$" or head[1:2] == b"-":
-                return head[:1].decode(), head[1:-2].decode()
-            return "$", self.stream.read(int(head[1:]) + 2)[:-2].decode()
+                self.stream = Connection(self.addresses[self.at][1], SILENCE_S)
+            kind, value = self.stream.ask(*words)
+            return None if kind == "closed" else (kind, value.decode())
         except OSError:
             return None
 
@@ -151,10 +139,7 @@ class Bare:
 
     def close(self):
         if self.stream is not None:
-            try:
-                self.stream.close()
-            except OSError:
-                pass
+            self.stream.close()
             self.stream = None
 
 

@@ -1,49 +1,17 @@
 """Runs a real Redis, and compares its replies with those of the store."""
 
 import contextlib
-import socket
 import subprocess
 
 from conclave.common import ports
 from kv_systems import wait_for
 
-LIMIT_S = 600
 OURS_SAYS = {   # docs/running.md names these
     b"ERR increment or decrement would overflow":
         b"ERR value is not an integer or out of range",
 }
 LONGEST_S = 2 ** 61 // 1000   # ours; that is 73 million years
 TIMES = (b"ttl", b"pttl", b"expiretime", b"pexpiretime")
-
-
-class Connection:
-    """A client that keeps of each reply what kind it has."""
-
-    def __init__(self, port):
-        self.port = port
-        self.open()
-
-    def open(self):
-        self.socket = socket.create_connection((ports.HOST, self.port),
-                                               LIMIT_S)
-        self.replies = self.socket.makefile("rb")
-
-    def close(self):
-        self.replies.close()
-        self.socket.close()
-
-    def reply(self):
-        """(kind, what it holds)."""
-        line = self.replies.readline()
-        if not line:
-            return "closed", None
-        kind, rest = line[:1].decode(), line[1:-2]
-        if kind in "$=" and rest != b"-1":
-            return kind, self.replies.read(int(rest) + 2)[:-2]
-        if kind in "*~%" and rest != b"-1":
-            count = int(rest) * (2 if kind == "%" else 1)
-            return kind, [self.reply() for _ in range(count)]
-        return kind, int(rest) if kind == ":" else rest
 
 
 def plain(words, reply):

@@ -7,12 +7,11 @@ timeout. Leaders therefore do not change because the machine is slow.
 import collections
 import contextlib
 import hashlib
-import subprocess
 import threading
 
+from cluster_bench import Connection, Launcher
 from command_table import MAX_KEY, shard_of
 from conclave.common import ports
-from redis_oracle import Connection
 from redis_words import as_array
 from store_client import wait_until
 
@@ -53,30 +52,28 @@ def size_of(key, value):
     return 0 if value is None else PAIR_BYTES + len(key) + len(value)
 
 
-class Nodes:
+class Nodes(Launcher):
     """Clients address a group, which stands for its leader. The nodes of group
     g are g, g + groups, and so on."""
 
     def __init__(self, binary, where, groups, size=1):
-        self.where, self.is_sharded = where, groups > 1
+        super().__init__(where)
+        self.is_sharded = groups > 1
         self.binaries = dict.fromkeys(range(1, groups * size + 1), binary)
         self.leaders = {group: group for group in range(1, groups + 1)}
         self.heartbeat_ms = 10 if size == 1 else 250
         self.cluster = 1
         self.owners = [1] * 16
-        self.connections, self.processes = {}, {}
+        self.connections = {}
         # The sizes of the pairs as they were last read, and of their shards.
         self.sizes, self.shard_sizes = {}, collections.Counter()
 
     def __enter__(self):
         self.where.mkdir(exist_ok=True)
-        self.block = ports.claim(3 * len(self.binaries))
-        self.ports = self.block.__enter__().ports
+        self.ports = self._stack.enter_context(
+            ports.claim(3 * len(self.binaries))).ports
+        self._stack.callback(self.stop)
         return self
-
-    def __exit__(self, *error):
-        self.stop()
-        self.block.__exit__(*error)
 
     def group_of(self, node):
         return (node - 1) % len(self.leaders) + 1
@@ -108,13 +105,7 @@ class Nodes:
     def start(self, *nodes):
         for node in nodes or self.binaries:
             self.write_config(node)
-            with open(self.where / f"{node}.log", "ab") as log:
-                self.processes[node] = subprocess.Popen(
-                    [self.binaries[node], "--config", f"{node}.conf", "--id",
-                     str(node), "--data", str(node)], cwd=self.where,
-                    stdout=subprocess.PIPE, stderr=log)
-            with self.processes[node].stdout as output:
-                assert output.readline() == b"ready\n", f"node {node} exited"
+            self.launch(node, f"{node}.conf", self.binaries[node])
         for group in self.leaders:
             wait_until(lambda: self.has_leader(group),
                        f"group {group} has a leader")
@@ -134,9 +125,8 @@ class Nodes:
         for group in list(self.connections):
             self.disconnect(group)
         for node in nodes or list(self.processes):
-            process = self.processes.pop(node)
-            process.kill()
-            process.wait()
+            super().stop(node)
+            del self.processes[node]
 
     def restart(self, node, binary):
         self.stop(node)

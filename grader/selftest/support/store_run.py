@@ -8,9 +8,10 @@ import shutil
 import subprocess
 import time
 
+from cluster_bench import Connection
 from command_table import (ENTRY_KEY, LONG_TTL, MAX_KEY, SCRIPTS, TAGS,
                            Generator, Request, read_table, shard_of)
-from redis_oracle import Connection, same
+from redis_oracle import same
 from redis_words import as_array
 from store_client import LIMIT_S, wait_until
 from store_nodes import SHARD_BYTES, digest, exchange, pipeline, size_of
@@ -378,9 +379,9 @@ class Run:
                 self.test.assertEqual(nodes.ask(nodes.owner(some[0]), b"del",
                                                 *some), (":", len(some)))
         self.test.assertEqual(nodes.read(self.named), {})
-        # Only the shard map may be left: no key has a name that was not sent.
+        # No key has a name that was not sent.
         self.test.assertEqual(sum(nodes.ask(node, b"dbsize")[1] for node
-                                  in nodes.clients), nodes.is_sharded)
+                                  in nodes.clients), 0)
 
     def check_log_becomes_quiet(self):
         """Clients leave without reading their replies."""
