@@ -77,8 +77,8 @@ def choose(courses: Sequence[Course], names: Sequence[str],
         for course, test in found:
             selected.setdefault(course.lab.folder, set()).add(test.name)
     chosen = [Course(one.lab, tuple(
-        test for test in one.tests if not selected[folder]
-        or test.name in selected[folder]))
+        test for test in one.lab.with_checks(one.tests)
+        if test.name in selected[folder]) or one.tests)
         for folder, one in by_folder.items() if folder in selected]
     return chosen, [one.lab.name for one in chosen]
 
@@ -93,10 +93,10 @@ def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
         if part:
             return part
         raise UsageError(f"lab {lab.name} has no task {label}" + (
-            f"; its tasks are {every[0].label} to {every[-1].label}"
+            f"; its tasks are {', '.join(one.label for one in every)}"
             if every else ""))
-    found = [(course, test) for task in meant
-             for test in tasks.tests_of(directory, task, course.tests)]
+    found = [(course, test) for task in meant for test in tasks.tests_of(
+        directory, task, lab.with_checks(course.tests))]
     if not found:
         raise UsageError(f"task {lab.name}/{label} is not graded, so it has "
                          "no tests")
@@ -134,6 +134,8 @@ def _find(courses: Sequence[Course], name: str, with_parts: bool
           ) -> List[Tuple[Course, Test]]:
     tests = [(course, test) for course in courses for test in course.tests]
     return ([one for one in tests if fnmatch.fnmatchcase(one[1].name, name)]
+            or [(course, test) for course in courses
+                for test in course.lab.checks if test.name == name]
             or [one for one in tests
                 if with_parts and one[1].part.lower() == name.lower()]
             or [one for one in tests if one[1].name.startswith(name + "_")])
@@ -165,7 +167,7 @@ def suggestion(name: str, courses: Sequence[Course], labs: bool = True) -> str:
             spellings.update({lab.name: lab.name, lab.folder: lab.folder})
         for part in lab.parts:
             spellings[f"{lab.name}/{part}".lower()] = f"{lab.name}/{part}"
-        for test in course.tests:
+        for test in lab.with_checks(course.tests):
             spellings.setdefault(test.name, test_id(lab, test))
             spellings[test_id(lab, test)] = test_id(lab, test)
     alike = [one for one in spellings if ("/" in one) == ("/" in name)]

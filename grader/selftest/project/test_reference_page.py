@@ -4,8 +4,8 @@ import re
 import unittest
 
 from conclave.common.c_source import functions_in
+from conclave.course import contracts
 from lab_code import code
-from manual import signatures
 from paths import ROOT
 
 FUNCTION = re.compile(r"^(?:#define |(?!typedef)[A-Za-z_][\w *]*[ *])(\w+)\(",
@@ -62,7 +62,7 @@ class ReferencePage(unittest.TestCase):
 
     def test_every_name_is_declared_in_its_header(self):
         for header, names in listed(PAGE).items():
-            text = code(signatures.headers(header))
+            text = code(contracts.headers(ROOT, header))
             self.assertEqual([name for name in names
                               if not re.search(rf"\b{name}\b", text)], [],
                              header)

@@ -1,0 +1,98 @@
+"""The signatures and contracts of the functions that the labs' code calls.
+
+A signature comes from its header. A contract is an item of docs/reference.md:
+
+    ### co.h
+    - `await_sleep`, `await_sleep_us`: wait for some time.
+"""
+
+from __future__ import annotations
+
+import functools
+import pathlib
+import re
+import textwrap
+from typing import Dict, List, NamedTuple, Optional, Tuple
+
+from ..common import c_source
+
+PAGE = "docs/reference.md"
+SECTION = re.compile(
+    r"^### (\S+)\n\n(?:```c\n.*?```\n\n)?(.*?)(?=^##|\Z)", re.S | re.M)
+_FUNCTION = re.compile(
+    r"^(?:static inline )?(?!typedef)"
+    r"((?:#define |\w[\w *]*[ *])(\w+)\((?:[^()]|\([^()]*\))*\))", re.M)
+_TYPE = re.compile(r"^(((?:struct|enum) \w+) \{(?:[^{}]|\{[^{}]*\})*\})", re.M)
+
+
+class Contract(NamedTuple):
+    header: str       # "co.h"
+    declaration: str  # on one line
+    names: Tuple[str, ...]  # all that share the text
+    text: str         # Markdown, or "" if the page does not list the name
+
+
+@functools.lru_cache(maxsize=None)
+def _all_headers(root: pathlib.Path) -> List[pathlib.Path]:
+    return [path for pattern in ("handout/**/*.h", "labs/*/*.h")
+            for path in sorted(root.glob(pattern))
+            if not {"older", "uv"} & set(path.relative_to(root).parts)]
+
+
+def headers(root: pathlib.Path, name: str) -> List[pathlib.Path]:
+    """The headers of that name that lab code can include."""
+    return [path for path in _all_headers(root) if path.name == name]
+
+
+@functools.lru_cache(maxsize=None)
+def _read(path: pathlib.Path) -> str:
+    try:
+        return path.read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return ""
+
+
+@functools.lru_cache(maxsize=None)
+def _declarations(path: pathlib.Path) -> Dict[str, str]:
+    source = c_source.without_comments(_read(path))
+    return {name: " ".join(text.split()).replace("( ", "(")
+            + ";" * (text[0] != "#") for pattern in (_FUNCTION, _TYPE)
+            for text, name in pattern.findall(source)}
+
+
+def signatures(root: pathlib.Path, header: str) -> Dict[str, str]:
+    """Those of a header's functions and macros, by name."""
+    return {name: text for path in headers(root, header)
+            for name, text in _declarations(path).items() if " " not in name}
+
+
+def wrapped(declaration: str, width: int) -> str:
+    """Breaks lines only between parameters or fields."""
+    return textwrap.fill(re.sub(r"(?<![,;]) ", "\0", declaration), width,
+                         subsequent_indent="    ").replace("\0", " ")
+
+
+def items(section: str) -> List[Tuple[Tuple[str, ...], str]]:
+    """The names and the text of each item of a header's section."""
+    return [(tuple(re.findall(r"`([^`]+)`", names)), text) for names, text in
+            re.findall(r"^- (.*?`): (.*)", re.sub(r"\n +", " ", section), re.M)]
+
+
+@functools.lru_cache(maxsize=None)
+def _items_by_header(root: pathlib.Path
+                     ) -> List[Tuple[str, Tuple[str, ...], str]]:
+    return [(header, *item) for header, section
+            in SECTION.findall(_read(root / PAGE)) for item in items(section)]
+
+
+@functools.lru_cache(maxsize=None)
+def find(root: pathlib.Path, folder: str, name: str) -> Optional[Contract]:
+    """What a name means in a lab, or None if no header declares it."""
+    for path in sorted(_all_headers(root),
+                       key=lambda one: one.parent.name != folder):
+        if name in _read(path) and name in _declarations(path):
+            names, text = next((
+                (names, text) for header, names, text in _items_by_header(root)
+                if header == path.name and name in names), ((name,), ""))
+            return Contract(path.name, _declarations(path)[name], names, text)
+    return None

@@ -1,0 +1,110 @@
+"""Runs the checks of a lab's steps on given code, as cheaply as possible."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+import io
+import json
+import multiprocessing
+import pathlib
+import shutil
+from typing import Dict, List, Optional, Sequence
+
+from c_edits import BadEdit, Files, words
+from conclave import cli
+from conclave.common.failure import NOT_BUILT
+from conclave.course import discover, tasks
+from conclave.course.spec import SIM, Test
+from conclave.learn.code import digest
+from conclave.reports.report import Report
+from paths import ROOT
+from task_cuts import Tasks
+
+
+def _grade(args: Sequence[str], path: pathlib.Path) -> None:
+    """Writes why each test failed, or one text if there is no verdict."""
+    report = Report(io.StringIO())
+    cli.main(args, report)
+    assert report.grade is not None and not report.grade.interrupted
+    run = report.grade.labs[0].counted
+    found = {one.name.partition("/")[2]: "" if one.passed else
+             f"expected {one.expected}; actual: {one.observed}"
+             for one in run.tests if one.was_run and one.counts}
+    is_broken = run.compile_errors or run.tests[0].status == NOT_BUILT
+    path.write_text(json.dumps("\n".join(report.problem(report.grade)[:8])
+                               if is_broken or not found else found))
+
+
+class Checker:
+    """Keeps its verdicts in `work`. Each depends on the lab's code, the test's
+    file and the lab's test helpers, but not on the rest of the kit."""
+
+    def __init__(self, cuts: Tasks, work: pathlib.Path,
+                 options: Sequence[str] = ()):
+        self.cuts, self._work, self._options = cuts, work, options
+        *below, course = discover.load_all(ROOT / "labs", [cuts.tasks[0].lab])
+        for folder in (one.lab.folder for one in below):
+            shutil.copytree(ROOT / "solution" / folder, work / "labs" / folder,
+                            dirs_exist_ok=True)
+        tests = [one for one in course.lab.with_checks(course.tests)
+                 if SIM in one.worlds]
+        self.tests: Dict[str, List[Test]] = {one: [] for one in cuts.labels}
+        for test in tests:
+            task = tasks.checked_by(cuts.lab, test.name, test.part)
+            assert task is not None
+            self.tests[task.label].append(test)
+        paths = {one.name: pathlib.Path(inspect.getfile(one.function))
+                 for one in tests}
+        helpers = digest([path.read_text() for path in sorted(
+            set(cuts.lab.glob("tests/[a-z]*.py")) - set(paths.values()))])
+        self._keys = {name: digest([name, helpers, path.read_text(), options])
+                      for name, path in paths.items()}
+
+    def failure(self, files: Files, tests: Sequence[Test]) -> Optional[str]:
+        """The first failure, as "TEST: reason". Raises BadEdit if the code
+        does not build."""
+        path = self._work / digest([words(one) for one in files.values()])
+        known: Dict[str, str] = {}
+        with contextlib.suppress(OSError, ValueError):
+            known = json.loads(path.read_text())
+        keys = {one.name: self._keys[one.name] for one in tests}
+        while True:
+            for name, key in keys.items():
+                if known.get(key):
+                    return f"{name}: {known[key]}"
+            left = [name for name, key in keys.items() if key not in known]
+            if not left:
+                return None
+            known.update((keys[name], reason) for name, reason
+                         in self._run(files, left).items())
+            path.write_text(json.dumps(known))
+
+    def prevents_done(self, files: Files, label: str) -> Optional[str]:
+        """The first failure in a step's check, or else in an earlier one."""
+        earlier = self.cuts.labels[:self.cuts.labels.index(label)]
+        return self.failure(files, self.tests[label]) or self.failure(
+            files, [test for one in earlier for test in self.tests[one]])
+
+    def _run(self, files: Files, names: Sequence[str]) -> Dict[str, str]:
+        directory = self._work / "labs" / self.cuts.lab.name
+        shutil.rmtree(directory, ignore_errors=True)
+        directory.mkdir(parents=True)
+        for name, text in files.items():
+            # The grader does not test a lab whose files are all unchanged.
+            (directory / name).write_text(text + "/* Started. */\n")
+        result = self._work / "result.json"
+        # A fork has already imported the grader.
+        child = multiprocessing.get_context("fork").Process(
+            target=_grade, args=([
+                *(f"{self.cuts.tasks[0].lab}/{name}" for name in names),
+                f"--submission={directory.parent}", "--world=sim", "-x",
+                "--no-memory-checks", "--no-reuse", "--jobs=1",
+                *self._options], result))
+        child.start()
+        child.join()
+        found = "the grader failed" if child.exitcode else \
+            json.loads(result.read_text())
+        if isinstance(found, str):
+            raise BadEdit(found)
+        return dict(found)

@@ -1,0 +1,242 @@
+"""Shows and tests the steps of a lab.
+
+  lint      checks the partial solutions against the screens, without a build
+  diff      prints each step's code and size
+  write     writes the labs, solved up to one step, into DIR
+  walk      checks that each step's check fails before it and passes after it
+  guess     proposes a step for each seeded bug that has none
+  mutate    plants bugs and mistakes at their steps, beside an unchanged control
+  variants  runs the checks without points on the correct variants
+
+Verdicts are kept in the build directory, so an interrupted run resumes. After
+a change outside the lab's solution and tests, use --fresh.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import fcntl
+import functools
+import pathlib
+import random
+import shutil
+import sys
+import tempfile
+from typing import Iterator, List, Optional, Sequence
+
+import step_mutants
+from c_edits import BadEdit
+from conclave.bugs import planted
+from conclave.command import names
+from conclave.common.failure import GraderError
+from conclave.course import discover, tasks
+from conclave.submissions.build import build_word
+from paths import ROOT
+from step_checks import Checker
+from step_mutants import Mutant
+from task_cuts import MAX_LINES, Tasks
+
+_say = functools.partial(print, flush=True)
+
+
+class Commands:
+    """Each command prints what it observes, and yields what is wrong."""
+
+    def __init__(self, options: argparse.Namespace):
+        folder, _ = names.split(options.lab, [
+            path.parent.name for path in ROOT.glob("labs/*/tasks.ini")])
+        if not folder:
+            raise BadEdit(f"there is no lab {options.lab} with tasks")
+        self._options = options
+        self._cuts = Tasks(ROOT / "solution" / folder)
+        labels = self._cuts.labels
+        ends = options.steps.split("..")
+        for label in set(ends) - {"", *labels}:
+            raise BadEdit(f"there is no step {label}; use {' '.join(labels)}")
+        self._steps = self._cuts.tasks[labels.index(ends[0] or labels[0]):
+                                       labels.index(ends[-1] or labels[-1]) + 1]
+        if not self._steps:
+            raise BadEdit(f"step {ends[0]} comes after step {ends[-1]}")
+
+    @functools.cached_property
+    def _checker(self) -> Checker:
+        work = ROOT / build_word() / "steps" / self._cuts.lab.name
+        work.parent.mkdir(parents=True, exist_ok=True)
+        self._lock = work.with_suffix(".lock").open("w")
+        fcntl.flock(self._lock, fcntl.LOCK_EX)  # One run at a time uses it.
+        if self._options.fresh:
+            shutil.rmtree(work, ignore_errors=True)
+        seeds = self._options.seeds
+        return Checker(self._cuts, work, ["--seeds", seeds] if seeds else [])
+
+    def _is_named(self, name: str) -> bool:
+        return not self._options.only or name in self._options.only.split(",")
+
+    def lint(self) -> Iterator[str]:
+        cuts = self._cuts
+        sizes = {one.label: cuts.size(one.label) for one in self._steps
+                 if one.code}
+        _say(*(f"{label}:{size}" for label, size in sizes.items()))
+        _say(f"{sum(one <= MAX_LINES for one in sizes.values())} of "
+             f"{len(sizes)} steps with code are within {MAX_LINES} lines.")
+        yield from cuts.faults()
+        yield from cuts.undescribed()
+        for one in step_mutants.of_lab(cuts):
+            try:
+                one.planted_in(cuts, one.step)
+            except BadEdit as error:
+                yield f"{one.name} does not fit step {one.step}: {error}"
+
+    def diff(self) -> List[str]:
+        for step in self._steps:
+            _say(f"=== {step.title} ({self._cuts.size(step.label)} lines)",
+                 *self._cuts.diff(step.label), sep="\n")
+        return []
+
+    def write(self) -> List[str]:
+        into, lab = self._options.directory, self._cuts.lab
+        if into is None:
+            return ["write needs a step and a directory"]
+        for name in discover.stages_of(lab.parent, lab.name):
+            for path in ROOT.glob(f"solution/[0-9]*-{name}"):
+                (into / path.name).mkdir(parents=True, exist_ok=True)
+                for file in path.glob("*.c"):
+                    shutil.copy(file, into / path.name)
+        for name, text in self._cuts.after(self._steps[-1].label).items():
+            (into / lab.name / name).write_text(text, encoding="utf-8")
+        return []
+
+    def walk(self) -> Iterator[str]:
+        checker, cuts = self._checker, self._cuts
+        for step in (one for one in self._steps if not one.optional):
+            label, tests = step.label, checker.tests[step.label]
+            try:
+                before = checker.failure(cuts.before(label), tests) \
+                    if step.code else "no code"
+                if not before:
+                    yield f"{label} passes before its code is written"
+                after = checker.prevents_done(cuts.after(label), label) \
+                    if self._options.earlier else \
+                    checker.failure(cuts.after(label), tests)
+            except BadEdit as error:
+                after = str(error)
+            if after:
+                yield f"{label} fails: {after}"
+            elif before:
+                _say(f"{label} passes (before: {before.partition(':')[0]})")
+
+    def guess(self) -> List[str]:
+        bugs = step_mutants.seeded(self._cuts)
+        random.Random(1).shuffle(bugs)
+        for one in bugs[:self._options.sample]:
+            if one.bug and not one.step:
+                label = one.first_fit(self._cuts)
+                _say(f"{label or '?':<4}{one.name}: {one.bug.what}")
+                if self._options.record:
+                    one.record(self._cuts, "Step", label)
+        return []
+
+    def mutate(self) -> Iterator[str]:
+        labels = [one.label for one in self._steps]
+        caught: List[Mutant] = []
+        chosen = [one for one in step_mutants.of_lab(self._cuts)
+                  if one.step in labels and self._is_named(one.name)]
+        for one in chosen:
+            try:
+                test = self._catches(one, one.step)
+            except BadEdit as error:
+                yield f"{one.step} {one.name}: {error}"
+                continue
+            _say(f"{one.step:<4}{one.name}:",
+                 f"caught by {test}" if test else "MISSED")
+            caught += [one] * bool(test)
+            if one.bug and self._options.record:
+                one.record(self._cuts, "Revealed by", "")
+                yield from () if test else self._reveal(one)
+            elif not test and not (one.bug and one.bug.revealed_by):
+                yield f"{one.name} gets \"Done\" at step {one.step}"
+        for kind, is_bug in ("seeded bugs", True), ("mistakes", False):
+            part, whole = (sum(bool(one.bug) == is_bug for one in some)
+                           for some in (caught, chosen))
+            _say(f'{part} of {whole} {kind} prevent "Done" at their step.')
+
+    def _catches(self, mutant: Mutant, label: str, earlier: bool = True) -> str:
+        """The test that fails with the fault, and passes without it."""
+        checker = self._checker
+        files = mutant.planted_in(self._cuts, label)
+        failure = checker.prevents_done(files, label) if earlier else \
+            checker.failure(files, checker.tests[label])
+        name = (failure or "").partition(":")[0]
+        control = checker.failure(self._cuts.after(label), [
+            test for one, tests in checker.tests.items() for test in tests
+            if test.name == name or failure and one == label])
+        if control:
+            raise BadEdit(f"the unchanged control fails: {control}")
+        return name
+
+    def _reveal(self, mutant: Mutant) -> Iterator[str]:
+        """Tries the later steps' own checks, and the earlier ones last."""
+        later = self._cuts.labels[self._cuts.labels.index(mutant.step) + 1:]
+        for earlier, label in ((a, b) for a in (False, True) for b in later):
+            test = ""
+            with contextlib.suppress(BadEdit):  # It may fit a later step.
+                test = self._catches(mutant, label, earlier)
+            if test:
+                _say(f"    revealed by {test} at step {label}")
+                mutant.record(self._cuts, "Revealed by", label)
+                if mutant.step not in [one.label for one in tasks.owners(
+                        self._cuts.lab, test)] and not earlier:
+                    yield (f"[{mutant.step}] lacks: tests after {label} = "
+                           f"{test}")
+                return
+        yield f"no step reveals {mutant.name}"
+
+    def variants(self) -> Iterator[str]:
+        folder = self._cuts.lab.name
+        checks = [test for one in self._steps
+                  for test in self._checker.tests[one.label] if not test.graded]
+        for path in sorted(ROOT.glob(f"solution/right/{folder}/*.patch")):
+            variant = planted.load_design(path)
+            if planted.is_below(variant) or not self._is_named(path.stem):
+                continue
+            with tempfile.TemporaryDirectory() as work:
+                planted.plant(variant, ROOT, pathlib.Path(work))
+                failure = self._checker.failure({
+                    one.name: one.read_text() for one
+                    in sorted(pathlib.Path(work, folder).iterdir())}, checks)
+            if failure:
+                yield f"{path.stem} fails {failure}"
+            else:
+                _say(f"{path.stem} passes {len(checks)} checks")
+
+
+def main(args: Optional[Sequence[str]] = None) -> int:
+    parser = argparse.ArgumentParser(
+        prog="grader/selftest/steps", description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("command", choices=[one for one in vars(Commands) if one[0] != "_"])
+    add("lab", metavar="LAB", help="such as 3 or replication")
+    add("steps", metavar="STEPS", nargs="?", default="",
+        help="such as 7a or 5a..7b (default: all)")
+    add("directory", metavar="DIR", nargs="?", type=pathlib.Path)
+    add("--earlier", action="store_true",
+        help="walk: also run the earlier checks after each step")
+    add("--only", metavar="NAME,...", help="only these bugs or variants")
+    add("--sample", metavar="N", type=int, help="guess: N random bugs")
+    add("--record", action="store_true",
+        help="write 'Step' (guess) or 'Revealed by' (mutate) into the patches")
+    add("--seeds", metavar="N", help="of each randomized test")
+    add("--fresh", action="store_true", help="forget the kept verdicts")
+    options, status = parser.parse_args(args), 0
+    try:
+        for fault in getattr(Commands(options), options.command)():
+            _say(f"ERROR: {fault}")
+            status = 1
+    except (BadEdit, GraderError) as error:
+        print(f"steps: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+    return status
