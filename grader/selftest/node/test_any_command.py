@@ -17,6 +17,7 @@ import sys
 import tempfile
 import unittest
 
+from cluster_bench import Connection
 from conclave.common import ports
 from redis_oracle import redis
 from sim_world import BUILD, ROOT, SOLUTION, make, real_node
