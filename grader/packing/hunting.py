@@ -9,7 +9,7 @@ from __future__ import annotations
 import pathlib
 import re
 from dataclasses import replace
-from typing import Dict, Optional
+from typing import Collection, Dict, Optional
 
 from conclave.course import kit
 from conclave.course.discover import Course
@@ -25,12 +25,12 @@ _OPTIONAL = re.compile(
 
 
 def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
-        last: Optional[int] = None, has_hidden: bool = False) -> Course:
-    """Puts the lab into a package of labs 1 to last: what of it is in there.
+        numbers: Optional[Collection[int]] = None, has_hidden: bool = False) -> Course:
+    """Puts the lab into a package of the labs with these numbers: what of it is in there.
     has_hidden: also the nodes that students do not get. Trouble,
     GraderError."""
     parts = [one for one in course.tests if isinstance(one, Part)]
-    given = [one for one in parts if last is None or one.before <= last + 1]
+    given = [one for one in parts if numbers is None or one.before - 1 in numbers]
     later = [f"{pack.FOLDER}/{one.name}.py" for one in parts
              if one not in given]
     files.update({name: Entry((root / name).read_bytes(),

@@ -8,9 +8,9 @@ import itertools
 import re
 from typing import Dict, Iterable, Iterator, List, Tuple
 
+from conclave.common import times
 from conclave.course.course_file import CourseFile
 
-from ..common import times
 from ..common.trouble import Trouble
 from ..results.store import Graded
 from ..roster import identity, people

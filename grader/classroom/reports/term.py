@@ -16,10 +16,10 @@ import pathlib
 from dataclasses import dataclass, field
 from typing import Dict, FrozenSet, List, Optional, Sequence, Tuple
 
+from conclave.common.calendars import plain
 from conclave.course.course_file import CourseFile
 
 from ..common import sheet
-from ..common.calendars import plain
 from ..common.trouble import Trouble
 from ..marks.overrides import EXCUSED
 from ..results import store

@@ -10,8 +10,9 @@ from __future__ import annotations
 import re
 from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
-from ..common import times
-from ..common.calendars import plain
+from conclave.common import times
+from conclave.common.calendars import plain
+
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 

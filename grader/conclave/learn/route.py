@@ -6,7 +6,7 @@ import pathlib
 from dataclasses import dataclass
 from typing import List, Optional, Set, Tuple
 
-from ..course import discover, syllabus, tasks
+from ..course import discover, schedule, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..course.spec import SIM
 from ..submissions import older, reference
@@ -46,17 +46,18 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     stacks = {folder: tuple(folders[name] for name
                             in discover.stages_of(labs, folder))
               for folder in folders.values()}
-    assigned = {below for name, folder in folders.items()
-                for below in stacks[folder]
-                if name in (*plan.labs, wanted) or not plan.labs}
-    # A student who has chosen an elective is not sent to another one first.
-    started = {below for folder in assigned
-               if LabCode(root, submission / folder).is_started
-               for below in stacks[folder]}
+    assigned = list(dict.fromkeys([
+        *schedule.order(root, plan),
+        *stacks.get(folders.get(wanted, ""), ())]))
+    if not plan.labs:
+        # A student who has chosen an elective is not sent to another first.
+        started = {below for folder in assigned
+                   if LabCode(root, submission / folder).is_started
+                   for below in stacks[folder]}
+        assigned.sort(key=lambda folder: folder not in started)
     graded = _graded(root, plan)
     found = []
-    for folder in sorted(assigned, key=lambda one: (
-            one not in started, int(one.partition("-")[0]))):
+    for folder in assigned:
         if reference.is_supplied(root, folder) and \
                 folder != folders.get(wanted):
             continue

@@ -18,7 +18,7 @@ import time
 from typing import Dict, List, Tuple
 
 from ..common.failure import GraderError, not_ours
-from ..course import discover, hand_in_warnings, results
+from ..course import discover, hand_in_warnings, kit, results
 from ..course.spec import SIM, Lab
 from . import begun, hunts, older
 from .build import Builder, NotBuilt, build_word
@@ -43,7 +43,9 @@ def main() -> int:
             for name, content in submission.files(lab).items()
             if name not in begun.untouched(ROOT, submission, lab)})
         written, unanswered = _written(folder, mine, started)
-        said += unanswered
+        unknown, unchecked = _of_unknown_labs(folder)
+        written.update(unknown)
+        said += unanswered + unchecked
         path = ROOT / build_word() / NAME
         _pack(submission, mine, path, written)
     except (BadSubmission, GraderError) as error:
@@ -87,6 +89,30 @@ def _written(folder: pathlib.Path, mine: List[Lab], started: List[Lab]
             files[name] = content
             if lab in started:
                 warnings += hand_in_warnings.unanswered(name, content)
+    return files, warnings
+
+
+def _of_unknown_labs(folder: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]:
+    """The work in labs whose tests this package lacks, and warnings."""
+    known = {path.relative_to(folder).parts[0]
+             for path in (*discover.test_files(folder), *folder.glob("*/parts.py"))}
+    files: Dict[str, bytes] = {}
+    warnings: List[str] = []
+    for lab in sorted(folder.glob("[0-9]*-*")):
+        given = kit.headers(ROOT, lab.name)
+        is_hunt = lab.name == hunts.FOLDER
+        if lab.name in known or not (given or is_hunt):
+            continue
+        paths = [*lab.glob("*.py" if is_hunt else "*.c"), *lab.glob(ANSWERS)]
+        if not paths:
+            continue
+        warnings.append(f"This package has no tests for {lab.name}, so your work there was "
+                        "packed without being checked.")
+        for path in sorted([*paths, *(one for one in lab.glob("*.h") if one.name not in given)]):
+            try:
+                files[f"{lab.name}/{path.name}"] = read_regular(path) or b""
+            except BadFile as error:
+                warnings.append(f"{error}, so it was not packed.")
     return files, warnings
 
 

@@ -9,7 +9,7 @@ import unittest
 import zoneinfo
 
 from class_results import Results, one_lab, one_test
-from classroom.common import times
+from conclave.common import times
 
 NEW_YORK = zoneinfo.ZoneInfo("America/New_York")
 CROATIAN = ("siječnja veljače ožujka travnja svibnja lipnja srpnja kolovoza "

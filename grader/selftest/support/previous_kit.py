@@ -1,4 +1,4 @@
-"""Builds the nodes of the previous kit from the git history."""
+"""Unpacks released kits from the git history, and builds their nodes."""
 
 import fcntl
 import os
@@ -8,23 +8,32 @@ import unittest
 
 from sim_world import BUILD, ROOT
 
+WITH_COURSE_FILES = {"1.3": "41c5bcdc", "1.4": "d18e70f2", "1.5": "354719f2",
+                     "1.6": "0bcb6f6b"}
 COMMIT = "354719f2"   # kit 1.5
 
 
-def previous_node(lab):
-    tree = ROOT / BUILD / f"kit-{COMMIT}"
+def released_tree(commit):
+    tree = ROOT / BUILD / f"kit-{commit}"
     tree.mkdir(parents=True, exist_ok=True)
     with open(tree / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (tree / "unpacked").exists():
             archive = shutil.which("git") and subprocess.run(
-                ["git", "archive", COMMIT], cwd=ROOT, capture_output=True)
+                ["git", "archive", commit], cwd=ROOT, capture_output=True)
             if not archive or archive.returncode:
                 raise unittest.SkipTest(
-                    f"needs the git history, with {COMMIT}")
+                    f"needs the git history, with {commit}")
             subprocess.run(["tar", "-x"], input=archive.stdout, cwd=tree,
                            check=True)
             (tree / "unpacked").touch()
+    return tree
+
+
+def previous_node(lab):
+    tree = released_tree(COMMIT)
+    with open(tree / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(
             ["make", "-s", f"node-{lab}", "STAGES=solution", "BUILD=build",
              "FLAVOUR=release"], cwd=tree, env={**os.environ, "MAKEFLAGS": ""},

@@ -19,7 +19,6 @@ from typing import Dict, FrozenSet, Iterable, List, Optional, Set, Tuple, Union
 
 from . import calendars
 from .calendars import plain
-from .trouble import Trouble
 
 DAY_FIRST, MONTH_FIRST = "day", "month"
 Time = Union[datetime.datetime, datetime.date]
@@ -68,7 +67,7 @@ _SERIAL = re.compile(r"(\d{5})(?:[.,](\d+))?")  # Excel's: days since 1899
 _EPOCH = datetime.datetime(1899, 12, 30)
 
 
-class BadTime(Trouble):
+class BadTime(Exception):
     """Why a text is not exactly one time, and how to correct it."""
 
 

@@ -1,0 +1,74 @@
+"""The course's calendar: in which order the labs come, and when they are due.
+
+Releases, workspaces and `make learn` all take their order from here.
+"""
+
+from __future__ import annotations
+
+import datetime
+import math
+import pathlib
+from typing import Dict, List, Optional
+
+from . import discover
+from .course_file import BadCourse, CourseFile
+
+
+def deadline(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
+    """A lab's deadline without extensions, if it has one. Raises BadCourse."""
+    if lab not in plan.labs or not plan.labs[lab].due:
+        return None
+    # These load slowly, and most local grades have no deadline to read.
+    import zoneinfo
+
+    from ..common import times
+    try:
+        zone: datetime.tzinfo = zoneinfo.ZoneInfo(plan.zone)
+    except (LookupError, ValueError, OSError):
+        # A student may lack tzdata. The staff's commands check the zone.
+        zone = datetime.timezone.utc
+    try:
+        return times.latest(times.read(plan.labs[lab].due), zone)
+    except times.BadTime as error:
+        raise BadCourse(f"{plan.path}: [lab {lab}]: due: {error}") from None
+
+
+def assigned(plan: CourseFile) -> List[str]:
+    """The names of the course's labs, by deadline. A lab without a deadline
+    follows the section above it."""
+    seconds: Dict[str, float] = {}
+    last = -math.inf
+    for name in plan.labs:
+        due = deadline(plan, name)
+        seconds[name] = last = due.timestamp() if due else last
+    return sorted(seconds, key=seconds.__getitem__)
+
+
+def order(root: pathlib.Path, plan: CourseFile) -> List[str]:
+    """The directories of the course's labs, each after the labs that it builds
+    on. If the course lists no lab, these are all labs, by number. Lab 12 is
+    not among them, because its parts come before different labs."""
+    labs = root / "labs"
+    folders = {name.partition("-")[2]: name for name in sorted(
+        (path.parent.name for path in labs.glob("[0-9]*-*/lab.mk")),
+        key=_number)}
+    return list(dict.fromkeys(
+        folders[below] for name in assigned(plan) or folders if name in folders
+        for below in discover.stages_of(labs, folders[name])))
+
+
+def released(root: pathlib.Path, plan: CourseFile, last: Optional[int]
+             ) -> List[str]:
+    """order() up to the lab with the number `last`; None is the whole course.
+    If the course lacks that lab, this includes every lower number."""
+    folders = order(root, plan)
+    if last is None:
+        return folders
+    numbers = list(map(_number, folders))
+    end = numbers.index(last) if last in numbers else max(
+        (at for at, number in enumerate(numbers) if number < last), default=-1)
+    return folders[:end + 1]
+
+
+def _number(folder: str) -> int:
+    return int(folder.partition("-")[0])

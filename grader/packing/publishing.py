@@ -1,0 +1,78 @@
+"""Decides when a lab's seeds and its solution may be published.
+
+A lab is closed when no student can earn points for new work, whatever
+extensions and slip days the student has.
+"""
+
+from __future__ import annotations
+
+import datetime
+import math
+from typing import List, Optional, Sequence
+
+from classroom.marks import lateness
+from classroom.reports import standing
+from classroom.reports.inputs import Inputs
+from classroom.results import store
+from conclave.common import times
+from conclave.course.course_file import CourseFile
+
+from .tracked import Trouble
+
+_NEVER_DAYS = 3650  # A policy that allows more late days never closes a lab.
+
+
+def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
+    """When the lab closes for its last student; None if it never does."""
+    policy = plan.late_policy(lab)
+    if policy is None:
+        return None
+    late = lateness.parse_late(policy, f"{plan.path}: [lab {lab}]")
+    deadlines = [late.due, *late.extensions.values()]
+    results = plan.labs[lab].results
+    if (results / store.STUDENTS).is_dir():  # Its input files add extensions.
+        grades = standing.read(results, Inputs(results, plan).read())
+        late = grades.policy.late or late
+        deadlines += [late.due, *late.extensions.values(), *(
+            times.from_iso(one.meta["until"]) for one in grades.rows
+            if one.meta.get("until"))]
+    days = late.closed_after_days
+    if late.percent_a_day and late.most_percent == 100:
+        days = min(days,
+                   math.ceil(100 / late.percent_a_day) - 1 + late.free_days)
+    if days > _NEVER_DAYS:
+        return None
+    last = max(times.latest(one, late.zone) for one in deadlines)
+    return last.astimezone(late.zone) + max(
+        int(days) * lateness.DAY, late.grace_minutes * lateness.MINUTE)
+
+
+def _why_open(plan: CourseFile, lab: str) -> str:
+    """A sentence if the course still accepts work for the lab, or else ""."""
+    if lab not in plan.labs:
+        return ""
+    when = closes(plan, lab)
+    if when is None:
+        return f"lab {lab} never closes, because " + (
+            "closed_after_days is not set" if plan.labs[lab].due else
+            "it has no due date")
+    if when < datetime.datetime.now(when.tzinfo):
+        return ""
+    return f"lab {lab} accepts work until {when:%Y-%m-%d %H:%M %Z}"
+
+
+def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
+    """A warning for each of `labs` whose `what` would be published early."""
+    return [f"warning: {why}; do not publish its {what} while students can "
+            "submit" for lab in labs for why in [_why_open(plan, lab)] if why]
+
+
+def closed_labs(plan: CourseFile) -> List[str]:
+    """Raises Trouble if there is none."""
+    reasons = {lab: _why_open(plan, lab) for lab in plan.labs}
+    if all(reasons.values()):
+        raise Trouble("\n  ".join([
+            "no lab is closed for all students, so no seeds were written. To "
+            "publish a lab's seeds anyway, name it, such as LAB=1.",
+            *reasons.values()]))
+    return [lab for lab, why in reasons.items() if not why]

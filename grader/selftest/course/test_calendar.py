@@ -1,0 +1,163 @@
+"""The course's order and dates govern releases, updates, seeds and tasks."""
+
+import contextlib
+import datetime
+import io
+import json
+import os
+import pathlib
+import random
+from unittest import mock
+
+import update
+from class_results import Results
+from classroom.marks import lateness
+from classroom.results.store import Graded
+from conclave.course import course_file, discover, kit, official, schedule
+from conclave.learn import route
+from conclave.submissions import hand_in
+from packing import __main__ as packing
+from packing import archive, files, publishing, workspace
+from packing.tracked import Trouble, tracked
+from paths import ROOT
+
+COURSE = ("[course]\nzone = UTC\nsecret = secret\nhints = off\n"
+          "[late]\nclosed_after_days = 7\n[lab rpc]\ndue = 2001-01-24\n"
+          "[lab election]\ndue = 21 February 2097\n"
+          "[lab register]\ndue = 2097-02-07\n")
+
+
+class WithCalendar(Results):
+    def plan(self, text=COURSE):
+        os.environ["CONCLAVE_COURSE"] = str(self.write("course.ini", text))
+        return course_file.find(ROOT)
+
+
+class Calendar(WithCalendar):
+    def test_each_release_adds_only_its_lab_and_what_that_needs(self):
+        everything = schedule.order(ROOT, course_file.CourseFile())
+        rng = random.Random(1)
+        for _ in range(10):
+            labs, needed = rng.sample(everything, 4), set()
+            plan = self.plan("".join(
+                f"[lab {lab}]\ndue = {labs.index(lab) + 8} May 2027\n"
+                for lab in rng.sample(labs, 4)))
+            for lab in labs:
+                number, name = lab.split("-")
+                if name not in needed:
+                    needed.update(discover.stages_of(ROOT / "labs", lab))
+                    self.assertEqual(needed, {
+                        one.split("-")[1]
+                        for one in schedule.released(ROOT, plan, int(number))})
+
+    def test_labs_without_a_deadline_or_a_section(self):
+        plan = self.plan(COURSE + "[lab failover]")
+        self.assertEqual(schedule.released(ROOT, plan, 3),
+                         ["1-rpc", "7-register", "8-failover", "2-election"])
+
+    def test_tasks_follow_the_deadlines(self):
+        steps = route.steps(ROOT, ROOT / "labs", self.plan())
+        self.assertEqual(list(dict.fromkeys(step.lab for step in steps)),
+                         ["rpc", "register", "election"])
+
+    def test_a_lab_closes_when_the_last_student_can_earn_nothing(self):
+        rng = random.Random(2)
+        for _ in range(100):
+            plan = self.plan(
+                "[course]\nzone = Europe/Berlin\n[late]\n" + "".join(
+                    f"{key} = {rng.choice(values)}\n" for key, values in (
+                        ("closed_after_days", ("", 0, 2.5, 7)),
+                        ("percent_a_day", ("", 30, 50, 100)),
+                        ("most_percent", ("", 50)), ("free_days", ("", 3)),
+                        ("grace_minutes", ("", 15))))
+                + "[lab rpc]\ndue = 2027-03-24\nextensions = bob: 2027-03-26")
+            late = lateness.parse_late(plan.late_policy("rpc"), "")
+            closes = publishing.closes(plan, "rpc")
+            last = closes or late.due + 900 * lateness.DAY
+            earns = [lateness.penalty_of(Graded("bob", ROOT, {
+                "when": (last + datetime.timedelta(seconds=more)).isoformat()
+            }), late).percent < 100 for more in (0, 1)]
+            self.assertEqual(earns, [True, closes is None], plan.late)
+
+    def seeds(self, *args):
+        """The labs in the file, and the command's output."""
+        self.write("secret", "the secret of this term")
+        output, labs = io.StringIO(), set()
+        with contextlib.redirect_stdout(output), \
+                contextlib.redirect_stderr(output):
+            packing.main(["seeds", "--out", str(self.folder), *args])
+        for path in self.folder.glob("seeds-*"):
+            labs = {name.split("/")[0]
+                    for name in json.loads(path.read_text())["seeds"]}
+            with self.assertRaisesRegex(official.BadOfficial, "the lab kv"):
+                official.PublishedSeeds(path, kit.number(ROOT)).first("kv/a")
+            path.unlink()
+        return labs, output.getvalue()
+
+    def test_seeds_are_those_of_closed_or_named_labs(self):
+        self.plan()
+        labs, said = self.seeds()
+        self.assertEqual((labs, "warning" in said), ({"rpc"}, False))
+        labs, said = self.seeds("--labs", "7")
+        self.assertEqual(labs, {"register"})
+        self.assertIn("warning: lab register accepts work until 2097-02-14",
+                      said)
+        self.plan(COURSE.replace("-24", "-24\nextensions = bob: 2097-01-01"))
+        labs, said = self.seeds()
+        self.assertEqual((labs, "no lab is closed" in said), (set(), True))
+
+
+class Packages(WithCalendar):
+    def setUp(self):
+        super().setUp()
+        if not (ROOT / ".git").exists():
+            self.skipTest("packages need git")
+        self.courses = discover.load_all(ROOT / "labs",
+                                         ["register", "replication"])
+
+    def release(self, last):
+        top = self.folder / str(last)
+        archive.write_folder(files.package(ROOT, self.courses, last), top)
+        return top
+
+    def test_a_smaller_package_keeps_a_started_lab_and_those_below(self):
+        mine, smaller = self.release(7), self.release(1)
+        (mine / "labs/3-replication/mine.c").write_text("int mine;")
+        labs = ("labs/2-", "labs/3-")
+        before = {name for name in update.read_manifest(mine)
+                  if name.startswith(labs)}
+        for _ in range(2):
+            update.Update(smaller, mine).run()
+            after = update.read_manifest(mine)
+            self.assertLessEqual(before, set(after))
+            for name, digest in after.items():
+                self.assertEqual(update.digest((mine / name).read_bytes()),
+                                 digest, name)
+        self.assertNotIn("labs/7-register/lab.mk", after)
+        self.assertIn("2-election/election.c", kit.originals(mine))
+        self.assertIn("election.c", (mine / "labs/.skeletons").read_text())
+        # Work is submitted even if the package does not know its lab.
+        (mine / "labs/7-register/replica.c").write_text("int mine;")
+        self.assertEqual(hand_in._of_unknown_labs(mine / "labs")[0],
+                         {"7-register/replica.c": b"int mine;"})
+
+    def test_a_workspace_mentions_a_course_only_if_there_is_one(self):
+        alone, taught = self.folder / "alone", self.folder / "taught"
+        workspace.create(ROOT, alone)
+        warning, = workspace.create(ROOT, taught, first_lab="election",
+                                    plan=self.plan())
+        self.assertIn("lab register accepts work", warning)
+        page = pathlib.Path("labs/2-election/README.md")
+        self.assertEqual((alone / page).read_text(), (ROOT / page).read_text())
+        self.assertIn("official maximum", (taught / page).read_text())
+        self.assertEqual(sorted(os.listdir(taught / "reference")),
+                         ["1-rpc", "7-register"])
+        self.assertEqual(list(taught.glob("labs/*/hints.md")), [])
+
+    def test_an_untracked_lab_is_left_out_or_explained(self):
+        known = {name for name in tracked(ROOT) if "7-register" not in name}
+        with mock.patch.object(files, "tracked", return_value=known):
+            self.assertNotIn(b"7-register", files.package(
+                ROOT, self.courses)["README.md"].content)
+            with self.assertRaisesRegex(Trouble, "register.*git add"):
+                files.package(ROOT, self.courses, plan=self.plan())

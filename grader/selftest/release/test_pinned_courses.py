@@ -1,0 +1,97 @@
+"""Generated course files mean what they meant in each released kit.
+
+The oracle is that kit's own `grader/grade --list`. COURSES=N sets the number
+of course files per kit.
+"""
+
+import os
+import pathlib
+import random
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from conclave.course import course_file, discover
+from packing import course
+from paths import ROOT
+from previous_kit import WITH_COURSE_FILES, released_tree
+
+SLOW = 10
+COUNT = int(os.environ.get("COURSES", 2))
+
+
+def section(rng, lab, tests):
+    """A valid section for `tests`, which maps names to parts and points."""
+    parts = sorted({part for part, _ in tests.values()})
+    parts = rng.sample(parts, rng.randint(1, len(parts)))
+    dropped, points = [], []
+    for part in parts:
+        names = [name for name in tests if tests[name][0] == part]
+        rng.shuffle(names)
+        if len(names) > 1 and rng.random() < 0.4:
+            dropped.append(names.pop())
+        points.append(rng.choice((
+            f"{part}: {len(names)}", f"{names[0]}: {rng.randint(1, 9)}",
+            f"{part}: {len(names) + rng.randrange(40)}")))
+    return (f"[lab {lab}]\nparts = {' '.join(parts)}\n"
+            f"drop = {' '.join(dropped)}\npoints = {', '.join(points)}\n")
+
+
+class Pinned(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.courses = discover.load_all(ROOT / "labs")
+
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.path = pathlib.Path(directory.name, "course.ini")
+
+    def listed(self, tree, text):
+        self.path.write_text(text)
+        output = subprocess.check_output(
+            [sys.executable, tree / "grader/grade", "--list"], text=True,
+            env={**os.environ, "CONCLAVE_COURSE": str(self.path)})
+        labs = {}
+        for lab, name, part, points in re.findall(
+                r"^  (?!hunt)(\w+)/(\w+) +(\w+) +([1-9]\d*) ", output, re.M):
+            labs.setdefault(lab, {})[name] = part, int(points)
+        return labs
+
+    def today(self, text):
+        self.path.write_text(text)
+        return {one.lab.name: {test.name: (test.part, test.points)
+                               for test in one.tests if test.points}
+                for one in course.graded(
+                    ROOT, course_file.read(self.path, ROOT), self.courses,
+                    hidden=False)}
+
+    def test_a_pin_gives_that_kits_points_and_no_pin_keeps_totals(self):
+        for kit, commit in WITH_COURSE_FILES.items():
+            tree, rng = released_tree(commit), random.Random(kit)
+            labs = self.listed(tree, "")
+            self.assertEqual(len(labs), 11)
+            for _ in range(COUNT):
+                sections = {lab: section(rng, lab, labs[lab]) for lab in labs}
+                text = "".join(sections.values())
+                then, unpinned = self.listed(tree, text), self.today(text)
+                pinned = self.today(f"[course]\nkit = {kit}\n{text}")
+                for lab, own in sections.items():
+                    with self.subTest(kit=kit, section=own):
+                        self.assertEqual(set(pinned[lab].items()),
+                                         set(then[lab].items()))
+                        for part, total in re.findall(r" ([A-Z]): (\d+)", own):
+                            self.assertEqual(int(total), sum(
+                                points for its, points
+                                in unpinned[lab].values() if its == part))
+
+    def test_a_pinned_course_may_name_a_newer_test(self):
+        text = "[course]\nkit = 1.5\n[lab election]\n"
+        plain = self.today(text)["election"]
+        self.assertEqual(self.today(text + "drop = every_term")["election"],
+                         plain)
+        self.assertEqual(
+            self.today(text + "points = every_term: 4")["election"],
+            {**plain, "every_term": ("B", 4)})
