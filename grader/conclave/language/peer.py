@@ -23,6 +23,10 @@ _PROTOCOL = "docs/protocol.md, Frames"
 _READ_BYTES = 1 << 16
 
 
+class NoFrame(Failure):
+    """A node sent no frame in time, or closed the connection instead."""
+
+
 class PeerStream:
     """One stream between the test and a node."""
 
@@ -64,11 +68,11 @@ class PeerStream:
         try:
             return await within(limit_s or PROGRESS_LIMIT_S, self._next())
         except asyncio.TimeoutError:
-            raise Failure(
+            raise NoFrame(
                 f"node {self.other} sends a frame to node {self.seat}",
                 "it sent nothing", rule=_PROTOCOL, node=self.other) from None
         except EOFError:
-            raise Failure(
+            raise NoFrame(
                 f"node {self.other} keeps its connection to node {self.seat} "
                 "open and sends a frame", "the node closed the connection",
                 rule=_PROTOCOL, node=self.other) from None
