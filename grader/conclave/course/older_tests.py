@@ -66,7 +66,8 @@ class OlderTests:
                         is_kept or kit_order(number) >= kit_order("1.4")),
                     needs=tuple(name for name in one.needs
                                 if name not in merged))
-                for one in tests for is_kept in [one.hidden or one.from_course]
+                for one in tests for is_kept
+                in [one.hidden or one.from_course or not one.graded]
                 if is_kept or one.name in points]
 
     def ordered(self, lab: Lab, tests: Sequence[Test]) -> List[Test]:

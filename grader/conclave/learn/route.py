@@ -80,4 +80,5 @@ def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:
             for directory in [root / "labs" / course.lab.folder]
             for task in tasks.of_lab(directory)
             if any(SIM in test.worlds for test
-                   in tasks.tests_of(directory, task, course.tests))}
+                   in tasks.tests_of(directory, task,
+                                     course.lab.with_checks(course.tests)))}
