@@ -20,14 +20,20 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     graded = {lab.folder for lab in grade.labs}
     seen, incomplete = set(), set()
     for course in (one for one in courses if one.lab.folder in graded):
-        for test in course.tests:
+        for test in course.lab.with_checks(course.tests):
             name = test_id(course.lab, test)
             task = tasks.checked_by(root / "labs" / course.lab.folder, name,
                                     test.part)
             if task and name in passed:
                 seen.add(task.id)
-            elif task:
+            elif task and test.graded:
                 incomplete.add(task.id)
+    # A grade of a lab or a part has no test of a task whose check gives no
+    # points. Such a task counts as passed if the task after it does.
+    for before, after in reversed(list(zip(progress.steps, progress.steps[1:]))):
+        if before.lab == after.lab and after.id in seen - incomplete and \
+                before.id not in incomplete:
+            seen.add(before.id)
     start = next((at for at, one in enumerate(progress.steps)
                   if one.id in seen), 0)
     step = progress.first_open([

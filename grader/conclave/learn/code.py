@@ -10,15 +10,16 @@ import contextlib
 import functools
 import hashlib
 import pathlib
-import re
-from typing import Dict, Iterable, List, Mapping, Tuple
+from typing import Dict, Iterable, List, Mapping, Set, Tuple
 
+from ..common import c_source
 from ..course import kit
+from ..submissions import begun
 from ..submissions.stage_files import BadFile, is_source, read_regular
 
-_TOKEN = re.compile(
-    r"""/\*.*?(?:\*/|\Z)|//[^\n]*|\#(?:\\\r?\n|[^\n])*"""
-    r"""|("(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|\w+|\S)""", re.DOTALL)
+# An update keeps a started lab's C files, so they may hold an earlier kit's
+# stubs. Each line is "1-rpc/frame.c FUNCTION DIGEST".
+RELEASED_STUBS = "handout/older/stubs"
 
 Function = Tuple[str, str]  # its file and its name
 
@@ -26,20 +27,26 @@ Function = Tuple[str, str]  # its file and its name
 @functools.lru_cache(maxsize=256)
 def definitions(source: bytes) -> Mapping[str, str]:
     """Maps each function to its tokens. All other code is under ""."""
-    found: Dict[str, List[str]] = {"": []}
-    pending: List[str] = []
-    depth, name = 0, ""
+    def tokens(text: str) -> str:
+        return " ".join(one[0] for one in c_source.tokens_in(text))
+
     text = source.decode("utf-8-sig", "replace")
-    for token in (one for one in _TOKEN.findall(text) if one):
-        if token == "{" and not depth and "(" in pending:
-            name = pending[pending.index("(") - 1]
-        pending.append(token)
-        depth = max(0, depth + (token == "{") - (token == "}"))
-        if not depth and token in ";}":
-            found.setdefault(name, []).extend(pending)
-            pending, name = [], ""
-    found.setdefault(name, []).extend(pending)
-    return {name: " ".join(tokens) for name, tokens in found.items()}
+    found, rest, at = {}, [], 0
+    for name, one in c_source.functions_in(text).items():
+        found[name] = tokens(text[one.start:one.end])
+        rest.append(text[at:one.start])
+        at = one.end
+    return {**found, "": tokens("".join([*rest, text[at:]]))}
+
+
+@functools.lru_cache(maxsize=None)
+def _released_stubs(root: pathlib.Path) -> Mapping[Function, Set[str]]:
+    found: Dict[Function, Set[str]] = {}
+    with contextlib.suppress(OSError, ValueError):
+        for line in (root / RELEASED_STUBS).read_text().splitlines():
+            file, name, code = line.split()
+            found.setdefault((file, name), set()).add(code)
+    return found
 
 
 @functools.lru_cache(maxsize=None)
@@ -62,24 +69,42 @@ class LabCode:
     """The source files of one lab at one moment."""
 
     def __init__(self, root: pathlib.Path, directory: pathlib.Path):
-        self._skeletons = skeletons(root, directory.name)
+        self._root, self._folder = root, directory.name
         self._files: Dict[str, bytes] = {}
         for path in sorted(directory.glob("*")):
             if is_source(path.name):
                 with contextlib.suppress(BadFile, OSError):
                     self._files[path.name] = read_regular(path) or b""
         self.digest = digest(self._files)
-        self.missing = sorted(set(self._skeletons) - set(self._files))
-        self.is_started = any(content != self._skeletons.get(name)
-                              for name, content in self._files.items()
-                              if not name.endswith(".h"))
+        self.is_started = not all(
+            begun.is_skeleton(root, f"{self._folder}/{name}", content)
+            for name, content in self._files.items() if name.endswith(".c"))
+
+    @property
+    def missing(self) -> List[str]:
+        return sorted(skeletons(self._root, self._folder).keys()
+                      - self._files.keys())
+
+    def _differs(self, file: str, name: str) -> bool:
+        given = skeletons(self._root, self._folder).get(file, b"")
+        return self.is_started and file in self._files and \
+            definitions(self._files[file]).get(name) != \
+            definitions(given).get(name)
+
+    def is_outdated(self, file: str, name: str) -> bool:
+        """Whether a function is not today's skeleton's, but an earlier kit's
+        stub, or is absent as it was in those kits."""
+        if not self._differs(file, name):
+            return False
+        code = definitions(self._files[file]).get(name)
+        stubs = _released_stubs(self._root).get(
+            (f"{self._folder}/{file}", name))
+        return digest(code) in stubs if stubs else code is None
 
     def has_edited(self, functions: Iterable[Function]) -> bool:
-        """Whether one of these functions differs from the skeleton's."""
-        return self.is_started and any(
-            definitions(self._files[file]).get(name)
-            != definitions(self._skeletons.get(file, b"")).get(name)
-            for file, name in functions if file in self._files)
+        """Whether one of these functions differs from every skeleton's."""
+        return any(self._differs(*one) and not self.is_outdated(*one)
+                   for one in functions)
 
     def digest_without(self, functions: Iterable[Function]) -> str:
         """Changes with all code outside these functions."""

@@ -17,12 +17,12 @@ from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable
 from ..submissions.older import BadKit
-from . import screen, terminal
+from . import screen, task_page, terminal
 from .check import Check, Outcome
 from .interactive import Interactive
 from .progress import Progress
 from .screen import Line
-from .session import Session
+from .session import EXPLAIN, Job, Session
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -78,7 +78,8 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
     progress = Progress(ROOT, submission, course_file.find(ROOT),
                         (folder or "").partition("-")[2])
     in_lab = [one for one in progress.steps if folder in (None, one.folder)]
-    scope = [one for one in in_lab if label.lower() in ("", one.task.label)]
+    scope = [one for one in in_lab
+             if label.lower() in ("", one.task.label, str(one.task.number))]
     if not in_lab:
         raise UsageError(f"there is no task to do in labs/{folder or ''}")
     if not scope:
@@ -89,9 +90,10 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
 
 def grade(progress: Progress, args: Sequence[str]) -> Outcome:
     """Runs a check to its end."""
-    check = Check(progress, args, terminal.DEFAULT_SIZE)
+    check = Check(progress.root)
     outcome: Optional[Outcome] = None
     try:
+        check.start(progress.submission, args, terminal.DEFAULT_SIZE[0])
         while not check.has_ended:
             outcome = check.read() or outcome
     finally:
@@ -100,36 +102,42 @@ def grade(progress: Progress, args: Sequence[str]) -> Outcome:
     return outcome
 
 
-def _check_all(session: Session) -> None:
-    progress = session.progress
+def _check_all(session: Session) -> Sequence[str]:
+    """Returns the warnings of the step at which the session began."""
+    progress, first = session.progress, session.step
+    warnings: Sequence[str] = ()
     files = watch.snapshot(progress.submission)
     progress.reread()
     if not (progress.reached() or any(progress.code(one.folder).is_started
                                       for one in progress.steps)):
-        return  # The first task is shown without a build.
+        return ()  # The first task is shown without a build.
     for job in iter(session.job, None):
         outcome = grade(progress, job.args)
         if watch.snapshot(progress.submission) == files:
             session.finish(job, outcome)
+            if job == Job(EXPLAIN, [first]):
+                warnings = outcome.warnings
         else:
             files = watch.settled(progress.submission)
             session.saved()
+    return warnings
 
 
 def _print_state(session: Session, options: argparse.Namespace) -> int:
     first = session.step
-    _check_all(session)
+    warnings = _check_all(session)
     progress, step = session.progress, session.step
     if options.list:
         _print([line for _, line in screen.task_list(progress, step)])
         return 0
     width = terminal.DEFAULT_SIZE[0]
     session.hints_shown[step.id] = options.hint
-    lines = [*screen.header(session), *screen.task_text(session, width),
-             *screen.hints(session, width), *screen.result(session), Line(),
-             screen.verdict(session), *screen.milestone(session)]
-    if first is not step and progress.verdict(first).passed:
-        lines[:0] = [Line(f"Done: {first.subject} ({first.id})"), Line()]
+    lines = [*screen.header(session), *task_page.lines(session, width),
+             *screen.hints(session, width), *screen.result(session),
+             *screen.own_failure(session), Line(), *screen.status(session)]
+    if first is not step and progress.is_done(first):
+        lines[:0] = [Line(f"Done: {first.subject} ({first.id})"),
+                     *map(Line, warnings), Line()]
     following, count = session.following(), len(progress.hints(step))
     command = f"{progress.command} TASK={step.id}" if options.name else \
         progress.command

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
+from typing import Sequence
 
 from ..reports.explanation import short_path
 
@@ -26,10 +29,42 @@ def edit(path: str, line: int) -> str:
         name = os.path.basename(program)
         place = [f"+{line}", path] if name in _TAKE_PLUS_LINE else \
             ["--goto", f"{path}:{line}"] if name == "code" else [path]
-        subprocess.run([program, *options, *place])
+        _run_in_foreground([program, *options, *place])
     except (OSError, ValueError) as error:
         return f"Cannot start the editor {editor}: {error}"
     return ""
+
+
+def _run_in_foreground(command: Sequence[str]) -> None:
+    """Gives a program the terminal, as a shell does, so that Ctrl-C reaches
+    neither this process nor make."""
+    try:
+        with subprocess.Popen(command, preexec_fn=_lead_new_group) as child:
+            while True:
+                event = os.waitid(os.P_PID, child.pid,
+                                  os.WEXITED | os.WSTOPPED | os.WNOWAIT)
+                if event is None or event.si_code != os.CLD_STOPPED:
+                    return
+                # Ctrl-Z stopped the program. The shell waits for our group.
+                _give_terminal(os.getpgrp())
+                os.killpg(0, signal.SIGTSTP)
+                with contextlib.suppress(OSError):
+                    os.tcsetpgrp(0, child.pid)  # After `bg`, waits for `fg`.
+                os.killpg(child.pid, signal.SIGCONT)
+    finally:
+        _give_terminal(os.getpgrp())
+
+
+def _lead_new_group() -> None:
+    os.setpgrp()
+    _give_terminal(os.getpid())
+
+
+def _give_terminal(group: int) -> None:
+    previous = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+    with contextlib.suppress(OSError):  # There may be no job control.
+        os.tcsetpgrp(0, group)
+    signal.signal(signal.SIGTTOU, previous)
 
 
 def browse(page: pathlib.Path) -> str:

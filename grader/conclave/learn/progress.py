@@ -1,9 +1,10 @@
 """Which tasks are done, and which one is next.
 
-A task is done if its check passes on the current code. The verdicts are cached
-in the build directory, each with a digest of its code. Without the cache, the
-edited functions show which checks to run again. Skipped tasks are the only
-other state; they are listed next to the labs, so that git keeps them.
+A task is done if its check and its lab's earlier checks pass on the current
+code. The verdicts are cached in the build directory, each with a digest of its
+code. Without the cache, the edited functions show which checks to run again.
+Skipped tasks are the only other state; they are listed next to the labs, so
+that git keeps them.
 """
 
 from __future__ import annotations
@@ -50,6 +51,10 @@ class Progress:
         self._opened = "", ""  # a task, and its code when it was first shown
         with contextlib.suppress(OSError, ValueError):
             self.skipped = set((submission / SKIPPED).read_text().split())
+        # A task that was skipped may since have been split into letters.
+        split = {one.id: whole for one in self.steps if (
+            whole := f"{one.lab}/{one.task.number}") in self.skipped}
+        self.skipped = self.skipped - set(split.values()) | set(split)
         with contextlib.suppress(OSError, ValueError, TypeError,
                                  AttributeError):
             verdicts, (task, code) = json.loads(self._path.read_text())
@@ -68,6 +73,15 @@ class Progress:
 
     def of_lab(self, step: Step) -> List[Step]:
         return [one for one in self.steps if one.folder == step.folder]
+
+    def position(self, step: Step) -> int:
+        """The step's number in its lab, from 1."""
+        return self.of_lab(step).index(step) + 1
+
+    def earlier(self, step: Step) -> List[Step]:
+        """The steps whose checks a step's "Done" includes."""
+        return [one for one in self.of_lab(step)[:self.position(step) - 1]
+                if one.id not in self.skipped]
 
     def hints(self, step: Step) -> Sequence[str]:
         return tasks.hints(self.root / "labs" / step.folder, step.task) \
@@ -112,6 +126,11 @@ class Progress:
     def is_checked(self, step: Step) -> bool:
         """Whether the verdict is about the current code."""
         return self.verdict(step).key == self._key(step)
+
+    def is_done(self, step: Step) -> bool:
+        key = self._key(step)
+        return all(self.verdict(one)[:2] == (key, True)
+                   for one in (step, *self.earlier(step)))
 
     def record(self, passed: Mapping[str, bool]) -> None:
         """Keeps the verdicts, by task, of a check of the current code."""

@@ -6,19 +6,22 @@ import functools
 import pathlib
 import shlex
 import textwrap
-from typing import Iterable, List, NamedTuple, Optional, Tuple
+from dataclasses import replace
+from typing import Iterable, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..course import kit, tasks
 from ..playground import tours
 from ..reports.explanation import printable, short_path
 from . import markdown
+from .check import Outcome
+from .code import Function
 from .progress import Progress
 from .route import Step
 from .session import Session
 
-PLAIN, BOLD, DIM, REVERSE, RED, GREEN, YELLOW = \
-    "0", "1", "2", "7", "1;31", "1;32", "33"
-_MAX_PLACES = 4
+PLAIN, BOLD, DIM, REVERSE, RED, GREEN, YELLOW, CYAN = \
+    "0", "1", "2", "7", "1;31", "1;32", "33", "36"
+_MAX_PLACES = 5
 _MAX_NAMES = 4
 
 
@@ -37,13 +40,13 @@ def fold(lines: Iterable[Line], width: int) -> List[Line]:
 
 def lab_title(progress: Progress, step: Step) -> str:
     try:
-        with open(progress.root / _readme(step), errors="replace") as file:
+        with open(progress.root / readme(step), errors="replace") as file:
             return file.readline().strip("# \n")
     except OSError:
         return step.folder
 
 
-def _readme(step: Step) -> str:
+def readme(step: Step) -> str:
     return f"labs/{step.folder}/README.md"
 
 
@@ -57,17 +60,30 @@ def tour(progress: Progress, step: Step
 def places(progress: Progress, step: Step) -> List[Tuple[str, int, str]]:
     """The path, line and name of each function that the task asks for."""
     directory = progress.submission / step.folder
-    found = tasks.locations(step.task, directory) or \
-        [(file, 1, f"({name} was not found)")
-         for file, name in step.task.code[:1]]
-    return [(short_path(directory / file), line, name)
-            for file, line, name in found]
+    task = replace(step.task, code=(*outdated(progress, step), *step.task.code))
+    lines = {(file, name): line
+             for file, line, name in tasks.locations(task, directory)}
+    return [(short_path(directory / file), lines.get((file, name), 1),
+             name if (file, name) in lines else f"({name} was not found)")
+            for file, name in dict.fromkeys([*lines, *task.code])]
+
+
+def outdated(progress: Progress, step: Step) -> List[Function]:
+    """The provided functions that the student's older files lack."""
+    return [one for one in step.task.provided
+            if progress.code(step.folder).is_outdated(*one)]
+
+
+def called(progress: Progress, step: Step) -> str:
+    """How the screen refers to another step of the same lab."""
+    return f"step {progress.position(step)}, {step.subject} ({step.id})"
 
 
 def _state(progress: Progress, step: Step) -> str:
     verdict = progress.verdict(step)
     if verdict.passed:
-        return "done" if progress.is_checked(step) else "changed"
+        return "done" if progress.is_done(step) else \
+            "passes" if progress.is_checked(step) else "changed"
     if step.id in progress.skipped:
         return "skipped"
     if not (step.task.code and progress.is_started(step)
@@ -79,7 +95,9 @@ def _state(progress: Progress, step: Step) -> str:
 def header(session: Session) -> List[Line]:
     """The progress, the task, and where to edit."""
     progress, step = session.progress, session.step
-    bar = "".join("#" if progress.verdict(one).passed else
+    is_held_back = session.passes and not session.is_done
+    bar = "".join("#" if progress.verdict(one).passed
+                  and not (one is step and is_held_back) else
                   ">" if one is step else "." for one in progress.of_lab(step))
     # The bar keeps its last state while the lab is checked again.
     done = bar.count("#") + sum(_state(progress, one) == "done" for one
@@ -88,30 +106,15 @@ def header(session: Session) -> List[Line]:
              for path, line, name in places(progress, step)]
     if len(found) > _MAX_PLACES:
         found[_MAX_PLACES - 1:] = ["and " + ", ".join(
-            one.split()[-1] for one in found[_MAX_PLACES - 1:])]
+            one.rpartition("  ")[2] for one in found[_MAX_PLACES - 1:])]
     return [
         Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
-             f"{len(bar)} tasks done ({done}/{len(progress.steps)} in all "
+             f"{len(bar)} done ({done}/{len(progress.steps)} in all "
              "labs)"), Line(),
-        Line(f"{step.task.title} ({step.id})", BOLD),
+        Line(f"Step {progress.position(step)} of {len(bar)}: {step.subject} "
+             f"({step.id})", BOLD),
         *(Line(f"{'' if at else 'Edit':<6}{place}", YELLOW)
           for at, place in enumerate(found)), Line()]
-
-
-def task_text(session: Session, width: int) -> List[Line]:
-    progress, step = session.progress, session.step
-    lines = [*map(Line, markdown.render(step.task.text, _readme(step), width)),
-             Line()]
-    if step.task.label == "1":  # A warm-up needs no background.
-        lines[:0] = [Line(f"First read {_readme(step)} up to this task (line "
-                          f"{step.task.line}).", BOLD), Line()]
-    else:
-        lines.append(Line(f"Assignment: {_readme(step)}:{step.task.line}",
-                          DIM))
-    found = tour(progress, step)
-    if found:
-        lines.append(Line(f"Tour: {found[0]} ({short_path(found[1])})", DIM))
-    return lines if lines[-1].text else lines[:-1]
 
 
 def hints(session: Session, width: int) -> List[Line]:
@@ -120,25 +123,53 @@ def hints(session: Session, width: int) -> List[Line]:
     return [line for number, text in enumerate(
         texts[:session.hints_shown.get(step.id, 0)], 1) for line in (
             Line(), Line(f"Hint {number} of {len(texts)}", BOLD),
-            *map(Line, markdown.render(text, _readme(step), width)))]
+            *map(Line, markdown.render(text, readme(step), width)))]
 
 
 def no_hint(progress: Progress) -> str:
-    return "This task has no hints." if progress.plan.hints else \
+    return "This step has no hints." if progress.plan.hints else \
         "Your course has turned hints off."
 
 
 def result(session: Session) -> List[Line]:
     """Missing files, the compiler's errors or the failure, and warnings."""
     lines, outcome = _missing_code(session), session.outcome
+    if session.earlier and session.blockers():
+        lines += _problem(session, session.earlier)
     if outcome and (session.shows_failure or not outcome.passed):
-        problem = "\n".join(outcome.problem).strip("\n").splitlines()
-        for texts, first, rest in ((problem, RED, PLAIN),
-                                   (outcome.warnings, YELLOW, YELLOW)):
-            lines += [Line()] * bool(texts) + [
-                Line(text, DIM if session.is_outdated else
-                     rest if at else first) for at, text in enumerate(texts)]
-    return lines
+        # A warning may explain the failure, and must not scroll out of sight.
+        lines += _problem(session, outcome, outcome.warnings)
+    return [Line(one.text, DIM) for one in lines] if session.is_outdated \
+        else lines
+
+
+def own_failure(session: Session) -> List[Line]:
+    """The report of one of the student's own tests."""
+    return _problem(session, session.own_tests) if session.own_tests else []
+
+
+def _problem(session: Session, outcome: Outcome, warnings: Sequence[str] = ()
+             ) -> List[Line]:
+    texts = "\n".join(outcome.problem).strip("\n").splitlines()
+    lines = [*(Line(text, PLAIN if at else RED)
+               for at, text in enumerate(texts)),
+             *_owners(session, outcome.test),
+             *(Line(text, YELLOW) for text in warnings),
+             *map(Line, outcome.details)]
+    return [Line(), *lines] if lines else []
+
+
+def _owners(session: Session, test: str) -> List[Line]:
+    """Names the other steps whose code a failing test is about."""
+    progress, step = session.progress, session.step
+    owners = tasks.owners(progress.root / "labs" / step.folder, test)
+    texts = [text for one in progress.of_lab(step)
+             if one.task in owners and one is not step and one.task.code
+             for text in (f"the code of {called(progress, one)}:", *(
+                 "  {}:{}  {}".format(*place)
+                 for place in places(progress, one)))]
+    return [Line(f"  {'' if at else 'it tests':<10}{text}", YELLOW)
+            for at, text in enumerate(texts)]
 
 
 def _missing_code(session: Session) -> List[Line]:
@@ -164,12 +195,32 @@ def _missing_code(session: Session) -> List[Line]:
     return [] if session.is_done else lines
 
 
-def verdict(session: Session) -> Line:
+def status(session: Session) -> List[Line]:
+    """The verdicts on the current task and on the student's own tests."""
+    lines, own = [_verdict(session)], session.own_tests
+    if own:
+        lines.append(Line(
+            f"Your own tests: {own.tally or 'they could not run'}."
+            + " The report is at the end of the page." * bool(own.problem),
+            YELLOW if own.problem else PLAIN))
+    return lines + _milestone(session)
+
+
+def _verdict(session: Session) -> Line:
     """One sentence about the current task."""
     outcome = session.outcome
     if outcome and not session.is_outdated:
         if session.is_done:
-            return Line(f"Done: {outcome.tally}.", GREEN)
+            has_earlier = bool(session.progress.earlier(session.step))
+            return Line(f"Done: {outcome.tally}"
+                        f"{', and so did the earlier steps' * has_earlier}.",
+                        GREEN)
+        for step in session.blockers():
+            return Line(f"Not yet: {outcome.tally} here, but "
+                        f"{called(session.progress, step)}, fails.", RED)
+        if session.passes:
+            return Line(f"This step: {outcome.tally}. Checking the earlier "
+                        "steps...", BOLD)
         if not outcome.builds:
             return Line("Fix the first error above, and save.", RED)
         if not outcome.passed:
@@ -179,7 +230,7 @@ def verdict(session: Session) -> Line:
     if session.shows_failure:
         return Line("Checking your code...", BOLD)
     if not session.step.task.code:
-        return Line("Do the earlier tasks of this lab first.", BOLD)
+        return Line("Do the earlier steps of this lab first.", BOLD)
     return Line("Your turn: edit the code and save it.", BOLD)
 
 
@@ -189,7 +240,7 @@ def names(steps: List[Step]) -> str:
         f" and {more} more" * (more > 0)
 
 
-def milestone(session: Session) -> List[Line]:
+def _milestone(session: Session) -> List[Line]:
     """What to say when the last task of a lab, or of the course, is done."""
     progress, step = session.progress, session.step
     if not session.is_done or session.job():
@@ -199,11 +250,16 @@ def milestone(session: Session) -> List[Line]:
         lines.append(Line(
             f"This lab's code is done. Fill in labs/{step.folder}/answers.md, "
             "then run: make submission", GREEN))
+        optional = [one.label for one in tasks.of_lab(
+            progress.root / "labs" / step.folder) if one.optional]
+        if optional:
+            lines.append(Line(f"Optional tasks in {readme(step)}: "
+                              f"{', '.join(optional)}"))
     if session.following() is None:
         left = [one for one in progress.steps
                 if not progress.verdict(one).passed]
-        lines.append(Line(f"Only skipped tasks are left: {names(left)}."
-                          if left else "You have done every task.", GREEN))
+        lines.append(Line(f"Only skipped steps are left: {names(left)}."
+                          if left else "You have done every step.", GREEN))
     return lines
 
 
@@ -217,7 +273,7 @@ def task_list(progress: Progress, marked: Step
         state = _state(progress, step)
         lines.append((step, Line(
             f"{'>' if step is marked else ' '} {state:<8} "
-            f"{step.id:<16} {step.subject}",
+            f"{progress.position(step):>2}  {step.id:<16} {step.subject}",
             {"done": GREEN, "failing": RED}.get(state, PLAIN))))
     return lines
 

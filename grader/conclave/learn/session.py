@@ -1,19 +1,24 @@
 """The state of `make learn`: the current task, and which check runs next.
 
 After a save, the current task is checked first, with the full diagnosis. Then
-the other tasks whose code has changed are checked, one lab at a time. This
-module starts no process and draws nothing.
+come its lab's earlier tasks, the student's own tests, and the other tasks whose
+code has changed, one lab at a time. This module starts no process and draws
+nothing.
 """
 
 from __future__ import annotations
 
+import contextlib
+import re
 from typing import Dict, List, NamedTuple, Optional, Sequence
 
-from .check import Outcome
+from ..course import own_tests
+from .check import PREPARE, Outcome
 from .progress import Progress
 from .route import Step
 
 EXPLAIN, VERIFY, SCORE = "explain", "verify", "score"
+EARLIER, OWN_TESTS = "earlier", "own tests"
 
 
 class Job(NamedTuple):
@@ -24,9 +29,15 @@ class Job(NamedTuple):
 
     @property
     def args(self) -> List[str]:
-        """The arguments of grader/grade."""
-        names = [self.steps[0].lab] if self.kind == SCORE else \
-            [*(one.id for one in self.steps), "--world", "sim"]
+        """The arguments for the worker."""
+        lab = self.steps[0].lab
+        if self.kind == PREPARE:
+            return [PREPARE, lab]
+        if self.kind == SCORE:
+            return [lab, "--no-memory-checks"]
+        names = [f"{lab}/{own_tests.PART}"] if self.kind == OWN_TESTS else \
+            [one.id for one in self.steps]
+        names += ["--world", "sim"]
         return names + ["--no-memory-checks"] * (self.kind != EXPLAIN)
 
 
@@ -38,6 +49,8 @@ class Session:
         self.progress = progress
         self.outcome: Optional[Outcome] = None  # of the current task
         self.is_outdated = False   # A file was saved after that outcome.
+        self.earlier: Optional[Outcome] = None  # of its lab's earlier tasks
+        self.own_tests: Optional[Outcome] = None
         self.wants_score = False
         self.score: Optional[Outcome] = None
         self.hints_shown: Dict[str, int] = {}
@@ -49,13 +62,24 @@ class Session:
 
     @property
     def is_done(self) -> bool:
-        """Whether the current task passes on the current code."""
+        return self.passes and self.progress.is_done(self.step)
+
+    @property
+    def passes(self) -> bool:
+        """Whether the current task's own check passes on the current code."""
         return self.outcome is not None and not self.is_outdated and \
             self.outcome.passed.get(self.step.id, False)
 
     @property
     def shows_failure(self) -> bool:
         return self._wants_failure or self.progress.is_started(self.step)
+
+    def blockers(self) -> List[Step]:
+        """The earlier tasks that keep a passing task from being done."""
+        progress = self.progress
+        return [one for one in progress.earlier(self.step) if self.passes
+                and progress.is_checked(one)
+                and not progress.verdict(one).passed]
 
     def broken(self) -> List[Step]:
         """The earlier tasks that no longer pass."""
@@ -67,13 +91,14 @@ class Session:
         steps = self.progress.steps
         at = steps.index(self.step)
         return self.progress.first_open(
-            [*self.broken(), *steps[at + 1:], *steps[:at]])
+            [*self.blockers(), *self.broken(), *steps[at + 1:], *steps[:at]])
 
     # What the student does
 
     def saved(self) -> None:
         self.progress.reread()
         self._scope, self.score, self.is_outdated = (), None, True
+        self.earlier = self.own_tests = None
 
     def explain(self) -> None:
         """Checks again, and shows a failure even if the task is untouched."""
@@ -86,7 +111,10 @@ class Session:
 
     def _show(self, step: Step) -> None:
         if step is not self.step:
-            self.step, self.outcome, self.score = step, None, None
+            if step.lab != self.step.lab:
+                self.own_tests = None
+            self.step = step
+            self.outcome = self.earlier = self.score = None
             self._wants_failure = False
             self.progress.open(step)
 
@@ -98,9 +126,27 @@ class Session:
             return Job(SCORE, [self.step])
         if self.outcome is None or self.is_outdated:
             return Job(EXPLAIN if self.shows_failure else VERIFY, [self.step])
-        stale = self._stale() if self.outcome.passed else []
+        if not self.outcome.passed:
+            return None
+        stale = self._stale()
+        earlier = [one for one in self.progress.earlier(self.step)
+                   if one in stale]
+        if earlier:
+            return Job(EARLIER, earlier)
+        if self.own_tests is None and self._has_own_tests():
+            return Job(OWN_TESTS, [self.step])
         return Job(VERIFY, [one for one in stale if one.lab == stale[0].lab]) \
             if stale else None
+
+    def _has_own_tests(self) -> bool:
+        """A directory that holds only helpers has none."""
+        progress, folder = self.progress, self.step.folder
+        for path in own_tests.directory(progress.root, folder).glob("[!.#]*"):
+            with contextlib.suppress(OSError):
+                if path.suffix == ".scenario" or path.suffix == ".py" and \
+                        re.search(rb"(test|exploration)\(", path.read_bytes()):
+                    return progress.code(folder).is_started
+        return False
 
     def _stale(self) -> List[Step]:
         progress = self.progress
@@ -121,6 +167,11 @@ class Session:
         if job.kind == SCORE:
             self.score = outcome
             return
+        if job.kind == OWN_TESTS:
+            self.own_tests = outcome
+            return
+        if job.kind == EARLIER and not (self.earlier and self.earlier.problem):
+            self.earlier = outcome
         if list(job.steps) == [self.step]:
             self.outcome, self.is_outdated = outcome, False
             self.progress.record(outcome.passed)

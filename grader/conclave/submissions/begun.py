@@ -30,7 +30,12 @@ def untouched(root: pathlib.Path, submission: Submission, lab: Lab
               ) -> List[str]:
     """A stage's files that are as they were handed out."""
     return [name for name, content in _files(submission, lab).items()
-            if _line(content, f"{lab.folder}/{name}") in _record(root)]
+            if is_skeleton(root, f"{lab.folder}/{name}", content)]
+
+
+def is_skeleton(root: pathlib.Path, name: str, content: bytes) -> bool:
+    """Whether a file, such as "1-rpc/frame.c", is as it was handed out."""
+    return _line(content, name) in _record(root)
 
 
 def _files(submission: Submission, lab: Lab) -> Dict[str, bytes]:

@@ -1,0 +1,99 @@
+"""Runs a session's checks in the background.
+
+One check at a time works toward a verdict. The current task's check continues
+after its verdict, to add the diagnosis. A spare worker waits for the next save,
+and idle time goes to building the kit.
+"""
+
+from __future__ import annotations
+
+from typing import Dict, List, Optional, Sequence, Set, Tuple
+
+from .check import PREPARE, Check, Outcome
+from .session import EARLIER, EXPLAIN, OWN_TESTS, VERIFY, Job, Session
+
+
+class Scheduler:
+    """Call schedule() after every event, and close() at the end."""
+
+    def __init__(self, session: Session):
+        self._session, self._progress = session, session.progress
+        self._running: Dict[Check, Job] = {}
+        self._spare: Optional[Check] = None
+        self._prepared: Set[str] = set()  # labs
+        self._columns = 0                 # for which the outcome was wrapped
+
+    @property
+    def is_explaining(self) -> bool:
+        return Job(EXPLAIN, [self._session.step]) in self._running.values()
+
+    @property
+    def activity(self) -> str:
+        for check, job in reversed(self._running.items()):
+            subject = {PREPARE: "While you read", EARLIER: "Earlier steps",
+                       OWN_TESTS: "Your own tests"}.get(job.kind)
+            if job.kind == VERIFY and self._session.step not in job.steps:
+                subject = f"Checking other steps ({job.steps[0].lab})"
+            if job.kind != PREPARE or check.status:
+                return ": ".join(filter(None, (subject, check.status)))
+        return "Each save runs the check."
+
+    def schedule(self, columns: int) -> None:
+        session, step = self._session, self._session.step
+        if session.outcome and session.outcome.problem and \
+                columns != self._columns:
+            self.stop()
+            self._columns = columns
+            session.is_outdated = True  # The grader wraps its report.
+        for check, job in list(self._running.items()):
+            if check.has_ended:
+                self._end(check)
+                if job.kind == PREPARE:
+                    self._prepared.add(job.steps[0].lab)
+        wanted = self._wanted()
+        for check, job in list(self._running.items()):
+            if job not in (wanted, Job(EXPLAIN, [step])):
+                self._end(check)
+        has_verdict = session.outcome is not None and not session.is_outdated
+        if wanted and wanted not in self._running.values():
+            if not has_verdict:
+                self._columns = columns
+            check, self._spare = self._spare or Check(self._progress.root), None
+            self._running[check] = wanted
+            check.start(self._progress.submission, wanted.args, columns)
+        if has_verdict and not self._spare:
+            self._spare = Check(self._progress.root)
+
+    def _wanted(self) -> Optional[Job]:
+        """Only the checks that "Done" waits for compete with a diagnosis."""
+        session = self._session
+        job = session.job()
+        if self.is_explaining:
+            return job if job and job.kind == EARLIER and session.passes \
+                else None
+        if job or session.step.lab in self._prepared:
+            return job
+        return Job(PREPARE, [session.step])
+
+    def files(self) -> List[int]:
+        return [check.fileno() for check in self._running]
+
+    def read(self, ready: Sequence[int]) -> List[Tuple[Job, Outcome]]:
+        """Reads those of files() that are ready."""
+        return [(job, outcome) for check, job in self._running.items()
+                if check.fileno() in ready and (outcome := check.read())
+                and job.kind != PREPARE]
+
+    def stop(self) -> None:
+        """Ends the running checks."""
+        for check in list(self._running):
+            self._end(check)
+
+    def close(self) -> None:
+        self.stop()
+        if self._spare:
+            self._spare.stop()
+
+    def _end(self, check: Check) -> None:
+        del self._running[check]
+        check.stop()

@@ -1,0 +1,81 @@
+"""The text of the current step, with all that a student needs to do it."""
+
+from __future__ import annotations
+
+from typing import Dict, Iterator, List, Tuple
+
+from ..common import c_source
+from ..course import contracts
+from ..reports.explanation import short_path
+from . import markdown, screen
+from .code import skeletons
+from .progress import Progress
+from .route import Step
+from .screen import BOLD, DIM, Line
+from .session import Session
+
+
+def lines(session: Session, width: int) -> List[Line]:
+    progress, step = session.progress, session.step
+    task, readme = step.task, screen.readme(step)
+
+    def prose(text: str) -> List[Line]:
+        return [*map(Line, markdown.render(text, readme, width))] if text \
+            else []
+
+    skipped_lab_1 = not progress.code(step.stack[0]).is_started
+    provided = list(_provided(progress, step))
+    prefaces = [prose(task.lesson * skipped_lab_1),
+                prose(task.provided_text * bool(provided)), provided]
+    heading = [Line("Your task", BOLD)] * any(prefaces)
+    blocks = [*prefaces, heading + prose(task.text),
+              list(_contracts(progress, step, width)),
+              list(_links(progress, step))]
+    return [line for block in blocks if block for line in (Line(), *block)][1:]
+
+
+def _provided(progress: Progress, step: Step) -> Iterator[Line]:
+    """Today's code of the functions that an older file lacks."""
+    for file, name in screen.outdated(progress, step):
+        source = skeletons(progress.root, step.folder)[file].decode()
+        function = c_source.functions_in(source)[name]
+        yield Line(f"Your {file} is from an earlier kit. Write {name} "
+                   "yourself, or copy this code:", BOLD)
+        for text in source[function.start:function.end].splitlines():
+            yield Line(f"    {text}".rstrip())
+
+
+def _contracts(progress: Progress, step: Step, width: int) -> Iterator[Line]:
+    """A contract that several functions share is shown once, with them all."""
+    def find(name: str) -> List[contracts.Contract]:
+        found = contracts.find(progress.root, step.folder, name)
+        return [found] if found else []
+
+    groups: Dict[Tuple[str, ...], contracts.Contract] = {
+        one.names: one for name in step.task.uses for one in find(name)}
+    if groups:
+        yield Line(f"You can use ({contracts.PAGE} has more):", BOLD)
+    for names, contract in groups.items():
+        used = [name for name in names if name in step.task.uses]
+        for one in (one for name in used for one in find(name)):
+            for text in contracts.wrapped(one.declaration,
+                                          width - 2).splitlines():
+                yield Line(f"  {text}", screen.CYAN)
+        # The text may describe its functions in order.
+        subject = f"{', '.join(names)}: " * (len(used) < len(names))
+        for text in markdown.render(
+                f"{subject}{contract.text} ({contract.header})",
+                contracts.PAGE, width - 6) if contract.text else ():
+            yield Line(f"      {text}")
+
+
+def _links(progress: Progress, step: Step) -> Iterator[Line]:
+    # A warm-up has the number 0, and needs no background.
+    is_first = [one for one in progress.of_lab(step)
+                if one.task.number][:1] == [step]
+    yield Line(f"Assignment: {screen.readme(step)}:{step.task.line}"
+               + " (it begins with this lab's background)" * is_first,
+               BOLD if is_first else DIM)
+    tour = screen.tour(progress, step)
+    if tour:
+        yield Line(f"Tour: {tour[0]} ({short_path(tour[1])})", DIM)

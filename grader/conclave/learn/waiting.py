@@ -1,0 +1,53 @@
+"""Leaves out the letters of a task that need code of other, unwritten tasks.
+
+`replication/6` names tasks 6a to 6e, but 6d may come after 8a. It then waits
+for as long as all functions that 8a introduces are still stubs.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from typing import List, Optional, Sequence, Set, Tuple
+
+from ..command import names
+from ..course import tasks
+from .code import Function, LabCode
+
+
+def without_waiting(root: pathlib.Path, submission: pathlib.Path,
+                    given: Sequence[str]) -> Tuple[List[str], List[str]]:
+    """Returns the names to grade, and a note for each letter that waits."""
+    folders = [path.parent.name for path in root.glob(f"labs/*/{tasks.TABLE}")]
+    chosen, notes = [], []
+    for name in given:
+        folder, number = names.split(name, folders)
+        letters = _letters(root, submission / folder, number) \
+            if folder and number.isdigit() and (submission / folder).is_dir() \
+            else []
+        waiting = [
+            f"Waiting: {task.id} comes after {stub.id}, whose functions are "
+            f"still stubs. To run it anyway: grader/grade {task.id}"
+            for task, stub in letters if stub and task.id not in given]
+        notes += waiting
+        chosen += [task.id for task, stub in letters if not stub] if waiting \
+            else [name]
+    return chosen, notes
+
+
+def _letters(root: pathlib.Path, directory: pathlib.Path, number: str
+             ) -> List[Tuple[tasks.Task, Optional[tasks.Task]]]:
+    """Each task of that number, with the task that it waits for."""
+    code = LabCode(root, directory)
+    found: List[Tuple[tasks.Task, Optional[tasks.Task]]] = []
+    seen: Set[Function] = set()
+    stub = None
+    for task in tasks.of_lab(root / "labs" / directory.name):
+        if task.optional:
+            continue
+        new = set(task.code) - seen
+        seen |= new
+        if str(task.number) == number:
+            found.append((task, stub))
+        elif found and new and not (stub or code.has_edited(new)):
+            stub = task
+    return found
