@@ -3,7 +3,8 @@ of JSON in $ENGINE_LOG, and $ENGINE_KIND says which engine it imitates.
 
 With $ENGINE_RUNS, `run` also runs the command, in a new network namespace.
 Like a real engine, it forwards published ports to an address of that namespace
-other than 127.0.0.1.
+other than 127.0.0.1. With $ENGINE_HIDES, it runs the command under bubblewrap
+instead, where that directory is empty except for the volumes.
 """
 
 import json
@@ -65,6 +66,26 @@ def run(args):
                            env={**os.environ, **env})
 
 
+def isolated(hidden, volumes, workdir):
+    """The start of a command that sees only the system and these volumes. All
+    else that it writes is lost."""
+    command = ["bwrap", "--die-with-parent", "--dev", "/dev"]
+    for path in pathlib.Path("/").iterdir():
+        if path.name not in ("dev", "tmp", pathlib.Path(hidden).parts[1]):
+            command += ["--ro-bind-try", str(path), str(path)]
+    command += ["--dir", "/tmp", "--chdir", str(workdir)]
+    for source, target, *mode in (one.split(":") for one in volumes):
+        command += ["--ro-bind" if mode else "--bind", source, target]
+    return command
+
+
+def run_isolated(args):
+    command = isolated(os.environ["ENGINE_HIDES"], values(args, "--volume"),
+                       values(args, "--workdir")[0])
+    env = [one for one in values(args, "--env") if "=" in one]
+    os.execvp("bwrap", [*command, "env", *env, *args[args.index("make"):]])
+
+
 def install(directory, name):
     """Writes the command `name` into a directory."""
     path = directory / name
@@ -89,6 +110,8 @@ def main(args):
                    not in earlier)
     elif args[0] == "run" and os.environ.get("ENGINE_RUNS"):
         return run(args)
+    elif args[0] == "run" and os.environ.get("ENGINE_HIDES"):
+        run_isolated(args)
     return 0
 
 
