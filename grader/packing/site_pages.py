@@ -1,0 +1,166 @@
+"""Turns the students' package into the sources of a book for mdBook.
+
+Each page is a file of the package. Pages are found by following links from the
+README and the manual, and a linked source file or directory gets a page too.
+"""
+
+from __future__ import annotations
+
+import html
+import pathlib
+import posixpath
+import re
+import urllib.parse
+from typing import Callable, Dict, List
+
+from conclave.course import kit, tasks
+
+from .archive import Entry
+
+HOME = "README.md"
+_FIRST_TOUR = "![A first election](docs/images/tour-first-election.svg)"
+_COPIED = (".svg", ".png", ".jpg", ".jpeg", ".gif", ".pdf", ".html", ".gz")
+_LANGUAGES = {".h": "c", ".c": "c", ".py": "python", ".js": "javascript",
+              ".mk": "makefile", ".ini": "ini", ".sh": "bash"}
+# Code comes first, because it may look like a link.
+_LINK = re.compile(
+    r"(?P<ticks>`+).*?(?P=ticks)|(?P<image>!?)"
+    r"\[(?P<text>(?:[^\[\]`]|`[^`]*`)*)\]\((?P<url>[^()\s]+)\)", re.DOTALL)
+_FIGURE = re.compile(r"docs/images/tour-([\w-]+)\.svg")
+_CHECK = re.compile(r"^Check:.*(?:\n.+)*", re.MULTILINE)
+
+
+def chapter(name: str) -> str:
+    """The Markdown source of the page for a file or directory."""
+    if posixpath.basename(name) == HOME:
+        return name.removesuffix(HOME) + "index.md"
+    return name if name.endswith(".md") else f"files/{name}.md"
+
+
+class Book:
+    """`sources` has the files that mdBook reads, including SUMMARY.md."""
+
+    def __init__(self, package: pathlib.Path, download: str):
+        """`package` is the unpacked package, with the file `download`."""
+        self._package, self._download = package, download
+        self._labs = re.findall(r"^\| \[.*?\]\((labs/[^/]+/README\.md)\)",
+                                self._read(HOME), re.MULTILINE)
+        self._titles: Dict[str, str] = {}
+        self._found = [HOME, *self._labs,
+                       *(f"docs/{name}.md" for name in kit.PAGES)]
+        self.sources: Dict[str, Entry] = {}
+        for name in self._found:  # The list grows as links are followed.
+            text = self._markdown(name)
+            heading = re.search(r"^# (.+)", text, re.MULTILINE)
+            self._titles[name] = heading[1] if heading else name
+            self.sources[chapter(name)] = Entry(
+                _LINK.sub(lambda one: self._link(name, one), text).encode())
+        self.title = self._titles[HOME]
+        self.labs = [self._titles[name] for name in self._labs]
+        self.sources["SUMMARY.md"] = Entry(self._summary().encode())
+
+    def _read(self, name: str) -> str:
+        return (self._package / name).read_text("utf-8", "replace")
+
+    def _markdown(self, name: str) -> str:
+        path = self._package / name
+        if path.is_dir():
+            return f"# `{name}/`\n\n" + "".join(
+                f"- [`{one.name}`]({path.name}/{urllib.parse.quote(one.name)})"
+                "\n" for one in sorted(path.iterdir()))
+        text = self._read(name)
+        if name == HOME:
+            return self._home(text)
+        if path.name == HOME:
+            return _with_hints(text, path.parent)
+        if path.name == tasks.HINTS:
+            return text.partition("\n## ")[0] + "".join(
+                f"\n\n## {task.title}{_folded_hints(path.parent, task)}"
+                for task in tasks.of_lab(path.parent))
+        if path.suffix == ".md":
+            return text
+        fence = "```" + max(re.findall("`*", text), key=len)
+        return (f"# `{name}`\n\n{fence}{_LANGUAGES.get(path.suffix, 'text')}\n"
+                f"{text.rstrip()}\n{fence}\n")
+
+    def _home(self, text: str) -> str:
+        """The README, with a tour and the download after its introduction."""
+        title, introduction, rest = text.split("\n\n", 2)
+        unpack = (f"tar xf {self._download}\n"
+                  f"cd {self._download.removesuffix('.tar.gz')}\n")
+        return "\n\n".join([
+            title, introduction, _FIRST_TOUR, "## Getting started",
+            f"**[Download the labs]({urllib.parse.quote(self._download)}).** "
+            + rest.replace("```\n", f"```\n{unpack}", 1)])
+
+    def _link(self, page: str, link: re.Match[str]) -> str:
+        url = urllib.parse.urlsplit(link["url"] or "")
+        if url.scheme or url.netloc or not url.path:
+            return link[0]
+        target = posixpath.normpath(posixpath.join(
+            posixpath.dirname(page), urllib.parse.unquote(url.path)))
+        figure = link["image"] and _FIGURE.fullmatch(target)
+        tour = figure and f"docs/tours/{figure[1]}.html"
+        if tour and (self._package / tour).exists():
+            target = tour
+        path = self._package / target
+        if target.startswith(("..", "/")) or not path.exists():
+            return link["text"]  # It is unreleased, or only for the staff.
+        if link["image"] or path.suffix in _COPIED:
+            self.sources[target] = Entry(path.read_bytes())
+        else:
+            if (path / HOME).is_file():
+                target = posixpath.normpath(f"{target}/{HOME}")
+            if target not in self._found:
+                self._found.append(target)
+            target = chapter(target)
+        address = urllib.parse.quote(posixpath.relpath(
+            target, posixpath.dirname(chapter(page)) or "."))
+        if target == tour:
+            title = html.escape(" ".join(link["text"].split()))
+            return (f'<div class="tour"><iframe src="{address}" '
+                    f'title="{title}"></iframe><a href="{address}">'
+                    "Open this tour in the whole window</a></div>")
+        anchor = f"#{url.fragment}" if url.fragment else ""
+        return f"{link['image']}[{link['text']}]({address}{anchor})"
+
+    def _summary(self) -> str:
+        rest = [one for one in self._found[1:] if one not in self._labs]
+
+        def item(name: str, indent: str = "") -> str:
+            title = re.sub(r"[\[\]]", r"\\\g<0>", self._titles[name])
+            return f"{indent}- [{title}](<{chapter(name)}>)"
+
+        def take(belongs: Callable[[str], object]) -> List[str]:
+            taken = list(filter(belongs, rest))
+            rest[:] = [one for one in rest if one not in taken]
+            return taken
+
+        lines = ["# Summary", "[Start](index.md)", "# Labs"]
+        for lab in self._labs:
+            files = take(lambda one: one.startswith(lab.removesuffix(HOME)))
+            lines += [item(lab), *(item(one, "  ") for one in sorted(files))]
+        lines += ["# Manual",
+                  *map(item, take(re.compile(r"docs/[^/]+\.md").fullmatch)),
+                  "- [Other files]()",
+                  *(item(one, "  ") for one in sorted(rest))]
+        return "\n".join(lines) + "\n"
+
+
+def _folded_hints(lab: pathlib.Path, task: tasks.Task) -> str:
+    return "".join(
+        f"\n\n<details><summary>Hint {number}</summary>\n\n{hint}\n\n"
+        "</details>" for number, hint in enumerate(tasks.hints(lab, task), 1))
+
+
+def _with_hints(text: str, lab: pathlib.Path) -> str:
+    """Puts each task's hints after its check."""
+    ending = ""
+    for task in reversed(tasks.of_lab(lab)):
+        own = text.split("\n", task.line - 1)[-1]
+        text = text.removesuffix(own)
+        check = _CHECK.search(own)
+        end = check.end() if check else len(own.partition("\n#")[0])
+        ending = "".join([own[:end], _folded_hints(lab, task), "\n\n",
+                          own[end:], ending])
+    return text + ending

@@ -1,0 +1,187 @@
+"""`make site`: its links, its secrets, and its pages in a browser."""
+
+import functools
+import html
+import http.server
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tarfile
+import tempfile
+import threading
+import unittest
+import urllib.parse
+from unittest import mock
+
+import browser
+from conclave.course import tasks
+from packing import leaks, site
+from packing.archive import Entry
+from packing.tracked import Trouble
+from paths import ROOT
+
+SLOW = 30
+COURSE = """\
+[course]
+name = Systèmes "répartis" & more
+zone = Europe/Paris
+roster = roster.csv
+hints = {hints}
+[lab rpc]
+due = 2031-01-24
+extensions = zyxwv@example.edu: 2031-01-29
+[lab election]
+due = 2031-02-07
+points = A: 77
+[lab register]
+due = {register}
+[lab replication]
+due = 2031-03-21
+"""
+
+
+def broken_links(top):
+    pages = {path: path.read_text() for path in top.rglob("*.html")}
+    broken = []
+    for path, text in pages.items():
+        text = re.sub(r"(?s)(<script[^>]*>).*?</script>", r"\1", text)
+        for tag, link in re.findall(r'<(\w+)[^<>]* (?:href|src)="(.*?)"',
+                                    text):
+            url = urllib.parse.urlsplit(html.unescape(link))
+            if url.scheme == "data" or url.scheme and tag == "a":
+                continue
+            target = (path.parent / urllib.parse.unquote(
+                url.path or path.name)).resolve()
+            anchor = f'id="{urllib.parse.unquote(url.fragment)}"'
+            if url.netloc or top not in target.parents or \
+                    not target.is_file() or \
+                    url.fragment and anchor not in pages[target]:
+                broken.append(f"{path.relative_to(top)}: {link}")
+    return broken
+
+
+def texts_of(top):
+    """The files without markup. The search index has no line breaks, so each
+    secret that it contains is appended as a line."""
+    files = {str(path.relative_to(top)): html.unescape(
+        re.sub(r"</?\w[^<>]*>", "", path.read_text()))
+        for path in top.rglob("*.html")}
+    index, = top.glob("searchindex*.js")
+    text = leaks.squeeze(html.unescape(index.read_text().replace("\\", "")))
+    words = set(text.split())
+    files["index"] = "\n".join([text, *(
+        one for one in leaks.secrets(ROOT / "solution")
+        if words.issuperset(one.split()[1:-1]) and one in text)])
+    return {name: Entry(text.encode()) for name, text in files.items()}
+
+
+class WithoutMdbook(unittest.TestCase):
+    def test_the_missing_tool_is_named(self):
+        with mock.patch.dict(os.environ, PATH="/nowhere"), \
+                self.assertRaisesRegex(Trouble, "mdbook is not installed"):
+            site.build({}, "conclave")
+
+
+@unittest.skipUnless(shutil.which("mdbook"), "needs mdbook")
+@unittest.skipUnless((ROOT / ".git").exists(), "needs the git history")
+class Site(unittest.TestCase):
+    @classmethod
+    def build(cls, course, *args):
+        out = pathlib.Path(tempfile.mkdtemp()).resolve()
+        cls.addClassCleanup(shutil.rmtree, out)
+        (out / "course.ini").write_text(course)
+        (out / "roster.csv").write_text(
+            "name,email\nZyxwv Utsrq,zyxwv@example.edu\n")
+        subprocess.run(
+            ["make", "-s", "site", *args, f"ARGS=--out {out}"], cwd=ROOT,
+            env={**os.environ, "MAKEFLAGS": "",
+                 "CONCLAVE_COURSE": course and str(out / "course.ini")},
+            check=True, stdout=subprocess.DEVNULL)
+        return out / "site"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.top = cls.build(COURSE.format(hints="on", register="2031-03-01"),
+                            "LAB=2")
+
+    def labs_in(self, top):
+        return re.findall(r'href="labs/([^/]+)/index.html"',
+                          (top / "toc.html").read_text())
+
+    def test_every_link_works(self):
+        self.assertEqual(broken_links(self.top), [])
+        whole = self.build("")
+        self.assertEqual(broken_links(whole), [])
+        for lab in self.labs_in(whole):
+            directory = ROOT / "labs" / lab
+            page = (whole / "labs" / lab / "index.html").read_text()
+            self.assertEqual(page.count("<details>"), sum(
+                len(tasks.hints(directory, one))
+                for one in tasks.of_lab(directory)), lab)
+            self.assertNotIn("images/tour-", page)
+        (whole / "docs/runtime.html").unlink()
+        self.assertTrue(broken_links(whole))
+
+    def test_it_has_only_released_labs_and_no_secret(self):
+        self.assertEqual(self.labs_in(self.top), ["1-rpc", "2-election"])
+        texts = texts_of(self.top)
+        with tarfile.open(next(self.top.glob("*.tar.gz"))) as tar:
+            texts.update((one.name, Entry(tar.extractfile(one).read()))
+                         for one in tar)
+        self.assertEqual(leaks.search(texts, ROOT / "solution"), [])
+        later = (ROOT / "labs/3-replication/README.md").read_text()
+        for secret in "zyxwv", "2031-01-29", later.split("\n")[2].lower():
+            self.assertEqual([name for name, one in texts.items()
+                              if secret.encode() in one.content.lower()], [])
+
+    def test_the_leak_check_reads_pages_and_the_search_index(self):
+        secret = min(one for one in leaks.secrets(ROOT / "solution").keys()
+                     - leaks.shared(ROOT / "solution")
+                     if re.fullmatch(r"if \([\w ]+->[\w &<]+\)", one))
+        pages, _ = site.build({
+            "README.md": Entry(f"# A\n\nB\n\nC\n```c\n{secret}\n```".encode()),
+            **{f"docs/{one.name}": Entry(b"# D")
+               for one in ROOT.glob("docs/*.md")}}, "leaky")
+        site.write_folder(pages, self.top.parent / "leaky")
+        found = leaks.search(texts_of(self.top.parent / "leaky"),
+                             ROOT / "solution")
+        self.assertRegex(found[0], r"^index:\d+ contains")
+
+    def test_it_follows_the_course_file(self):
+        top = self.build(COURSE.format(hints="off", register="2031-02-01"),
+                         "LAB=election")
+        self.assertEqual(self.labs_in(top),
+                         ["1-rpc", "7-register", "2-election"])
+        self.assertEqual(broken_links(top), [])
+        home = html.unescape((top / "index.html").read_text())
+        self.assertIn('Systèmes "répartis" & more</title>', home)
+        self.assertIn("<td>151</td><td>2031-02-07 (Europe/Paris)", home)
+        self.assertNotIn("<details>",
+                         (top / "labs/1-rpc/index.html").read_text())
+
+    @unittest.skipUnless(browser.find(), "needs Chromium")
+    def test_search_and_an_embedded_tour(self):
+        server = http.server.ThreadingHTTPServer(
+            ("127.0.0.1", 0), functools.partial(
+                http.server.SimpleHTTPRequestHandler,
+                directory=str(self.top.parent)))
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        threading.Thread(target=server.serve_forever).start()
+        served = f"http://127.0.0.1:{server.server_port}/site"
+        with browser.Browser(390, 800) as page:
+            for top in self.top.as_uri(), served:
+                page.open(f"{top}/index.html?search=RequestVote")
+                page.click("#mdbook-searchresults a[href*='2-election/index']")
+                page.until("location.pathname.includes('2-election') && "
+                           "document.readyState === 'complete'")
+                self.assertLessEqual(
+                    page.run("document.documentElement.scrollWidth"), 390)
+            tour = "document.querySelector('.tour iframe').contentDocument"
+            caption = f"{tour}.querySelector('#caption').textContent"
+            for _ in range(3):
+                shown = page.until(caption)
+                page.run(f"{tour}.querySelector('#next').click()")
+                page.until(f"{caption} !== {shown!r}")
