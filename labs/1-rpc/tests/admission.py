@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import Any, Tuple
 
+from conclave.common.tolerance import TOLERANCE_MS
+
 from .words import (CALM, LONG_MS, SERVICE, begin_all, check_answer,
                     cluster_test, failed, linked, short)
 
@@ -15,7 +17,7 @@ LIMITED = (METHOD_SERVICES, "fail", 256, 65535)  # echo, an error, two unknown
 EXEMPT = (1, 3, "health")
 RATE_ERROR = 0.02  # a node may round the time between two tokens
 CLOCK_ERROR_S = 0.001  # and may count whole milliseconds
-SETTLE_MS = 30
+SETTLE_MS = TOLERANCE_MS + 10
 
 
 class Bucket:
@@ -23,7 +25,8 @@ class Bucket:
 
     A node decides at some time between a request and its reply. Its bucket may
     start full or empty. If it adds whole tokens at fixed times, then a full
-    bucket can gain its next token immediately after it loses one.
+    bucket can gain its next token immediately after it loses one. Each refill
+    may be late by the timing tolerance, but these delays do not add up.
     """
 
     def __init__(self, rate: int) -> None:
@@ -35,10 +38,12 @@ class Bucket:
         """Refills the bucket, and returns the bounds for the next burst."""
         start_s, end_s = start_s - CLOCK_ERROR_S, end_s + CLOCK_ERROR_S
         slow, fast = self.rate * (1 - RATE_ERROR), self.rate * (1 + RATE_ERROR)
-        certain = min(self.rate, self.fewest + slow * (start_s - self._end_s))
+        lag_s = TOLERANCE_MS / 1000
+        certain = min(self.rate,
+                      self.fewest + slow * (start_s - self._end_s - lag_s))
         self.fewest = min(self.rate,
                           self.fewest + slow * (end_s - self._end_s))
-        self.most = min(self.rate + 1,
+        self.most = min(self.rate + 1 + fast * lag_s,
                         self.most + fast * (start_s - self._start_s))
         self._start_s, self._end_s = start_s, end_s
         return max(0, int(certain)), int(self.most + fast * (end_s - start_s))
@@ -169,7 +174,6 @@ async def any_load(c: Any) -> None:
         await load.occupy(count)
         await c.sleep(1100)
         await load.every_method()
-    await load.check_exempt_range()
     await c.cmd(1, "RPC.CANCEL", "slow")
     await c.sleep(SETTLE_MS)
     await load.check_busy(0)

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, List, Optional
 
 from conclave import Failure, Frame, RespError
+from conclave.common.tolerance import TOLERANCE_MS
 
 from .retry import operation
 from .words import (CALLS, FAILED, GROUPS, LONG_MS, MAX_BODY, NO_METHOD,
@@ -20,7 +21,7 @@ from .words import (CALLS, FAILED, GROUPS, LONG_MS, MAX_BODY, NO_METHOD,
 
 SHORT_MS = 300    # a deadline that the test waits for
 PERIOD_MS = 500   # keepalive_ms
-SLACK_MS = 60     # a node may tick, and frames travel
+SLACK_MS = TOLERANCE_MS + 10  # frames take time too
 LINK = "labs/1-rpc/link.h"
 
 # A kind of call: the words before its body, and those behind it.

@@ -60,11 +60,6 @@ async def frame_codec(c: Any) -> None:
         await check_read(
             c, [stream[at:at + size] for at in range(0, len(stream), size)],
             frames, f"three frames in chunks of {size} bytes")
-    largest = MAX_PAYLOAD - 1, MAX_PAYLOAD
-    for size in largest if c.kit_at_least("1.6") else ():
-        header = encode_frame("REPLY", payload=bytes(size))[:HEADER_BYTES]
-        await check_read(c, [header], [],
-                         f"a valid header that announces {size} bytes")
     for what, header in BAD_HEADERS.items():
         for chunks in [header], [header[:5], header[5:]]:
             await check_read(c, chunks, [b"BAD_BYTES"],

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any, Dict, List
 
+from conclave.common.tolerance import TOLERANCE_MS
+
 from .words import LONG_MS, REFUSED, Seat, begin_all, fields
 
 BOUNDS_MS = (10, 20, 40, 80, 160, 320, 500, 500)
 CALLS = 40
-SLACK_MS = 5  # a node may poll, and frames take time
+SLACK_MS = TOLERANCE_MS + 5  # frames take time too
 CHANCE = 1e-10  # that uniform pauses miss one end of their range
 
 

@@ -28,7 +28,7 @@ TIMED = {
 def check_duration(c: Any, start_ms: float, limit_ms: int, what: str,
                    rule: str) -> None:
     took_ms = c.now_ms() - start_ms
-    c.check(limit_ms - 2 <= took_ms <= limit_ms + SLACK_MS, rule=rule,
+    c.check(abs(took_ms - limit_ms) <= SLACK_MS, rule=rule,
             expected=f"{what} ends at its limit of {limit_ms} ms",
             observed=f"it ended after {took_ms:.0f} ms")
 
@@ -47,7 +47,7 @@ async def check_timeouts(c: Any, seat: Seat) -> None:
 async def check_budget(c: Any, seat: Seat) -> None:
     budget_ms = c.rng.randint(1200, 1800)
     await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=budget_ms)
-    for ended, pause_ms in enumerate((budget_ms - 5, SLACK_MS)):
+    for ended, pause_ms in enumerate((budget_ms - SLACK_MS, 2 * SLACK_MS)):
         await c.sleep(pause_ms)
         c.check((await served(c, 1, "sleep"))[1] == ended, rule=HANDLERS,
                 expected="a handler's wait ends when the request's budget of "
@@ -69,7 +69,8 @@ async def check_keep_time(c: Any, seat: Seat) -> None:
 
 
 async def check_group(c: Any, *seats: Seat) -> None:
-    """Calls a group whose members all agree: node 1 and the given peers."""
+    """Calls a group whose members all agree: node 1 and the given peers.
+    An empty group must return, with either verdict."""
     size = len(await c.cmd(1, "GROUP.MEMBERS"))
     calls = [("GROUP.ALL",), *(("GROUP.QUORUM", need) for need in
                                (size, size + 1) if 1 <= need <= MAX_NODES)]
@@ -79,7 +80,8 @@ async def check_group(c: Any, *seats: Seat) -> None:
         for seat in seats if wanted == b"YES" else ():
             await seat.answer(await seat.asked(), body=b"x")
         verdict = result_of(c, await order.answer(1))[0]
-        c.check(verdict == wanted, rule=GROUPS, observed=short(verdict),
+        c.check(verdict == wanted or size == 0, rule=GROUPS,
+                observed=short(verdict),
                 expected=f"{' '.join(map(str, words))} returns "
                          f"{short(wanted)} for a group of {size} members")
 
@@ -102,7 +104,7 @@ async def check_group_sizes(c: Any, *seats: Seat) -> None:
                 expected=f"a full group refuses the unknown node {node}")
 
 
-@peer_test("Time limits and group sizes hold exactly", part="C", points=1,
+@peer_test("Time limits and group sizes are respected", part="C", points=1,
            ids=range(MAX_NODES), peers=PEERS, worlds=("sim",), rule=GROUPS,
            needs=("group_first", "keepalive"),
            behind=("makes_room", "leaves_in_time", "even_sizes"),

@@ -6,7 +6,7 @@ from typing import Any, Dict, List
 
 from .messages import Service
 from .retry import operation
-from .words import (CALM, FAILED, LONG_MS, MANY, NO_METHOD, ONCE,
+from .words import (CALM, FAILED, LONG_MS, MANY, MAX_BODY, NO_METHOD, ONCE,
                     REFUSED, Seat, around, check_answer, cluster_test,
                     linked, peer_test, served, short, until_served)
 
@@ -149,16 +149,46 @@ async def duplicate_waits(c):
                  "value of the counter")
 
 
+async def _check_capacity(c: Any, seat: Seat) -> None:
+    """once_max counts clients, however many there are and whatever they save."""
+    limit = c.config["once_max"]
+    bodies = {client: b"%d" % client for client in range(1, limit + 1)}
+    bodies.update({1: bytes(MAX_BODY), 2: bytes(70_000)})
+    c.note(f"{limit} clients send one echo request each")
+    with c.story.quiet():
+        for client, body in bodies.items():
+            reply = await seat.call(Service.ECHO, client=client, sequence=1,
+                                    body=body)
+            c.check(reply["outcome"] == 0, observed=short(reply),
+                    expected=f"client {client} is served, because once_max is "
+                             f"{limit}")
+    reply = await seat.call(Service.ECHO, client=limit + 1, sequence=1)
+    c.check(reply["outcome"] == REFUSED, observed=short(reply),
+            expected=f"client {limit + 1} is refused, because the table is full")
+    for client in 1, 2, limit, *c.rng.sample(sorted(bodies), 20):
+        reply = await seat.call(Service.ECHO, client=client, sequence=1)
+        c.check(reply.get("body") == bodies[client], observed=short(reply),
+                expected=f"client {client} retries and gets its saved reply of "
+                         f"{len(bodies[client])} bytes",
+                hint="Save each client's whole reply, whatever its size.")
+
+
 @peer_test("A full client table refuses new clients and evicts none",
            part="B", points=2,
            ids=[1, 2], peers=[2], config={**CALM, "once_max": 8,
                                           "once_keep_ms": 3600000}, rule=ONCE,
+           clusters=[{}, {"config": {"once_max": 1100}}],
            hint="Evict a client only after it has been silent for "
                 "once_keep_ms. If no client qualifies, refuse the new client.")
 async def table_full(c):
     """The table holds eight clients and keeps each for an hour. Eight clients
-    arrive, and then twelve more. Then the first eight retry their requests."""
+    arrive, and then twelve more. Then the first eight retry their requests.
+    A second table holds 1,100 clients, with tiny and with very large replies."""
     [seat] = await around(c, 1, 2)
+    if c.config["once_max"] > 8:
+        if c.kit_at_least("1.7"):
+            await _check_capacity(c, seat)
+        return
     for client in range(1, 9):
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)
     for client in range(9, 21):

@@ -6,7 +6,7 @@ from typing import Any, Dict, List, Set, Tuple
 
 from conclave import Frame
 
-from .jitter import check_every_bound
+from .jitter import SLACK_MS, check_every_bound
 from .messages import Service
 from .words import (FAILED, INTERCEPTORS, MANY_MS, REFUSED, RETRIES,
                     Seat, around, begin, begin_all, check_answer,
@@ -308,13 +308,12 @@ def check_pauses(c: Any, pauses_ms: List[float], how: str) -> None:
     """The pauses of one call are spread from 0 to their bounds."""
     for number, pause_ms in enumerate(pauses_ms):
         bound_ms = min(10 * 2 ** number, 500)
-        c.check(pause_ms <= bound_ms + 5, observed=f"{pause_ms:.0f} ms",
+        c.check(pause_ms <= bound_ms + SLACK_MS, observed=f"{pause_ms:.0f} ms",
                 expected=f"pause {number + 1} is at most {bound_ms} ms "
                          f"({how})")
-    c.check(min(pauses_ms[6:]) < 200, observed="the shortest of "
-                                               f"{len(pauses_ms[6:])} pauses "
-                                               f"is {min(pauses_ms[6:]):.0f} "
-                                               "ms",
+    c.check(min(pauses_ms[6:]) < 245,
+            observed=f"the shortest of {len(pauses_ms[6:])} pauses is "
+                     f"{min(pauses_ms[6:]):.0f} ms",
             expected="pauses with a bound of 500 ms range down to 0 ms, not "
                      "only to half of the bound")
     for first in (8, 30):

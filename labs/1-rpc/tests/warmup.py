@@ -9,11 +9,17 @@ from __future__ import annotations
 from typing import Any, List, Sequence, Set
 
 from conclave import test
+from conclave.common.tolerance import TOLERANCE_MS
 
 from .events import check_events
 from .words import WARMUP, steps_of
 
 MAX_FAN_OUT = 64
+# The node reports a pause that is too long by half, and a tick that is late by a
+# quarter of its period. No pause or period below makes that less than the timing
+# tolerance. A fast clock keeps the tests short.
+_MIN_PAUSE_MS, _MIN_PERIOD_MS = 2 * TOLERANCE_MS, 4 * TOLERANCE_MS
+_FAST_CLOCK = {1: 10.0}
 FAILURES = {-2: "RPC_UNREACHABLE", -5: "RPC_REFUSED", -6: "RPC_FAILED"}
 NAMES = {0: "OK", **FAILURES}
 
@@ -87,6 +93,7 @@ async def warmup_future(c):
 
 @test("await_retry doubles its pause each time, up to the cap",
       part="warmup", points=2, nodes=1, rule=f"{WARMUP}, await_retry",
+      clocks=_FAST_CLOCK,
       hint="Pause for base_ms, then 2 * base_ms, and so on, but never longer "
            "than cap_ms. Do not pause after the last attempt.")
 async def warmup_retry(c):
@@ -96,29 +103,29 @@ async def warmup_retry(c):
     fourth, the job succeeds on the last of 40 attempts."""
     fails = c.rng.randint(3, 6)
     outcomes = [some_failure(c) for _ in range(fails)]
-    reply = await c.cmd(1, "WARMUP.RETRY", 9, 30, 70, words([*outcomes, 0]), -1,
-                        *strict(c))
+    reply = await c.cmd(1, "WARMUP.RETRY", 9, 300, 700, words([*outcomes, 0]),
+                        -1, *strict(c))
     check_events(
         c, reply, "await_retry", "OK",
         [*(f"attempt {k}" for k in range(fails + 1)), "returned"],
-        f"attempts 0 to {fails} run and the last succeeds, with pauses of 30, "
-        "60, 70, 70, ... ms")
+        f"attempts 0 to {fails} run and the last succeeds, with pauses of 300, "
+        "600, 700, 700, ... ms")
 
     most = c.rng.randint(2, 4)
     outcomes = c.rng.sample(sorted(FAILURES), 2)  # the last is unlike the first
     outcomes[1:1] = [some_failure(c) for _ in range(most - 2)]
-    reply = await c.cmd(1, "WARMUP.RETRY", most, 60, 20, words([*outcomes, 0]),
+    reply = await c.cmd(1, "WARMUP.RETRY", most, 600, 200, words([*outcomes, 0]),
                         -1, *strict(c))
     check_events(
         c, reply, "await_retry", NAMES[outcomes[-1]],
         [*(f"attempt {k}" for k in range(most)), "returned"],
-        f"exactly {most} attempts, with pauses of 20 ms between them (base_ms "
-        "is 60, cap_ms is 20); the result is the last attempt's outcome, "
+        f"exactly {most} attempts, with pauses of 200 ms between them (base_ms "
+        "is 600, cap_ms is 200); the result is the last attempt's outcome, "
         f"{NAMES[outcomes[-1]]}")
 
     last = c.rng.randint(1, 3)
     outcomes = [some_failure(c) for _ in range(last + 2)]
-    reply = await c.cmd(1, "WARMUP.RETRY", last + 4, 5, 100,
+    reply = await c.cmd(1, "WARMUP.RETRY", last + 4, _MIN_PAUSE_MS, 1000,
                         words([*outcomes, 0]), last)
     check_events(
         c, reply, "await_retry", "RPC_CANCELLED",
@@ -126,17 +133,17 @@ async def warmup_retry(c):
         f"the caller is cancelled during attempt {last}, so attempt {last + 1} "
         "does not run and await_retry returns RPC_CANCELLED")
 
-    reply = await c.cmd(1, "WARMUP.RETRY", 40, 8, 16,
+    reply = await c.cmd(1, "WARMUP.RETRY", 40, 128, 256,
                         words([some_failure(c)] * 39 + [0]), -1)
     check_events(
         c, reply, "await_retry", "OK",
         [*(f"attempt {k}" for k in range(40)), "returned"],
-        "OK from the last of 40 attempts, with pauses of 8, 16, 16, ... ms "
+        "OK from the last of 40 attempts, with pauses of 128, 256, 256, ... ms "
         "throughout (39 doublings would overflow 32 bits)")
 
 
 @test("await_ticks stays on schedule after a slow tick", part="warmup",
-      points=2, nodes=1, rule=f"{WARMUP}, await_ticks",
+      points=2, nodes=1, rule=f"{WARMUP}, await_ticks", clocks=_FAST_CLOCK,
       hint="Tick k is due at start + k * period_ms. Sleep until that time, "
            "not for one period. Times are unsigned, so compare them before "
            "you subtract.")
@@ -146,7 +153,7 @@ async def warmup_ticks(c):
     time. In a second call, the caller is cancelled during a tick."""
     count = c.rng.randint(5, 9)
     slow = c.rng.randint(2, count - 3)
-    reply = await c.cmd(1, "WARMUP.TICKS", 40, count, slow, -1, *strict(c))
+    reply = await c.cmd(1, "WARMUP.TICKS", 400, count, slow, -1)
     check_events(
         c, reply, "await_ticks", "OK",
         [*(f"tick {k}" for k in range(1, count + 1)), "returned"],
@@ -154,7 +161,7 @@ async def warmup_ticks(c):
         f"the slow tick {slow} follow it with no sleep or a sleep of 0")
 
     last = c.rng.randint(2, 5)
-    reply = await c.cmd(1, "WARMUP.TICKS", 10, last + 3, -1, last)
+    reply = await c.cmd(1, "WARMUP.TICKS", _MIN_PERIOD_MS, last + 3, -1, last)
     check_events(
         c, reply, "await_ticks", "RPC_CANCELLED",
         [*(f"tick {k}" for k in range(1, last + 1)), "returned"],

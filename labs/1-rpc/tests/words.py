@@ -9,6 +9,7 @@ from typing import (Any, Awaitable, Callable, Dict, Iterator, List, Optional,
 
 from conclave import Failure, Frame, RespError, test
 from conclave.common.resp import encode_command
+from conclave.language.peer import NoFrame
 from conclave.observed.frames import OUTCOMES
 
 # Keepalive stays out of the way of tests that are not about it.
@@ -167,7 +168,7 @@ async def until_telling(c: Any, is_so: Callable[[], Any], what: str,
     try:
         await c.until(is_so, what, limit_s=10, **more)
     except Failure as failure:
-        if failure.expected == what:
+        if failure.waited:
             failure.observed += f"; {state()}"
         raise
 
@@ -177,9 +178,8 @@ def expecting(what: str) -> Iterator[None]:
     """If a frame does not come, the failure says which one was expected."""
     try:
         yield
-    except Failure as failure:
-        if failure.expected.endswith("sends a frame"):
-            failure.expected = what
+    except NoFrame as failure:
+        failure.expected = what
         raise
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
 
 from conclave import RespError
+from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
 
@@ -13,7 +14,7 @@ from .words import HOUR_MS, SERVED, ask, ask_together, key_in
 Command = Tuple[Any, ...]
 _OF_MANY = ("DEL", "MGET", "EXISTS")
 _LIVES_MS = (HOUR_MS, 2 * HOUR_MS, 3000 * HOUR_MS)   # the last needs 64 bits
-_LEEWAY_MS = 500                       # a command takes less
+_LEEWAY_MS = TOLERANCE_MS + 450        # a command takes less
 BESIDE = ("this group serves the command's keys, regardless of the other "
           "commands sent at the same time")
 EACH = ("Check each command separately, including all of its keys, and give "

@@ -6,6 +6,7 @@ from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import RespError, test
 from conclave.common.resp import encode_command
+from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe, describe_reply
 
 from .store_model import (READS, SESSIONS_MAX, Model, Words, draw, in_words,
@@ -38,7 +39,7 @@ class Drawn:
                     if pair.goes_ms and pair.goes_ms < self.c.now_ms() + 500]
             if not ends:
                 return
-            gone_ms = max(ends) + 100 + self.model.late_ms()
+            gone_ms = max(ends) + 2 * TOLERANCE_MS + self.model.late_ms()
             await self.c.sleep(max(0, gone_ms - self.c.now_ms()))
             self.model.now_ms = max(ends)   # later ones have their own wait
             self.model.expire()

@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
+from conclave.common.tolerance import TOLERANCE_MS
+
 from . import pool
 
 Words = Tuple[Any, ...]
@@ -123,8 +125,9 @@ class Model:
         pair = self.keys.get(key)
         if pair is None or pair.goes_ms is None:
             return -2 if pair is None else -1
-        return range(max(0, int(pair.goes_ms - self.until_ms) - 5),
-                     int(pair.goes_ms - self.now_ms + self.late_ms()) + 5)
+        return range(
+            max(0, int(pair.goes_ms - self.until_ms) - TOLERANCE_MS),
+            int(pair.goes_ms - self.now_ms + self.late_ms()) + TOLERANCE_MS + 1)
 
     def _set(self, key: str, value: bytes, _: str = "",
              life_ms: Optional[int] = None) -> bytes:

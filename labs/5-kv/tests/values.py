@@ -31,6 +31,10 @@ async def at_limits(store: Drawn) -> None:
     await store.send([*(("APPEND", "long", b"7" * size)
                         for size in (2, 1, 0, 1)),
                       ("INCRBY", "long", 1)])
+    if store.c.kit_at_least("1.7"):
+        half = pool.MAX_VALUE_BYTES // 2
+        for size in half, half + 1, half:
+            await store.send([("APPEND", "halves", b"7" * size)])
     keys = ["sum"] * (pool.MAX_KEYS - 1)
     await store.send([("EXISTS", *keys, "long"), ("MGET", *keys, "none"),
                       ("DEL", *keys, "long"), ("DBSIZE",)])

@@ -13,6 +13,7 @@ import asyncio
 from typing import Any, List, Optional, Sequence
 
 from conclave import Follower, Method, RespError, follow, leads
+from conclave.common.tolerance import TOLERANCE_MS
 
 from conclave_lab_5_kv.words import says
 
@@ -33,7 +34,7 @@ LED = {"heartbeat_ms": 1000, "election_min_ms": 2000,
 
 PROMISE_MS = 2000   # of WATCH and LED
 LEASE_MS = 1636     # of LED
-NEAR_MS = 60        # see above
+NEAR_MS = TOLERANCE_MS + 10  # see above
 READ_MS = 300       # a read under a lease may wait for other reads or the state
 LONG_MS = 2500      # after this, no promise and no lease of before is left
 
