@@ -82,7 +82,7 @@ uint64_t progress_next(int id)
 bool progress_is_sure(int id)
 {
     // BEGIN SOLUTION:
-    // | /* Your code here, with task 10. */
+    // | /* Your code here, with Task 10a. */
     // | return true;
     return followers[id].state == REPLICATE;
     // END SOLUTION
@@ -91,7 +91,7 @@ bool progress_is_sure(int id)
 bool progress_asks(int id)
 {
     // BEGIN SOLUTION:
-    // | /* Your code here, with task 10. */
+    // | /* Your code here, with Task 9a. */
     // | return false;
     return followers[id].state == PROBE && followers[id].in_epoch == 0;
     // END SOLUTION

@@ -25,6 +25,7 @@
 #include "resp.h"
 #include "rpc.h"
 #include "store.h"
+#include "word.h"
 
 /* What a heartbeat coroutine is told. */
 struct beat {
@@ -139,6 +140,38 @@ static void tell_vote(struct client_request *request)
     resp_int(request->reply, raft.voted_for);
 }
 
+/* ASSUME role id, for tests of a node that cannot hold elections yet. Gives the
+ * node a role (enum role) and a vote for that id, which also leads unless the
+ * role is CANDIDATE. */
+static void assume_state(struct client_request *request)
+{
+    uint64_t role, id;
+
+    if (word_to_uint(request->argv[1], &role) != OK || role > LEADER ||
+        word_to_uint(request->argv[2], &id) != OK || id >= MAX_NODES) {
+        resp_error(request->reply, "ERR expected a role (0 to 2) and an id");
+        return;
+    }
+    raft.role = (enum role)role;
+    raft.voted_for = (int)id;
+    raft.leader = role == CANDIDATE ? NO_NODE : (int)id;
+    store_set_vote(raft.current_term, raft.voted_for);
+    resp_simple(request->reply, "OK");
+}
+
+/* SAWTERM term, for tests: calls election_saw_term and nothing else. */
+static void report_term(struct client_request *request)
+{
+    uint64_t term;
+
+    if (word_to_uint(request->argv[1], &term) != OK) {
+        resp_error(request->reply, "ERR the term must be a number");
+        return;
+    }
+    election_saw_term(term);
+    resp_simple(request->reply, "OK");
+}
+
 /* Everything that has to wait for the store. */
 static void boot(void *arg)
 {
@@ -164,6 +197,8 @@ void app_start(void)
     raft_init(0, NO_NODE);
     client_command("COMPACT", 1, 1, await_compact);
     client_command("VOTEDFOR", 1, 1, tell_vote);
+    client_command("ASSUME", 3, 3, assume_state);
+    client_command("SAWTERM", 2, 2, report_term);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

@@ -6,6 +6,7 @@
  *     ANSWER bytes [ms]   -> [index, term, what await_propose left in result]
  *     CONFIRM [ms]        -> OK once this node is known to lead
  *     LEDGER              -> [commands applied, their digest]
+ *     WAITAPPLIED index   -> OK once that entry is applied or the term has changed
  *     SNAPSHOT            -> OK once a snapshot has been taken
  *
  * With a number of milliseconds the client gives up after that time: the call's
@@ -109,11 +110,31 @@ static void ledger(struct client_request *request)
     resp_int(request->reply, (int64_t)ledger_digest());
 }
 
+/* For tests: waits on raft.progress, as lab 5's reads do. */
+static void await_applied(struct client_request *request)
+{
+    uint64_t term = raft.current_term;
+    uint64_t index;
+
+    if (word_to_uint(request->argv[1], &index) != OK) {
+        resp_error(request->reply, "ERR the index must be a number");
+        return;
+    }
+    while (raft.last_applied < index && raft.current_term == term) {
+        if (await_cond(&raft.progress) != OK) {
+            boot_answer_refusal(request->reply, PROPOSED_CANCELLED);
+            return;
+        }
+    }
+    resp_simple(request->reply, "OK");
+}
+
 void app_start(void)
 {
     client_command("PROPOSE", 2, 3, propose);
     client_command("ANSWER", 2, 3, answer);
     client_command("CONFIRM", 1, 2, confirm);
     client_command("LEDGER", 1, 1, ledger);
+    client_command("WAITAPPLIED", 2, 2, await_applied);
     boot_start(&ledger_machine);
 }

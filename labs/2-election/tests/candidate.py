@@ -213,7 +213,7 @@ async def knows_its_leader(c):
 # In the simulated world only: it looks at when requests leave.
 @test("A candidate requests all votes in parallel", part="B", points=1,
       **OF_FIVE, config=dict(PATIENT, rpc_timeout_ms=20), needs="stands",
-      worlds=("sim",), rule="labs/2-election/README.md, Task 4")
+      worlds=("sim",), rule="labs/2-election/README.md, Task 4d")
 async def asked_together(c):
     """None of four peers replies. Later, one peer replies with errors and
     another closes its stream, so their calls fail immediately. A candidate that
@@ -270,7 +270,7 @@ async def asked_together(c):
 # In the simulated world only: a real node cannot be asked what it waits for.
 @test("A finished election leaves no coroutine running", part="B", points=1,
       **OF_FIVE, config=RESTLESS, needs="stands", worlds=("sim",),
-      rule="labs/2-election/README.md, Task 5")
+      rule="labs/2-election/README.md, Task 5a")
 async def nothing_left_behind(c):
     """A node starts 60 elections and wins none. Its number of coroutines must
     not keep growing."""

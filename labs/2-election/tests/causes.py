@@ -18,7 +18,7 @@ from conclave import Failure, Method
 # request would only add a step to the report.
 SHORTEST_FIXED_MS = 50
 TIMER_TEST = "heartbeats_keep_quiet"
-RULE = ("labs/2-election/README.md, Task 4: the election timeout lies between "
+RULE = ("labs/2-election/README.md, Task 4a: the election timeout is between "
         "election_min_ms and election_max_ms")
 HINT = ("Choose each timeout between node_config()->election_min_ms and "
         "election_max_ms, and multiply by 1000: node_now_us and deadline_us "

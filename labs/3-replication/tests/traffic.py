@@ -15,7 +15,8 @@ from .causes import test
 from .words import (LEADERS, READS, SLOW, guesses, sent_entries,
                     until_led)
 
-BUDGET = ("labs/3-replication/README.md, Task 10 and The message budget")
+BUDGET = "labs/3-replication/README.md, The message budget"
+_ENTRY_HEAD_BYTES = 12
 
 
 def propose_all(c: Any, names: List[bytes]) -> "asyncio.Future[Any]":
@@ -162,7 +163,8 @@ async def late_rejection(c):
 async def batches(c):
     """1200 commands are proposed while no peer replies. At most append_window
     requests may be in flight. Then the peers reply, and more entries are
-    waiting than fit into one request."""
+    waiting than fit into one request. Finally, a few large commands arrive one
+    by one while no peer replies."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -172,14 +174,7 @@ async def batches(c):
     await c.until(lambda: two.held, what="node 1 sends an AppendEntries to "
                                          "node 2")
     await c.sleep(300)
-    held = len(two.held)
-    c.check(held <= 4, expected="at most append_window (4) requests are in "
-                                "flight to node 2",
-            observed=f"{held} AppendEntries are unanswered",
-            hint="When append_window requests are in flight, wait for a reply. "
-                 "Then send the entries that have accumulated as one batch.")
-    await two.release()
-    await three.release()
+    await _check_window_and_release(c, two, three)
     made = await asked
     c.check(all(one.ok for one in made), expected="all 1200 commands are "
                                                   "committed",
@@ -194,7 +189,27 @@ async def batches(c):
     c.check(most <= 1024, rule="docs/protocol.md, Raft's messages",
             expected="at most 1024 entries per AppendEntries",
             observed=f"one request has {most} entries")
+    if c.kit_at_least("1.7"):
+        two.holding = three.holding = True
+        large = []
+        for number in range(6):
+            large.append(propose_all(c, [b"%d" % number + bytes(20_000)]))
+            await c.sleep(50)
+        await _check_window_and_release(c, two, three)
+        await asyncio.gather(*large)
     c.log.check_applied()
+
+
+async def _check_window_and_release(c: Any, two: Follower, three: Follower
+                                    ) -> None:
+    held = len(two.held)
+    c.check(held <= 4, expected="at most append_window (4) requests are in "
+                                "flight to node 2",
+            observed=f"{held} AppendEntries are unanswered",
+            hint="When append_window requests are in flight, wait for a reply. "
+                 "Then send the entries that have accumulated as one batch.")
+    await two.release()
+    await three.release()
 
 
 @test("A request carries at most append_max_bytes of entries",
@@ -204,7 +219,7 @@ async def batches(c):
 async def requests_are_bounded(c):
     """Twenty commands of 1500 bytes and one of 9000 bytes are proposed at once.
     The leader must first send its peers eight 1500-byte entries from an earlier
-    term."""
+    term. Then a peer misses hundreds of tiny commands, and catches up."""
     two, three = await follow(c, 2, 3)
     await two.give(1, entries=[(1, b"old %d " % one + bytes(1500))
                                for one in range(8)])
@@ -230,16 +245,31 @@ async def requests_are_bounded(c):
     c.check(all(one.ok for one in made), expected="all commands are committed",
             observed=f"{sum((not one.ok for one in made))} commands are not "
                      "committed")
+    head_bytes = 0
+    if c.kit_at_least("1.7"):
+        head_bytes = _ENTRY_HEAD_BYTES
+        await _catch_up_on_tiny_commands(c, two, three)
     for seat in (two, three):
         for msg in seat.sent_since():
-            sizes = [len(data) for _, data in msg["entries"]]
+            sizes = [head_bytes + len(data) for _, data in msg["entries"]]
             c.check(sum(sizes) <= 4096 or len(sizes) == 1,
                     expected="a request carries at most 4096 bytes of entries, "
                              "or a single entry",
                     observed=f"the request carries {len(sizes)} entries with "
                              f"{sum(sizes)} bytes in total",
                     hint="The limit applies to every request, including one "
-                         "with entries of earlier terms.")
+                         "with entries of earlier terms. Count "
+                         "ENTRY_HEAD_BYTES with each entry.")
+
+
+async def _catch_up_on_tiny_commands(c: Any, two: Follower, three: Follower
+                                     ) -> None:
+    """Node 3 lacks more tiny entries than fit into one request."""
+    count = c.config["append_max_bytes"] // _ENTRY_HEAD_BYTES
+    three.holding = True
+    await propose_all(c, [b"%d" % one for one in range(count)])
+    three.holding = False
+    await quiet(c, two, three)
 
 
 @test("Each entry is sent to a peer once if no message is lost", part="B",

@@ -1,0 +1,257 @@
+"""Lab 2: checks without points.
+
+Each check needs only the code up to its step in tasks.ini. Before a node can
+hold elections, the command ASSUME gives it a role and a vote.
+"""
+
+from __future__ import annotations
+
+import functools
+from typing import Any
+
+from conclave import Method
+
+from . import compacted
+from .causes import HINT, test
+from .voter import LOG, SLOW_STORE, _check_term_of_vote, ask_during_syncs
+from .words import (ALL, CALM, CANDIDATES, DURABLE, FOLLOWERS, LOG_CHECK,
+                    PATIENT, SAFETY, SPLIT, VOTE_1, VOTE_2, campaigns,
+                    check_vote, heartbeats, requests, sit, term_of)
+
+_voter = functools.partial(test, part="A", points=0, graded=False,
+                           peers=[2, 3], config=CALM)
+_candidate = functools.partial(_voter, part="B", config=PATIENT)
+_ROLES = ("follower", "candidate", "leader")  # in the order of enum role
+_NO_NODE = -1
+# Timeouts are almost equal, so a test knows when the next election is due.
+_STEADY = {"heartbeat_ms": 500, "rpc_timeout_ms": 490,
+           "election_min_ms": 1000, "election_max_ms": 1100}
+
+
+async def _assume(c: Any, role: str) -> None:
+    vote = 2 if role == "follower" else 1
+    with c.story.quiet():
+        await c.cmd(1, "ASSUME", _ROLES.index(role), vote)
+    c.note(f"the test makes node 1 a {role} that has voted for node {vote}")
+
+
+async def _check_state(c: Any, hint: str, **wanted: Any) -> None:
+    """Compares some of node 1's term, role, leader and voted_for."""
+    with c.story.quiet():
+        state = dict(await c.status(1), voted_for=await c.cmd(1, "VOTEDFOR"))
+    for name, value in wanted.items():
+        c.check(state[name] == value, node=1, hint=hint,
+                expected=f"node 1's {name} is "
+                         f"{'NO_NODE' if value == _NO_NODE else value}",
+                observed=f"it is {state[name]}")
+
+
+@_voter("Only a higher term resets the role and the vote", needs="adopts_term",
+        rule=ALL)
+async def term_resets_role(c: Any) -> None:
+    """In each role, election_saw_term gets an equal and then a higher term."""
+    await sit(c, 2, 3)
+    await c.cmd(1, "SAWTERM", 1)
+    for term, role in enumerate(_ROLES, 1):
+        await _assume(c, role)
+        await c.cmd(1, "SAWTERM", term)
+        await _check_state(c, "Change nothing for an equal term.", role=role,
+                           voted_for=2 if role == "follower" else 1)
+        await c.cmd(1, "SAWTERM", term + 1)
+        await _check_state(c, "For a higher term, call both set_vote and "
+                           "set_role with NO_NODE, in every role.",
+                           term=term + 1, voted_for=_NO_NODE, role="follower",
+                           leader=_NO_NODE)
+
+
+@_voter("The rules for a vote are the same in every role",
+        needs="grants_a_vote", rule=VOTE_2)
+async def every_role_votes(c: Any) -> None:
+    """The node is asked for a vote in an older term. Then, in each role, it
+    is asked in its own term and in the next."""
+    two, three = await sit(c, 2, 3)
+    for term, role in zip((10, 20, 30), _ROLES):
+        await two.append(term)
+        check_vote(c, await three.ask_vote(term - 1), False, term,
+                   "the request's term is older than node 1's", VOTE_1)
+        await _assume(c, role)
+        check_vote(c, await three.ask_vote(term), False, term,
+                   "node 1 has voted in this term", VOTE_2)
+        check_vote(c, await three.ask_vote(term + 1), True, term + 1,
+                   "a new term frees the vote", ALL,
+                   "Call election_saw_term before may_vote_for.")
+
+
+@_voter("A vote carries the term in which it was granted", config=SLOW_STORE,
+        needs="grants_a_vote", rule=VOTE_2)
+async def vote_keeps_its_term(c: Any) -> None:
+    """A request of a higher term arrives while a vote is being synced."""
+    await _check_term_of_vote(c, *await sit(c, 2, 3))
+
+
+@_voter("A refusal also waits for the disk", needs="grants_a_vote",
+        rule=DURABLE, seeds=2)
+async def replies_are_durable(c: Any) -> None:
+    """Requests overlap on a slow disk, which finally fails. No reply may show
+    a term or a vote that is not durable."""
+    await ask_during_syncs(c, await sit(c, 2, 3))
+
+
+@_voter("A voter knows its last term after the entries are discarded",
+        logs={1: LOG}, needs="logs_behind_refused", rule=LOG_CHECK)
+async def voter_without_entries(c: Any) -> None:
+    """The log ends with entry 3 of term 2, and the test compacts it. In each
+    role, the node is asked by a candidate whose last term is 1."""
+    two, _ = await sit(c, 2, 3)
+    await c.cmd(1, "COMPACT")
+    for term, role in enumerate(_ROLES, 10):
+        await _assume(c, role)
+        check_vote(c, await two.ask_vote(term, 9, 1), False, term,
+                   "node 1's last entry has term 2", LOG_CHECK, compacted.HINT)
+
+
+@_candidate("A node becomes a candidate after each random timeout",
+            config=dict(_STEADY, election_max_ms=2000), rule=SPLIT)
+async def times_out(c: Any) -> None:
+    """No peer sends anything, and the wall clock jumps back. The test watches
+    the node's term for twelve timeouts."""
+    await sit(c, 2, 3)
+    await _assume(c, "follower")
+    await c.jump_wall(1, -3_600_000)
+    low, high = c.config["election_min_ms"], c.config["election_max_ms"]
+    poll_ms, lengths = 50, []
+    for term in range(1, 13):
+        start_ms = c.now_ms()
+        with c.story.quiet():
+            while (await c.status(1))["term"] < term:
+                c.check(c.now_ms() - start_ms < high + 2 * poll_ms,
+                        expected=f"node 1 starts term {term} within {high} ms",
+                        observed=f"it is still in term {term - 1}",
+                        hint="Measure time with node_now_us. After the "
+                             "deadline, await_timeout returns OK, also for a "
+                             "candidate, and start_campaign raises the term.")
+                await c.sleep(poll_ms)
+        lengths.append(round(c.now_ms() - start_ms))
+        c.check(lengths[-1] > low - 2 * poll_ms, hint=HINT,
+                expected=f"a timeout of at least {low} ms",
+                observed=f"term {term} started after about {lengths[-1]} ms")
+        await _check_state(c, "start_campaign calls set_vote and set_role.",
+                           term=term, role="candidate", voted_for=1,
+                           leader=_NO_NODE)
+    c.check(max(lengths) - min(lengths) > 1.5 * poll_ms,
+            expected=f"timeouts vary between {low} and {high} ms",
+            observed=f"they all took about {lengths[-1]} ms",
+            hint="Choose a new random timeout in every restart_timer.")
+
+
+@_candidate("A candidate syncs its term and its vote", config=_STEADY,
+            rule=DURABLE)
+async def candidate_syncs(c: Any) -> None:
+    """The node crashes half a second after it has become a candidate."""
+    await sit(c, 2, 3)
+    await c.sleep(c.config["election_max_ms"] + 500)
+    await c.restart(1)
+    await sit(c, 2, 3)
+    await _check_state(c, "Spawn a coroutine that calls await_store_sync.",
+                       term=1, voted_for=1)
+
+
+@_candidate("A candidate asks every peer", ids=[0, 1, 5], peers=[0, 5],
+            config=dict(_STEADY, rpc_timeout_ms=50), logs={1: LOG},
+            needs="stands", rule=CANDIDATES + " 1")
+async def every_peer_asked(c: Any) -> None:
+    """The peers have the ids 0 and 5, and refuse their votes."""
+    wanted = {"term": LOG[-1] + 1, "candidate": 1, "last_log_index": len(LOG),
+              "last_log_term": LOG[-1]}
+    for seat in await sit(c, 0, 5):
+        await c.until(lambda: any(one.to == seat.id for one in
+                                  requests(c, Method.REQUEST_VOTE)),
+                      what=f"node 1 requests node {seat.id}'s vote", limit_s=3,
+                      hint="Ids start at 0 and can have gaps.")
+        request = await seat.asked_for_vote()
+        for name, value in wanted.items():
+            found = (request.msg or {})[name]
+            c.check(found == value, expected=f"a request with {name} {value}",
+                    observed=f"{name} is {found}",
+                    hint="Fill in all four fields, after you raise the term.")
+        await seat.refuse(request)
+
+
+@_candidate("A candidate whose sync fails requests no votes", needs="stands",
+            rule=DURABLE)
+async def own_sync_fails(c: Any) -> None:
+    """Every sync fails."""
+    await sit(c, 2, 3)
+    await c.disk.set(1, fail=1)
+    c.may_give_up(1)
+    await c.sleep(2 * c.config["election_max_ms"])
+    c.check(not campaigns(c, 1), expected="no RequestVote",
+            observed="node 1 sent one",
+            hint="Ask the peers only if await_store_sync returned OK.")
+
+
+@_candidate("Refusals lose an election, and a majority wins the next",
+            config=_STEADY, needs="stands", rule=CANDIDATES + " 2")
+async def wins_once(c: Any) -> None:
+    """Both peers refuse after 400 ms. In the next term, node 2 grants its
+    vote, and later node 3 does too."""
+    two, three = seats = await sit(c, 2, 3)
+    asked = [await seat.asked_for_vote() for seat in seats]
+    await c.sleep(400)
+    for seat, request in zip(seats, asked):
+        await seat.refuse(request)
+    await c.sleep(c.config["election_max_ms"] - 300)
+    await _check_state(c, "A lost election leaves the timer running.", term=2)
+    for seat in two, three:
+        await seat.grant(await seat.asked_for_vote())
+        await c.sleep(100)
+        await _check_state(c, "The node's own vote and one more are a majority "
+                           "of three.", role="leader", leader=1)
+    count = sum(one.to == 2 for one in heartbeats(c, 0))
+    c.check(count == 1, expected="the new leader sends node 2 one heartbeat",
+            observed=f"it sent {count}",
+            hint="Call replication_lead once, after set_role.")
+
+
+@_candidate("A vote that arrives after its election wins nothing",
+            config=dict(_STEADY, store_sync_ms=800), needs="stands",
+            rule=SAFETY)
+async def votes_come_too_late(c: Any) -> None:
+    """The disk is slow, so the next election starts while a call is in flight.
+    That call then brings a vote."""
+    two, _ = await sit(c, 2, 3)
+    request = await two.asked_for_vote()
+    await c.sleep(400)
+    await two.grant(request)
+    c.note(f"node 2 grants its vote for term {term_of(request)}")
+    await c.sleep(900)
+    status = await c.status(1)
+    c.check(status["role"] != "leader" or status["term"] == term_of(request),
+            expected="node 1 leads no term in which it lacks a majority",
+            observed=f"it leads term {status['term']}",
+            hint="Count each vote in its own campaign, and check is_standing "
+                 "after await_quorum.")
+
+
+@_candidate("A higher term does not restart a candidate's timer",
+            config=_STEADY, logs={1: LOG}, needs="stands",
+            rule=FOLLOWERS + " 2")
+async def timer_keeps_running(c: Any) -> None:
+    """Halfway through its timeout, a candidate refuses a vote in term 10."""
+    two, _ = await sit(c, 2, 3)
+    await two.asked_for_vote()
+    await c.sleep(500)
+    await two.ask_vote(10, 0, 0)
+    await c.sleep(c.config["election_max_ms"] - 400)
+    await _check_state(c, "The next election is overdue. election_saw_term "
+                       "restarts the timer only for a leader.", term=11)
+
+
+@_candidate("A heartbeat leaves the vote alone", needs="stands", rule=VOTE_2)
+async def heartbeat_keeps_vote(c: Any) -> None:
+    """A candidate hears from the leader of its own term."""
+    two, _ = await sit(c, 2, 3)
+    await two.append(term_of(await two.asked_for_vote()))
+    await _check_state(c, "election_heard_leader changes the role, the leader "
+                       "and the timer, but not the vote.",
+                       role="follower", leader=2, voted_for=1)

@@ -1,0 +1,171 @@
+"""Lab 3: checks without points for the steps that serve proposals.
+
+Each check needs only the code up to its step in tasks.ini.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+from typing import Any
+
+from conclave import Follower, follow, test
+
+from .commit import disk_has
+from .traffic import propose_all
+from .words import (DURABLE, KEEN, LEADERS, PROPOSE, SLOW, check_applied_are,
+                    entries, next_appends, stored, take_over, until_applied,
+                    until_led)
+
+_check = functools.partial(test, part="B", points=0, graded=False, peers=[2, 3],
+                           config=KEEN, needs="commits", rule=PROPOSE)
+
+
+async def _idle_leader(c: Any) -> list[Follower]:
+    """Elects node 1, and returns just after one of its heartbeats."""
+    seats = await follow(c, 2, 3)
+    await until_led(c, *seats)
+    await until_applied(c, 1, 1)
+    await next_appends(c, seats[0], 1)
+    return seats
+
+
+def _check_outcome(c: Any, made: Any, wanted: str, hint: str) -> None:
+    c.check(made.outcome == wanted, hint=hint,
+            expected=f"PROPOSE {made.shown} returns {wanted}",
+            observed=f"node 1 replied {made.text or made.outcome}")
+
+
+@_check("A cancelled proposal does not affect the others")
+async def proposer_gives_up(c: Any) -> None:
+    """Two proposals wait for silent followers, and the second one times out.
+    Then the followers reply, and a third command is proposed."""
+    two, three = await _idle_leader(c)
+    two.holding = three.holding = True
+    first = asyncio.ensure_future(c.log.propose(1, b"a"))
+    await c.sleep(5)
+    _check_outcome(c, await c.log.propose(1, b"b", within_ms=20), "LOST",
+                   "Return PROPOSED_CANCELLED if the wait does not return OK.")
+    two.holding = three.holding = False
+    hint = ("A cancelled proposal removes its own link from the list, and "
+            "changes nothing else.")
+    with c.hint(hint):
+        for made in await c.log.propose(1, b"c"), await first:
+            _check_outcome(c, made, "OK", hint)
+        check_applied_are(c, 1, entries(two.term, "", "a", "b", "c"))
+    c.log.check_applied()
+
+
+@_check("A candidate refuses proposals")
+async def candidate_refuses(c: Any) -> None:
+    """No peer grants node 1 its vote."""
+    two, three = await follow(c, 2, 3)
+    two.votes = three.votes = False
+    await c.until(lambda: two.vote_requests, what="node 1 starts an election")
+    _check_outcome(c, await c.log.propose(1, b"a", within_ms=20), "CLUSTERDOWN",
+                   "Return PROPOSED_NOT_LEADER unless the role is LEADER.")
+
+
+@_check("A deposed leader ends every uncommitted proposal",
+        config=dict(KEEN, apply_ms=2000))
+async def lost_after_committed(c: Any) -> None:
+    """The state machine is slow. When the leader is deposed, one committed and
+    two uncommitted proposals are waiting."""
+    two, three = await follow(c, 2, 3)
+    await until_led(c, two, three)
+    committed = propose_all(c, [b"a"])
+    await stored(c, two, b"a")
+    await next_appends(c, two, 2)
+    two.holding = three.holding = True
+    two.votes = three.votes = False
+    lost = propose_all(c, [b"b", b"c"])
+    waiter = asyncio.ensure_future(c.cmd(1, "WAITAPPLIED", 4))
+    await c.sleep(20)
+    await take_over(c, two)
+    hint = "End every proposal beyond the commit index with PROPOSED_LOST."
+    await c.until(lost.done, limit_s=0.5, hint=hint,
+                  what="the proposals of 'b' and 'c' return")
+    for made in await lost:
+        _check_outcome(c, made, "LOST", hint)
+    await c.until(waiter.done, limit_s=0.5,
+                  what="a coroutine that waits on raft.progress learns that "
+                       "the leadership has ended",
+                  rule="handout/raft/raft.h, raft.progress",
+                  hint="Call applier_wake in applier_lose_uncommitted.")
+    await committed
+
+
+@_check("A sync does not cover entries that are appended during it",
+        rule=DURABLE)
+async def appended_during_sync(c: Any) -> None:
+    """Node 3 is silent. A second command arrives while the leader syncs the
+    first. The leader crashes as soon as it has committed the second."""
+    two, three = await _idle_leader(c)
+    three.holding = True
+    await c.disk.set(1, sync_us=200_000)
+    first = propose_all(c, [b"a"])
+    await c.sleep(50)
+    made = await c.log.propose(1, b"b", within_ms=3000)
+    _check_outcome(c, made, "OK", "After a sync, check whether the log has "
+                   "grown before you wait for lead.appended.")
+    await first
+    await c.disk.set(1, sync_us=0)
+    await disk_has(c, two, made)
+
+
+async def _commits_at_once(c: Any, proposals: Any, hint: str) -> None:
+    await c.until(proposals.done, limit_s=0.5, hint=hint,
+                  what="the proposal returns before the next heartbeat")
+    for made in await proposals:
+        _check_outcome(c, made, "OK", hint)
+
+
+@_check("A command does not wait for a heartbeat", config=SLOW,
+        rule=LEADERS + " 3")
+async def sent_at_once(c: Any) -> None:
+    """Heartbeats are a second apart. Commands arrive just after a heartbeat,
+    before and after node 2 has failed some calls."""
+    two, three = await _idle_leader(c)
+    await c.sleep(50)
+    await _commits_at_once(c, propose_all(c, [b"a"]), "Call peer_wake_all "
+                           "after store_append, and check has_work.")
+    two.failing = True
+    await next_appends(c, two, 2)
+    two.failing, three.holding = False, True
+    await next_appends(c, two)
+    await c.sleep(50)
+    await _commits_at_once(c, propose_all(c, [b"b"]),
+                           "A failed call no longer counts as in flight.")
+
+
+@_check("A reply lets the leader send the next entries", config=SLOW,
+        rule=LEADERS + " 3")
+async def sent_after_reply(c: Any) -> None:
+    """A second command arrives while the first is in flight."""
+    two, three = await _idle_leader(c)
+    two.holding = three.holding = True
+    proposals = []
+    for command in b"a", b"b":
+        await c.sleep(50)
+        proposals.append(asyncio.ensure_future(c.log.propose(1, command)))
+    await c.sleep(50)
+    await two.release()
+    await _commits_at_once(c, asyncio.gather(*proposals), "After a reply, "
+                           "broadcast may_send if has_work is true.")
+
+
+@_check("A cancelled proposal does not count toward proposals_max",
+        config=dict(KEEN, proposals_max=1))
+async def cancelled_not_counted(c: Any) -> None:
+    """proposals_max is 1. One proposal times out, and one is lost."""
+    two, three = await _idle_leader(c)
+    two.holding = three.holding = True
+    hint = "Decrement the count however the wait ends."
+    await c.log.propose(1, b"a", within_ms=20)
+    lost = asyncio.ensure_future(c.log.propose(1, b"b"))
+    await c.sleep(20)
+    await take_over(c, two)
+    _check_outcome(c, await lost, "LOST", hint)
+    two.holding = three.holding = False
+    await next_appends(c, two)
+    _check_outcome(c, await c.log.propose(1, b"c"), "OK", hint)

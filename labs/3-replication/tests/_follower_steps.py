@@ -1,0 +1,214 @@
+"""Lab 3: checks without points for the follower's steps.
+
+Each check needs only the code up to its step in tasks.ini.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+from typing import Any
+
+from conclave import Method, Seat, follow, sit, test
+
+from .follower import SLOW_STORE
+from .words import (ALL, APPEND_2, APPEND_3, APPEND_5, CALM, CONFLICT, DURABLE,
+                    SLOW, check_applied_are, entries, until_applied)
+
+_check = functools.partial(test, part="A", points=0, graded=False,
+                           peers=[2, 3], config=CALM)
+
+
+async def _check_entry(c: Any, seat: Seat, term: int, index: int,
+                       entry_term: int, is_present: bool, hint: str) -> None:
+    """Asks for an entry with a heartbeat of the given term."""
+    verbs = {True: "accepts", False: "rejects"}
+    c.check(await seat.has(term, index, entry_term) == is_present, hint=hint,
+            expected=f"node 1 {verbs[is_present]} a heartbeat of term {term} "
+                     f"after entry {index} of term {entry_term}",
+            observed=f"node 1 {verbs[not is_present]} it")
+
+
+async def _check_term_survives(c: Any, term: int, hint: str) -> None:
+    await c.restart(1)
+    (two,) = await sit(c, 2)
+    found = (await two.append(1))["term"]
+    c.check(found >= term, hint=hint,
+            expected=f"node 1 remembers term {term}, which it sent in a reply",
+            observed=f"after a restart, it replies with term {found}")
+
+
+@_check("A reply carries the node's term, once that is durable",
+        config=SLOW_STORE, rule=DURABLE)
+async def term_is_durable(c: Any) -> None:
+    """While a new term is synced, a request of an older, the same or a newer
+    term arrives. The node crashes right after a reply."""
+    two, three = await sit(c, 2, 3)
+    for term, other in (10, 9), (20, 20), (30, 31):
+        call = await two.send_append(term)
+        await c.sleep(100)
+        c.check((await c.status(1))["leader"] == 2,
+                expected="node 1 knows its leader while it syncs the new term",
+                observed="raft.leader is not node 2",
+                hint="Call election_heard_leader before await_durable.")
+        if other > term:
+            await three.send_append(other)
+            reply = await two.answer_to(call)
+        else:
+            reply = await two.append(other)
+        c.check(reply["term"] >= term, observed=f"term {reply['term']}",
+                expected=f"a reply with node 1's own term, {term}",
+                hint="Set answer.term for every request, after "
+                     "election_saw_term.")
+        await _check_term_survives(c, reply["term"], "Set answer.term, and "
+                                   "then call await_durable for every request.")
+        await c.restart(1)
+        two, three = await sit(c, 2, 3)
+
+
+@_check("A term whose sync failed is not sent", rule=DURABLE)
+async def term_sync_fails(c: Any) -> None:
+    """Every sync fails, and a heartbeat brings a new term."""
+    two, _ = await sit(c, 2, 3)
+    await c.disk.set(1, fail=1)
+    c.may_give_up(1)
+    await two.send_append(2)
+    await c.sleep(200)
+    c.check(not any(one.type == "REPLY" and one.msg and one.msg.get("term") == 2
+                    for one in c.frames),
+            expected="no reply with term 2", observed="node 1 sent one",
+            hint="Call node_fatal unless await_store_sync returns OK.")
+
+
+@_check("A candidate follows the leader of its term", config=SLOW,
+        rule="Raft paper, Figure 2, Rules for Servers, Candidates 3")
+async def candidate_yields(c: Any) -> None:
+    """Node 2, which has a longer log, wins the term of node 1's election."""
+    two, three = await follow(c, 2, 3)
+    two.votes = three.votes = False
+    await c.until(lambda: two.vote_requests, what="node 1 starts an election")
+    await two.append(two.term, 1, two.term)
+    leader = (await c.status(1))["leader"]
+    c.check(leader == 2, expected="node 1 follows node 2",
+            observed=f"raft.leader is {leader}",
+            hint="Call election_heard_leader for every request of the current "
+                 "term.")
+
+
+@_check("A sync outlives its request", config=SLOW_STORE,
+        rule="labs/3-replication/replica.h, await_durable")
+async def sync_outlives_request(c: Any) -> None:
+    """A request's deadline passes during a sync. The node must keep running."""
+    two, _ = await sit(c, 2, 3)
+    await two.send_append(2)
+    await two.send(Method.APPEND_ENTRIES, budget_ms=20, term=2, leader=2)
+    c.note("a heartbeat with a deadline of 20 ms waits for a sync of 300 ms")
+    c.may_give_up(1)
+    await c.sleep(400)
+    c.check(c.alive(1), expected="node 1 keeps running, because its disk works",
+            observed="node 1 stopped",
+            hint="Call co_use(NULL) before await_store_sync.")
+
+
+@_check("Only a heartbeat that matches the log is accepted",
+        logs={1: [1, 1, 2]}, rule=APPEND_2)
+async def heartbeats_compared(c: Any) -> None:
+    """The follower's entries have the terms 1, 1 and 2."""
+    two, _ = await sit(c, 2, 3)
+    with c.hint("If the logs match, set success, and set match_index to "
+                "prev_log_index. Index 0 always matches."):
+        for index, term in (0, 0), (1, 1), (3, 2):
+            await two.give(3, index, term)
+    await _check_entry(c, two, 3, 4, 2, False, "The log ends at index 3.")
+    await _check_entry(c, two, 2, 3, 2, False,
+                       "Call follow only for a request of the current term.")
+    for term, index, entry_term in (4, 3, 1), (5, 2, 3):
+        await _check_entry(c, two, term, index, entry_term, False,
+                           "Your entry at that index has a different term.")
+
+
+@_check("Only a conflict truncates the log", needs="stores_entries",
+        rule=APPEND_3)
+async def only_conflicts_truncate(c: Any) -> None:
+    """Three entries are followed by a late request, an overlapping request,
+    and a conflicting request."""
+    two, three = await sit(c, 2, 3)
+    log = entries(1, "a") + entries(2, "b", "c")
+    await two.give(3, entries=log)
+    await _check_entry(c, two, 3, 3, 2, True,
+                       "Store each entry with its own term, not the request's.")
+    await two.append(3, entries=log[:1])
+    await _check_entry(c, two, 3, 3, 2, True, "A late request without a "
+                       "conflict must leave the later entries alone.")
+    await two.give(3, entries=log + entries(3, "d"))
+    await _check_entry(c, two, 3, 4, 3, True, "Read and skip the entries that "
+                       "you have, and append the others.")
+    await three.give(4, 1, 1, entries(4, "x"))
+    await _check_entry(c, three, 4, 2, 4, True, CONFLICT)
+    await _check_entry(c, three, 5, 3, 2, False, CONFLICT)
+
+
+@_check("The term can rise during every sync", config=SLOW_STORE, rule=DURABLE)
+async def terms_keep_rising(c: Any) -> None:
+    """A new term starts during each of three consecutive syncs. The node
+    crashes after its reply to the first request."""
+    two, three = await sit(c, 2, 3)
+    call = await two.send_append(2)
+    for term in 3, 4, 5:
+        await c.sleep(250)
+        await three.send_append(term)
+    await _check_term_survives(c, (await two.answer_to(call))["term"],
+                               "Repeat the sync until the term is unchanged.")
+
+
+@_check("The commit index follows the leader's, as far as the logs match",
+        logs={1: [1, 1, 1, 1]}, rule=APPEND_5)
+async def commit_index_follows(c: Any) -> None:
+    """The follower has four entries, of which the leader has the first three.
+    After each heartbeat, the test reads raft.commit_index."""
+    two, _ = await sit(c, 2, 3)
+    for prev, term, commit, wanted, hint in (
+            (5, 2, 5, 0, "Ignore the leader_commit of a rejected request."),
+            (2, 1, 1, 1, "Commit up to leader_commit, also for a heartbeat."),
+            (3, 1, 5, 3, "Limit leader_commit to the reply's match_index."),
+            (1, 1, 5, 3, "set_commit must ignore a lower index.")):
+        await two.append(2, prev, term, commit=commit)
+        await c.sleep(50)
+        found = (await c.status(1))["commit"]
+        c.check(found == wanted, expected=f"raft.commit_index is {wanted}",
+                observed=f"it is {found}", hint=hint)
+
+
+@_check("The applier reports an entry after it has applied it",
+        config=dict(CALM, apply_ms=400), needs="applies_committed",
+        rule="handout/raft/raft.h, raft.progress")
+async def applier_reports(c: Any) -> None:
+    """Applying an entry takes 400 ms, and a coroutine waits for that entry."""
+    two, _ = await sit(c, 2, 3)
+    await two.give(2, entries=entries(2, "a"), commit=1)
+    waiter = asyncio.ensure_future(c.cmd(1, "WAITAPPLIED", 1))
+    await c.sleep(300)
+    c.check((await c.status(1))["applied"] == 0, rule=ALL + " 1",
+            expected="raft.last_applied is 0 while entry 1 is being applied",
+            observed="it has already advanced",
+            hint="Advance it after await_machine_apply has returned.")
+    await c.until(waiter.done, limit_s=2,
+                  what="a coroutine that waits on raft.progress learns that "
+                       "entry 1 is applied",
+                  hint="Call applier_wake after you advance raft.last_applied.")
+
+
+@_check("A request may start in the compacted part of the log", rule=APPEND_2)
+async def request_overlaps_base(c: Any) -> None:
+    """Entries 1 to 3 are compacted. Requests then repeat some of them."""
+    two, _ = await sit(c, 2, 3)
+    log = entries(1, "a", "b", "c") + entries(2, "d", "e")
+    await two.give(2, entries=log[:3], commit=3)
+    await until_applied(c, 1, 3)
+    await c.cmd(1, "COMPACT")
+    c.note("node 1's log is compacted up to entry 3")
+    with c.hint("Compacted entries always match. Read and skip them."):
+        await two.give(2, 1, 1, log[1:4])
+        await two.give(2, entries=log, commit=5)
+        await until_applied(c, 1, 5)
+        check_applied_are(c, 1, log)

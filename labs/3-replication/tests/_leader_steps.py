@@ -1,0 +1,307 @@
+"""Lab 3: checks without points for the leader's steps that need no client.
+
+Each check needs only the code up to its step in tasks.ini.
+"""
+
+from __future__ import annotations
+
+import functools
+from typing import Any
+
+from conclave import Follower, follow, leads, test
+
+from .answers import refuse
+from .commit import OLD_HINT, check_not_committed
+from .leader import OLD
+from .words import (ALL, BACKTRACK, DURABLE, KEEN, LEADERS, NO_OP, OLD_TERMS,
+                    SLOW, SOON_S, entries, guesses, next_appends, take_over,
+                    until_applied, until_led)
+
+_check = functools.partial(test, part="B", points=0, graded=False,
+                           peers=[2, 3], config=KEEN, rule=LEADERS + " 3",
+                           logs={1: [term for term, _ in OLD]})
+_check_of_five = functools.partial(_check, ids=[1, 2, 3, 4, 5],
+                                   peers=[2, 3, 4, 5])
+_SAME_LOGS = dict.fromkeys(range(2, 6), OLD)
+_NO_OP_INDEX = len(OLD) + 1
+
+
+async def _until_no_op(c: Any, seat: Follower, term: int, hint: str,
+                       limit_s: float = SOON_S) -> None:
+    await c.until(lambda: (term, b"") in seat.log, hint=hint, limit_s=limit_s,
+                  what=f"node {seat.id} receives the log up to the no-op of "
+                       f"term {term}")
+
+
+async def _check_idle(c: Any, seat: Follower, last: int, hint: str) -> None:
+    """The next requests are empty, and follow the entry `last`."""
+    start = len(seat.appends)
+    await next_appends(c, seat)
+    for request in guesses(seat, start):
+        prev, count = request["prev_log_index"], len(request["entries"])
+        c.check((prev, count) == (last, 0), hint=hint,
+                expected=f"empty requests after entry {last}, the last one "
+                         f"that node {seat.id} has acknowledged",
+                observed=f"a request with prev_log_index {prev} and count "
+                         f"{count}")
+
+
+async def _log_end(c: Any, seat: Follower) -> tuple[int, int]:
+    """Node 1's last index and term, according to its next RequestVote."""
+    start = len(seat.vote_requests)
+    await c.until(lambda: len(seat.vote_requests) > start,
+                  what="node 1 starts an election")
+    request = seat.vote_requests[start].msg or {}
+    return request["last_log_index"], request["last_log_term"]
+
+
+@_check("A new leader sends every peer a heartbeat at once", config=SLOW,
+        ids=[0, 1, 4], peers=[0, 4], rule=LEADERS + " 1")
+async def first_heartbeat(c: Any) -> None:
+    """Node 1 is elected, and no peer replies to AppendEntries."""
+    seats = await follow(c, 0, 4)
+    for seat in seats:
+        seat.holding = True
+    await _log_end(c, seats[0])
+    await c.sleep(200)
+    for seat in seats:
+        c.check(seat.sent_since(term=seat.term),
+                expected=f"node {seat.id} receives an AppendEntries of term "
+                         f"{seat.term}, which node 1 has won",
+                observed="it received none within 200 ms",
+                hint="Set the id and the term of each peer, call put_request, "
+                     "and make each call in its own coroutine, without delay.")
+
+
+@_check("Heartbeats keep their interval, and end with the leadership",
+        needs="sends_heartbeats", rule=LEADERS + " 1")
+async def heartbeats_last_one_term(c: Any) -> None:
+    """Node 3 never replies. Node 1 leads twice, and is deposed each time."""
+    two, three = seats = await follow(c, 2, 3, logs=_SAME_LOGS)
+    three.holding = True
+    for _ in range(2):
+        two.votes = three.votes = True
+        await leads(c, *seats, above_term=two.term)
+        await next_appends(c, two, 5)
+        starts = [len(seat.appends) for seat in seats]
+        await c.sleep(10 * c.config["heartbeat_ms"])
+        for seat, start in zip(seats, starts):
+            count = len(seat.appends) - start
+            c.check(8 <= count <= 12, observed=f"it received {count}",
+                    expected=f"node {seat.id} receives about ten requests in "
+                             "ten heartbeat intervals",
+                    hint="Send one request every heartbeat_ms, without waiting "
+                         "for its reply.")
+        two.votes = three.votes = False
+        await take_over(c, two)
+        await c.sleep(10)
+        start = len(three.appends)
+        await c.sleep(3 * c.config["heartbeat_ms"])
+        c.check(len(three.appends) == start, observed="it sent more",
+                expected="node 1 sends no AppendEntries after it is deposed",
+                hint="Check leads(term) after every wait.")
+
+
+@_check("Only a reply with a higher term deposes the leader", rule=ALL + " 2")
+async def reply_deposes(c: Any) -> None:
+    """Node 3 replies with errors. Later, node 2 replies with a higher term."""
+    two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
+    three.failing = True
+    term = await until_led(c, two, three)
+    await c.sleep(3 * c.config["heartbeat_ms"])
+    found = (await c.status(1))["term"]
+    c.check(found == term, expected=f"node 1 stays in term {term}",
+            observed=f"it is in term {found}",
+            hint="Use a reply only if the call and the decoding returned OK.")
+    two.term = term + 100
+    c.note(f"node 2 now rejects requests with term {two.term}")
+    await c.sleep(2 * c.config["heartbeat_ms"])
+    found = (await c.status(1))["term"]
+    c.check(found >= term + 100, expected=f"node 1 adopts term {term + 100}",
+            observed=f"it is in term {found}",
+            hint="Pass the term of every reply to election_saw_term.")
+
+
+@_check("A leader appends one no-op after every election", rule=NO_OP)
+async def no_op_in_log(c: Any) -> None:
+    """Twice, node 1 is elected, and the next leader commits its whole log."""
+    two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
+    term = 0
+    for index in _NO_OP_INDEX, _NO_OP_INDEX + 1:
+        term = await leads(c, two, three, above_term=term)
+        await take_over(c, two, index, term, commit=index)
+        found = await _log_end(c, two)
+        c.check(found == (index, term),
+                expected=f"node 1's log ends with entry {index} of term {term}",
+                observed="it ends with entry {} of term {}".format(*found),
+                hint="Set lead.term, and then append exactly one entry.")
+        size = (await until_applied(c, 1, index))[index - 1].size
+        c.check(size == 0, expected="the no-op has an empty command",
+                observed=f"its length is {size}")
+
+
+@_check("A new leader starts sending at the end of its log")
+async def no_op_arrives(c: Any) -> None:
+    """Node 1 is elected twice. Each time, its peers have its whole log."""
+    two, three = seats = await follow(c, 2, 3, logs=_SAME_LOGS)
+    last, term = len(OLD), 0
+    for _ in range(2):
+        term = await leads(c, *seats, above_term=term)
+        for seat in seats:
+            await _until_no_op(c, seat, term, "Call peer_lead_all before you "
+                               "append the no-op. Set append->sent before "
+                               "put_request, and include the last entry.")
+            prev = next(one["prev_log_index"] for one in guesses(seat)
+                        if one["term"] == term)
+            c.check(prev >= last, observed=f"prev_log_index is {prev}",
+                    expected=f"the first request follows entry {last}",
+                    hint="After every election, next is the last index + 1.")
+        more = entries(term + 1, "", "a")
+        for seat in seats:
+            seat.log += more
+        await two.give(term + 1, last + 1, term, more)
+        last += 1 + len(more)
+
+
+@_check("An entry is sent until it is acknowledged, and no longer")
+async def sent_until_stored(c: Any) -> None:
+    """Node 2 replies with errors, then with successes that do not include the
+    no-op, and then stores it. Later replies have an index that is too high or
+    too low."""
+    two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
+    two.failing, two.most = True, len(OLD)
+    term = await until_led(c, two, three)
+    two.failing = False
+    await next_appends(c, two)
+    two.most = None
+    await _until_no_op(c, two, term, "Only the reply's match_index is "
+                       "acknowledged, even if you sent more.")
+    await next_appends(c, two, 2)
+    await _check_idle(c, two, _NO_OP_INDEX,
+                      "After a success, raise match and set next to match + 1.")
+    for index, hint in ((9, "Limit match_index to sent->last."),
+                        (1, "Never lower match.")):
+        two.holding = True
+        await next_appends(c, two, 1)
+        c.note(f"node 2 replies with success and match_index {index}")
+        await two.asked_on.reply(two.held.pop(), term=term, success=True,
+                                 match_index=index)
+        await two.release()
+        await _check_idle(c, two, _NO_OP_INDEX, hint)
+
+
+@_check_of_five("Acknowledgements count only in their own term")
+async def acknowledgements_expire(c: Any) -> None:
+    """Only node 2 acknowledges four entries. Node 3 replaces all of them with
+    one entry. Node 1 is elected again, and then receives an old reply."""
+    two, three, *_ = seats = await follow(c, 2, 3, 4, 5, logs={2: OLD})
+    for seat in seats[1:]:
+        seat.holding = True
+    term = await until_led(c, *seats)
+    await next_appends(c, two)
+    two.holding = True
+    await next_appends(c, two, 1)
+    await three.give(term + 1, entries=entries(term + 1, ""))
+    for seat in seats:
+        seat.log, seat.holding = entries(term + 1, ""), False
+    later = await leads(c, *seats, above_term=term)
+    await two.asked_on.reply(two.held[0], term=term, success=True,
+                             match_index=_NO_OP_INDEX)
+    hint = ("Reset match after each election, and ignore replies to the "
+            "requests of earlier terms.")
+    await _until_no_op(c, two, later, hint)
+    await next_appends(c, two, 2)
+    await _check_idle(c, two, len(two.log), hint)
+
+
+@_check("A leader repairs logs that are short or in conflict")
+async def logs_repaired(c: Any) -> None:
+    """Node 2's log is empty, and node 3's conflicts. After the repair, node 2
+    rejects entries that it has acknowledged."""
+    two, three = await follow(c, 2, 3, logs={3: [(1, b"")] * 5})
+    term = await until_led(c, two, three)
+    for seat in two, three:
+        await _until_no_op(c, seat, term, "Pass a rejection to progress_fails, "
+                           "and move next back.")
+    await next_appends(c, two, 2)
+    two.log.clear()
+    c.note("node 2 now rejects every request")
+    await _check_idle(c, two, _NO_OP_INDEX, "Keep next above match.")
+
+
+@_check_of_five("A majority commits an entry, and a minority does not",
+                rule=LEADERS + " 4")
+async def followers_commit(c: Any) -> None:
+    """One of four followers stores the no-op, and later three do."""
+    seats = await follow(c, 2, 3, 4, 5, logs=_SAME_LOGS)
+    for seat in seats[:3]:
+        seat.holding = True
+    term = await until_led(c, *seats)
+    await next_appends(c, seats[3])
+    check_not_committed(c, seats, _NO_OP_INDEX, term,
+                        "only two of five nodes have it", LEADERS + " 4",
+                        "Count each node once, by its match index.")
+    seats[1].holding = seats[2].holding = False
+    await until_applied(c, 1, _NO_OP_INDEX, "Recount after each reply. Three "
+                        "of five nodes are a majority. Do not stop the search "
+                        "at an entry of an older term.")
+
+
+@_check_of_five("Old entries on a majority are not committed (Figure 8)",
+                rule=OLD_TERMS)
+async def old_entries_wait(c: Any) -> None:
+    """Three followers acknowledge the entries of earlier terms, but not the
+    no-op. The fourth is silent."""
+    seats = await follow(c, 2, 3, 4, 5, logs=_SAME_LOGS)
+    for seat in seats:
+        seat.most = len(OLD)
+    seats[3].holding = True
+    term = await until_led(c, *seats)
+    await next_appends(c, seats[3], 2)
+    check_not_committed(c, seats, 1, term, "no entry of the leader's own term "
+                        "is on a majority", OLD_TERMS, OLD_HINT)
+
+
+@_check("Half of the nodes and an unsynced copy are not a majority",
+        ids=[1, 2, 3, 4], peers=[2, 3, 4],
+        config=dict(SLOW, store_sync_ms=400), rule=DURABLE)
+async def unsynced_copy_waits(c: Any) -> None:
+    """Two of three followers store the no-op, and the leader's disk is slow.
+    The leader crashes. If it has committed the no-op, it must still have it."""
+    two, _, four = seats = await follow(c, 2, 3, 4, logs=_SAME_LOGS)
+    four.holding = True
+    await until_led(c, *seats)
+    await c.sleep(100)
+    commit = (await c.status(1))["commit"]
+    await c.restart(1)
+    last, _ = await _log_end(c, two)
+    c.check(commit <= last, observed=f"node 1 committed entry {commit}",
+            expected="no commit of an entry that only two of four disks have",
+            hint="A majority of four is three. The leader's own copy counts "
+                 "only up to lead.durable.")
+
+
+@_check("A rejection is followed by the next probe at once", config=SLOW,
+        rule=BACKTRACK)
+async def probes_at_once(c: Any) -> None:
+    """The followers' logs are empty, and heartbeats are a second apart."""
+    two, three = await follow(c, 2, 3)
+    term = await until_led(c, two, three)
+    await _until_no_op(c, two, term, "After a rejection, has_work must return "
+                       "true without waiting for the heartbeat.", limit_s=0.5)
+
+
+@_check("A rejection never moves nextIndex forward", config=SLOW,
+        rule=BACKTRACK)
+async def rejection_out_of_range(c: Any) -> None:
+    """A follower's conflict_index is beyond the end of the leader's log."""
+    two, three = await follow(c, 2, 3)
+    two.holding = True
+    await until_led(c, two, three)
+    await refuse(two, two.held.pop(), 99)
+    await two.release()
+    await next_appends(c, two, 2)
+    prev = max(one["prev_log_index"] for one in two.sent_since())
+    c.check(prev <= _NO_OP_INDEX, observed=f"prev_log_index is {prev}",
+            expected="every request follows an entry of node 1's log",
+            hint="Limit the new next to sent->prev.")
