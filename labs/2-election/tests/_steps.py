@@ -10,6 +10,7 @@ import functools
 from typing import Any
 
 from conclave import Method
+from conclave.common.tolerance import TOLERANCE_MS
 
 from . import compacted
 from .causes import HINT, test
@@ -113,13 +114,13 @@ async def voter_without_entries(c: Any) -> None:
 @_candidate("A node becomes a candidate after each random timeout",
             config=dict(_STEADY, election_max_ms=2000), rule=SPLIT)
 async def times_out(c: Any) -> None:
-    """No peer sends anything, and the wall clock jumps back. The test watches
+    """No peer leads or votes, and the wall clock jumps back. The test watches
     the node's term for twelve timeouts."""
-    await sit(c, 2, 3)
+    two, _ = await sit(c, 2, 3)
     await _assume(c, "follower")
     await c.jump_wall(1, -3_600_000)
     low, high = c.config["election_min_ms"], c.config["election_max_ms"]
-    poll_ms, lengths = 50, []
+    poll_ms, lengths = TOLERANCE_MS, []
     for term in range(1, 13):
         start_ms = c.now_ms()
         with c.story.quiet():
@@ -138,6 +139,8 @@ async def times_out(c: Any) -> None:
         await _check_state(c, "start_campaign calls set_vote and set_role.",
                            term=term, role="candidate", voted_for=1,
                            leader=_NO_NODE)
+        # Without this request, the rule "stands" would expect RequestVotes.
+        await two.send(Method.REQUEST_VOTE, term=term, candidate=2)
     c.check(max(lengths) - min(lengths) > 1.5 * poll_ms,
             expected=f"timeouts vary between {low} and {high} ms",
             observed=f"they all took about {lengths[-1]} ms",

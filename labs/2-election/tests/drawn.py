@@ -10,6 +10,7 @@ from math import inf
 from typing import Any, Dict, List, Optional, Tuple
 
 from conclave import Frame, Method
+from conclave.common.tolerance import TOLERANCE_MS
 
 from .causes import test
 from .words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,
@@ -18,7 +19,7 @@ from .words import (ALL, CANDIDATES, FOLLOWERS, LEADER_OF, LOG_CHECK,
 
 TIMES = {"heartbeat_ms": 150, "election_min_ms": 300, "election_max_ms": 350,
          "rpc_timeout_ms": 140}
-SLACK_MS = 40      # a node may think, tick and sync
+SLACK_MS = TOLERANCE_MS  # a node may think, tick and sync
 JUMP = 1000        # terms: more than the node can have entered by itself
 LOG = [1, 2, 2]    # the node's: its last entry is 3, of term 2
 BEHIND = [(2, 2), (9, 1), (0, 0)]
