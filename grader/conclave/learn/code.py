@@ -13,13 +13,9 @@ import pathlib
 from typing import Dict, Iterable, List, Mapping, Set, Tuple
 
 from ..common import c_source
-from ..course import kit
+from ..course import kit, releases
 from ..submissions import begun
 from ..submissions.stage_files import BadFile, is_source, read_regular
-
-# An update keeps a started lab's C files, so they may hold an earlier kit's
-# stubs. Each line is "1-rpc/frame.c FUNCTION DIGEST".
-RELEASED_STUBS = "handout/older/stubs"
 
 Function = Tuple[str, str]  # its file and its name
 
@@ -41,9 +37,11 @@ def definitions(source: bytes) -> Mapping[str, str]:
 
 @functools.lru_cache(maxsize=None)
 def _released_stubs(root: pathlib.Path) -> Mapping[Function, Set[str]]:
+    """An update keeps a started lab's C files, and so their older stubs."""
     found: Dict[Function, Set[str]] = {}
-    with contextlib.suppress(OSError, ValueError):
-        for line in (root / RELEASED_STUBS).read_text().splitlines():
+    older = root / "handout" / "older"
+    for number in releases.kits(older, "stubs"):
+        for line in releases.read(older, number, "stubs"):
             file, name, code = line.split()
             found.setdefault((file, name), set()).add(code)
     return found
@@ -59,6 +57,15 @@ def skeletons(root: pathlib.Path, folder: str) -> Mapping[str, bytes]:
     return {name.partition("/")[2]: content
             for name, content in kit.originals(root).items()
             if name.startswith(f"{folder}/") and name.endswith(".c")}
+
+
+def stub_lines(root: pathlib.Path) -> List[str]:
+    """A release's list of stubs, as "1-rpc/frame.c FUNCTION DIGEST"."""
+    return [f"{file} {name} {digest(code)}"
+            for path in root.glob("solution/[0-9]*/*.c")
+            for file in [f"{path.parent.name}/{path.name}"] for name, code
+            in definitions((root / "labs" / file).read_bytes()).items()
+            if name and code != definitions(path.read_bytes()).get(name)]
 
 
 def digest(value: object) -> str:

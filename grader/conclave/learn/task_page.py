@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Dict, Iterator, List, Tuple
 
 from ..common import c_source
-from ..course import contracts
+from ..course import contracts, tasks
 from ..reports.explanation import short_path
 from . import markdown, screen
 from .code import skeletons
@@ -73,7 +73,8 @@ def _links(progress: Progress, step: Step) -> Iterator[Line]:
     # A warm-up has the number 0, and needs no background.
     is_first = [one for one in progress.of_lab(step)
                 if one.task.number][:1] == [step]
-    yield Line(f"Assignment: {screen.readme(step)}:{step.task.line}"
+    page = tasks.newest(progress.root / screen.readme(step))
+    yield Line(f"Assignment: {page.relative_to(progress.root)}:{step.task.line}"
                + " (it begins with this lab's background)" * is_first,
                BOLD if is_first else DIM)
     tour = screen.tour(progress, step)

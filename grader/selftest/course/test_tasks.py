@@ -7,10 +7,10 @@ import unittest
 
 from conclave.command import names
 from conclave.command.options import UsageError
+from conclave.common import c_source
 from conclave.course import discover, tasks
 from lab_code import stubs
 from paths import ROOT
-from task_cuts import Tasks
 
 COURSES = discover.load_all(ROOT / "labs")
 LABS = [(one, ROOT / "labs" / one.lab.folder) for one in COURSES]
@@ -48,13 +48,17 @@ class Tables(unittest.TestCase):
                 [f"`grader/grade {one.id}`"
                  for one in found if not one.optional])
 
-    def test_each_listed_test_exists_and_is_listed_once(self):
+    def test_each_listed_test_exists_and_is_in_one_check(self):
         for course, directory in LABS:
-            listed = [name for one in tasks.of_lab(directory)
-                      for name, _ in one.tests]
-            self.assertCountEqual(
-                listed, [one.name for one in course.tests
-                         if one.name in listed])
+            found = tasks.of_lab(directory)
+            listed = [name for name, _ in {test for one in found
+                                           for test in one.tests}]
+            self.assertCountEqual(listed, [
+                one.name for one in course.lab.with_checks(course.tests)
+                if one.name in listed or not one.graded])
+            for at, task in enumerate(found):
+                self.assertLessEqual({label for _, label in task.tests},
+                                     {one.label for one in found[at:]}, task.id)
 
     def test_the_first_task_that_lists_a_stub_names_it(self):
         for _, directory in LABS:
@@ -70,20 +74,14 @@ class Tables(unittest.TestCase):
             self.assertEqual([(file, name) for file, _, name
                               in tasks.locations(task, directory)],
                              list(task.code))
+            for file, name in task.provided:
+                self.assertIn(name, c_source.functions_in(
+                    (directory / file).read_text()), task.id)
 
-    def test_the_solution_changes_in_exactly_the_tasks_with_code(self):
-        for _, directory in LABS:
-            solution = ROOT / "solution" / directory.name
-            cuts = Tasks(solution)
-            files = {path.name: path.read_text()
-                     for path in directory.glob("*.c")}
-            for task in tasks.of_lab(directory):
-                before, files = files, cuts.after(task.label)
-                self.assertEqual(before != files, bool(task.code), task.id)
-                self.assertEqual("needs no new code" in task.text,
-                                 not task.code, task.id)
-            self.assertEqual(files, {path.name: path.read_text()
-                                     for path in solution.glob("*.c")})
+    def test_a_task_without_code_says_so(self):
+        for _, task in TASKS:
+            self.assertEqual("needs no new code" in " ".join(task.text.split()),
+                             not task.code, task.id)
 
     def test_each_task_fits_on_a_screen(self):
         self.assertEqual({task.id: rows(task.text) for _, task in TASKS
@@ -111,16 +109,28 @@ class Names(unittest.TestCase):
         for course, directory in LABS:
             self.assertCountEqual(
                 [name for task in tasks.of_lab(directory) if not task.optional
-                 for name in chosen(task.id)], chosen(course.lab.name))
+                 for name in chosen(task.id)],
+                chosen(course.lab.name) + [discover.test_id(course.lab, one)
+                                           for one in course.lab.checks])
 
     def test_other_names_of_a_task(self):
         for name in "election/1", "2/1", "labs/2-election/1":
-            self.assertEqual(chosen(name), ["election/adopts_term"])
-        self.assertEqual(chosen("rpc/0"), chosen("rpc/warmup"))
+            self.assertEqual(chosen(name)[0], "election/adopts_term")
+        self.assertLessEqual(set(chosen("rpc/warmup")), set(chosen("rpc/0")))
+
+    def test_a_check_without_points_runs_only_if_it_is_asked_for(self):
+        checks = [(one, test) for one in COURSES for test in one.lab.checks]
+        self.assertTrue(checks)
+        for course, test in checks:
+            name, lab = discover.test_id(course.lab, test), course.lab.name
+            self.assertEqual(chosen(name), [name])
+            self.assertNotIn(name, chosen(lab) + chosen(f"{lab}/{test.part}"))
+            self.assertEqual(names.replayed(COURSES, [], f"{name}:3")[0].tests,
+                             (test,))
 
     def test_a_task_without_a_check_is_an_error(self):
-        for name, text in (("election/8", "no task 8; its tasks are 1 to 7"),
-                           ("rpc/0z", "its tasks are 0a to 13"),
+        for name, text in (("election/8", "no task 8; its tasks are 1"),
+                           ("rpc/0z", "its tasks are 0a, 0b"),
                            ("persistence/6", "is not graded")):
             with self.assertRaisesRegex(UsageError, text):
                 chosen(name)

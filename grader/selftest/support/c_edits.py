@@ -105,6 +105,7 @@ def transplant(old: str, new: str, target: str) -> str:
         in enumerate(c_source.without_comments(one).split("\n"), 1)
         if line.strip()} for one in (old, new))
     numbers, lines = list(before), list(before.values())
+    edits = []
     for kind, start, end, first, last in difflib.SequenceMatcher(
             None, lines, list(after.values()), False).get_opcodes():
         if kind == "equal":
@@ -124,8 +125,10 @@ def transplant(old: str, new: str, target: str) -> str:
         else:
             raise BadEdit(f"the code of line {number} is not there")
         at = found[0][0] + len(words(parts[0]))
-        target = _replace(target, (at, at + len(words(parts[1]))), "\n".join(
-            ["", *list(after.values())[first:last], ""]))
+        edits.append(((at, at + len(words(parts[1]))), "\n".join(
+            ["", *list(after.values())[first:last], ""])))
+    for span, text in sorted(edits, reverse=True):
+        target = _replace(target, span, text)
     return target
 
 

@@ -61,9 +61,10 @@ class Checker:
         self._keys = {name: digest([name, helpers, path.read_text(), options])
                       for name, path in paths.items()}
 
-    def failure(self, files: Files, tests: Sequence[Test]) -> Optional[str]:
-        """The first failure, as "TEST: reason". Raises BadEdit if the code
-        does not build."""
+    def failure(self, files: Files, tests: Sequence[Test],
+                also: Sequence[Test] = ()) -> Optional[str]:
+        """The first failure, as "TEST: reason". The tests in `also` share the
+        grade, for a later call. Raises BadEdit if the code does not build."""
         path = self._work / digest([words(one) for one in files.values()])
         known: Dict[str, str] = {}
         with contextlib.suppress(OSError, ValueError):
@@ -76,8 +77,10 @@ class Checker:
             left = [name for name, key in keys.items() if key not in known]
             if not left:
                 return None
-            known.update((keys[name], reason) for name, reason
-                         in self._run(files, left).items())
+            found = self._run(files, left + [one.name for one in also],
+                              ["-x"] * (not also))
+            known.update((self._keys[name], found[name]) for name in found)
+            also = ()
             path.write_text(json.dumps(known))
 
     def prevents_done(self, files: Files, label: str) -> Optional[str]:
@@ -86,7 +89,8 @@ class Checker:
         return self.failure(files, self.tests[label]) or self.failure(
             files, [test for one in earlier for test in self.tests[one]])
 
-    def _run(self, files: Files, names: Sequence[str]) -> Dict[str, str]:
+    def _run(self, files: Files, names: Sequence[str], options: Sequence[str]
+             ) -> Dict[str, str]:
         directory = self._work / "labs" / self.cuts.lab.name
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)
@@ -98,7 +102,7 @@ class Checker:
         child = multiprocessing.get_context("fork").Process(
             target=_grade, args=([
                 *(f"{self.cuts.tasks[0].lab}/{name}" for name in names),
-                f"--submission={directory.parent}", "--world=sim", "-x",
+                f"--submission={directory.parent}", "--world=sim", *options,
                 "--no-memory-checks", "--no-reuse", "--jobs=1",
                 *self._options], result))
         child.start()

@@ -81,7 +81,9 @@ class Commands:
         _say(f"{sum(one <= MAX_LINES for one in sizes.values())} of "
              f"{len(sizes)} steps with code are within {MAX_LINES} lines.")
         yield from cuts.faults()
-        yield from cuts.undescribed()
+        if any(one.uses for one in cuts.tasks) or not discover.load_all(
+                cuts.lab.parent, [cuts.tasks[0].lab])[-1].lab.elective:
+            yield from cuts.undescribed()
         for one in step_mutants.of_lab(cuts):
             try:
                 one.planted_in(cuts, one.step)
@@ -144,7 +146,7 @@ class Commands:
                   if one.step in labels and self._is_named(one.name)]
         for one in chosen:
             try:
-                test = self._catches(one, one.step)
+                test = one.caught_by(self._checker, one.step)
             except BadEdit as error:
                 yield f"{one.step} {one.name}: {error}"
                 continue
@@ -161,27 +163,13 @@ class Commands:
                            for some in (caught, chosen))
             _say(f'{part} of {whole} {kind} prevent "Done" at their step.')
 
-    def _catches(self, mutant: Mutant, label: str, earlier: bool = True) -> str:
-        """The test that fails with the fault, and passes without it."""
-        checker = self._checker
-        files = mutant.planted_in(self._cuts, label)
-        failure = checker.prevents_done(files, label) if earlier else \
-            checker.failure(files, checker.tests[label])
-        name = (failure or "").partition(":")[0]
-        control = checker.failure(self._cuts.after(label), [
-            test for one, tests in checker.tests.items() for test in tests
-            if test.name == name or failure and one == label])
-        if control:
-            raise BadEdit(f"the unchanged control fails: {control}")
-        return name
-
     def _reveal(self, mutant: Mutant) -> Iterator[str]:
         """Tries the later steps' own checks, and the earlier ones last."""
         later = self._cuts.labels[self._cuts.labels.index(mutant.step) + 1:]
         for earlier, label in ((a, b) for a in (False, True) for b in later):
             test = ""
             with contextlib.suppress(BadEdit):  # It may fit a later step.
-                test = self._catches(mutant, label, earlier)
+                test = mutant.caught_by(self._checker, label, earlier)
             if test:
                 _say(f"    revealed by {test} at step {label}")
                 mutant.record(self._cuts, "Revealed by", label)

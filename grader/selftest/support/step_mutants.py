@@ -18,6 +18,7 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 import c_edits
 from c_edits import BadEdit, Files
 from conclave.bugs import planted
+from step_checks import Checker
 from task_cuts import Tasks, rules_in
 
 
@@ -42,6 +43,21 @@ class Mutant(NamedTuple):
             files[name] = change.apply(source) if files[name] == source else \
                 c_edits.transplant(source, change.apply(source), files[name])
         return files
+
+    def caught_by(self, checker: Checker, label: str, earlier: bool = True
+                  ) -> str:
+        """The test that fails after a step, or "". Raises BadEdit if that test
+        or the step's check also fails without the fault."""
+        files = self.planted_in(checker.cuts, label)
+        failure = checker.prevents_done(files, label) if earlier else \
+            checker.failure(files, checker.tests[label])
+        name = (failure or "").partition(":")[0]
+        control = checker.failure(checker.cuts.after(label), [
+            test for one, tests in checker.tests.items() for test in tests
+            if test.name == name or failure and one == label])
+        if control:
+            raise BadEdit(f"the unchanged control fails: {control}")
+        return name
 
     def first_fit(self, cuts: Tasks) -> str:
         """The first step whose new code has all of a bug's changed lines."""
