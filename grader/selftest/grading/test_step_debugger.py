@@ -375,7 +375,7 @@ class Page(InBrowser):
                          "one.method === 'RequestVote' "
                          "&& one.type === 'REQUEST' && one.to === 1), true)")
         self.assertIn("RequestVote", self.text("#cause"))
-        self.assertIn("follower · t5 · voted 2", self.text("#cluster"))
+        self.assertIn("follower · t5 · voted for 2", self.text("#cluster"))
         self.press("1")
         self.assertIn("raft.voted_for-1 → 2", self.text("#variables"))
         asked = self.cursor()[0]

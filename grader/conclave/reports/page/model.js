@@ -44,9 +44,11 @@ function brief(frame) {
       : fields.granted === "yes" ? "granted" : "refused") + inTerm;
   if (method === "AppendEntries") {
     if (type === "REPLY")
-      return (fields.success === "yes" ? "ok" : "no") + inTerm;
+      return (fields.success === "yes" ? "ok" : "rejected") + inTerm;
     const count = parseInt(fields.entries, 10) || 0;
-    return (count ? `+${count}` : "heartbeat") + inTerm;
+    const first = Number(fields.prev_log_index) + 1;
+    return (count > 1 ? `entries ${first}–${first + count - 1}`
+      : count ? `entry ${first}` : "heartbeat") + inTerm;
   }
   if (method === "Propose") /* its lab's first words: "Prepare", "votes yes" */
     return type === "REQUEST" ? (fields.entry || method).split(" ")[0]

@@ -22,9 +22,8 @@ function button(text, act) {
 /* A log entry's box, in the demo and in the debugger: colored by term, and solid if
  * the entry is committed. */
 function entryBox(index, term, isCommitted, ...content) {
-  const colours = ["side0", "side1", "side2", "side3", "m0", "m1", "m3"];
   const box = make("span", isCommitted ? "entry done" : "entry", ...content);
-  box.style.setProperty("--c", `var(--${colours[BigInt(term) % BigInt(colours.length)]})`);
+  box.style.setProperty("--c", `var(--term${BigInt(term) % 8n})`);
   box.title = `entry ${index} of term ${term}, `
     + (isCommitted ? "committed" : "not known to be committed");
   return box;

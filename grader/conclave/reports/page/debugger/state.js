@@ -11,7 +11,7 @@ import { byId, inputById, link, placeText } from "./text.js";
 /** @import { Cluster, Raft } from "./nodes.js" */
 
 const SHOWN_VARIABLES = 150;
-const ENTRY_WIDTH = 27, WHO_WIDTH = 200; /* pixels */
+const ENTRY_WIDTH = 27, WHO_WIDTH = 220; /* pixels */
 const variableFilter = inputById("variable-filter");
 let tab = "variables";
 
@@ -49,7 +49,7 @@ function showCluster(nodes) {
     const { isUp, raft } = nodes[id];
     const who = make("span", "who", make("b", "", `${id} `), !isUp ? "down" : raft
       ? `${raft.role} · t${lastDigits(raft.term, 4)} · `
-        + (raft.vote < 0 ? "no vote" : `voted ${raft.vote}`) : "up");
+        + (raft.vote < 0 ? "no vote" : `voted for ${raft.vote}`) : "up");
     if (raft) who.title = `term ${raft.term}, snapshot up to ${raft.base}, committed up to `
       + `${raft.commit}, applied up to ${raft.applied}`;
     const row = make("div", isUp ? "" : "down", who,
