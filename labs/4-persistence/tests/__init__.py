@@ -13,7 +13,8 @@ from conclave import Lab
 from . import (log, damage, batches, power, crash,
                faults, install, send, snapshot,
                growth, lagging, steps, overlap,
-               files, states, terms, explore)
+               files, states, terms, explore,
+               _log_checks, _snapshot_checks, _transfer_checks)
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -24,4 +25,5 @@ LAB = Lab(
 # In the order of the parts.
 FILES = (log, damage, batches, power, crash, install,
          send, lagging, snapshot, growth, faults,
-         steps, overlap, files, states, terms, explore)
+         steps, overlap, files, states, terms, explore,
+         _log_checks, _snapshot_checks, _transfer_checks)

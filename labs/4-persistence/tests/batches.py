@@ -9,12 +9,14 @@ from typing import Any, Dict, List, Tuple
 
 from conclave import Region, changed, test
 
-from .damage import largest
+from ._corruption import _corruptions, _overwritten, _replace_disk
+from .damage import check_kept, check_refusal, largest, with_entries
 from .seat import Seat, sit, sit_or_refused
 from .words import CALM, DAMAGE, has_book
 
 SEGMENT_BYTES = 4096
 LARGE_BYTES = SEGMENT_BYTES // 4 + 25  # a file holds only one pair of these
+_LONG_FILE = {**CALM, "segment_bytes": 96 << 10}
 
 
 class History:
@@ -26,6 +28,7 @@ class History:
         self.log: List[Tuple[int, bytes]] = []
         self.image: Dict[str, bytes] = {}
         self.batches: List[Tuple[str, Region, bytes]] = []
+        self._without: Dict[Region, bytes] = {}  # a file before an append to it
 
     async def locate(self, what: str) -> None:
         before, self.image = self.image, await self.c.disk.image(1)
@@ -33,6 +36,20 @@ class History:
         if regions:
             region = largest(regions)
             self.batches.append((what, region, self.bytes_of(region)))
+            old = before.get(region.name, b"")
+            # A lost overwrite leaves valid data, which no checksum can detect.
+            if not any(old[region.start:]):
+                self._without[region] = old
+
+    def _damages(self, region: Region) -> List[Tuple[str, Dict[str, bytes]]]:
+        """Returns damaged disks. A lost write leaves zeros, or a shorter file
+        if it was the last write that extended the file."""
+        cases = list(_corruptions(self.c, self.image, region))
+        if region in self._without and \
+                not any(self.image[region.name][region.end:]):
+            cases.append((f"the write of {region} is lost",
+                          {**self.image, region.name: self._without[region]}))
+        return cases
 
     def bytes_of(self, region: Region) -> bytes:
         return self.image.get(region.name, b"")[region.start:region.end]
@@ -95,15 +112,59 @@ class History:
                        "the acknowledged commands")
 
 
+async def _check_start(history: History, damaged: str) -> None:
+    seats = await sit_or_refused(history.c, 2, 3)
+    if seats:
+        with history.c.hint("Only the end of the last file can be torn. A bad "
+                            "batch that is followed by a good one, in any "
+                            "file, is damage."):
+            await history.check(seats, "if node 1 starts although the batch "
+                                       f"with {damaged} is damaged")
+
+
+async def _damage_long_file(c: Any) -> None:
+    """Damages batches of very different sizes, one or several at a time."""
+    sizes = [*c.rng.sample((0, 600, 5000, 70_000), 4), 0, 0]
+    book = [(b"entry %d" % index).ljust(size, b".")
+            for index, size in enumerate(sizes, 1)]
+    _, _, regions = await with_entries(c, book)
+    image = await c.disk.image(1)
+    last = regions[-2]
+    for number, region in enumerate(regions[:-1]):
+        size = len(image.get(region.name, b""))
+        if region.end > size:
+            continue    # the store has moved that batch
+        cases = list(_corruptions(c, image, region))
+        if region.name == last.name == regions[-1].name and \
+                region.end < last.end <= regions[-1].start:
+            several = region._replace(end=last.end)
+            cases.append((f"{several} are zeroed", _overwritten(image, several)))
+        for what, damaged in cases:
+            await _replace_disk(c, what, damaged)
+            seats = await sit_or_refused(c, 2)
+            if not seats:
+                check_refusal(c, regions, number)
+                continue
+            with c.hint("Search the whole rest of the file for any later batch. "
+                        "Zeros do not prove that the log ends there."):
+                await check_kept(c, seats[0], book)
+
+
 @test("Damage to any batch but the last is detected", part="A", points=1,
       nodes=3, peers=[2, 3], worlds=("sim",), rule=DAMAGE,
       config={**CALM, "segment_bytes": SEGMENT_BYTES},
+      clusters=[{"config": _LONG_FILE}, {}],
       needs="entries_survive", behind="flip_in_the_middle")
 async def any_damage(c: Any) -> str:
     """A follower's log has entries, replaced entries, terms and votes in
-    several files, and each kind of change ends a file. One bit flips in each
-    batch in turn. The node must refuse to start, or have everything that it
-    acknowledged."""
+    several files, and each kind of change ends a file. Each batch in turn has
+    flipped bits, zeros or random bytes, or its write is lost. A second run
+    damages small and large batches in one long file. The node must refuse to
+    start, or have everything that it acknowledged."""
+    if c.config["segment_bytes"] != SEGMENT_BYTES:
+        if c.kit_at_least("1.7"):
+            await _damage_long_file(c)
+        return ""
     history = History(c, (await sit(c, 2))[0])
     await history.write()
     await c.restart(1)
@@ -119,11 +180,9 @@ async def any_damage(c: Any) -> str:
         await c.disk.flip(1, region.name,
                           c.rng.randrange(region.start, region.end),
                           c.rng.randrange(8))
-        seats = await sit_or_refused(c, 2, 3)
-        if seats:
-            with c.hint("Only the end of the last file can be torn. A bad "
-                        "batch that is followed by a good one, in any file, "
-                        "is damage."):
-                await history.check(seats, "if node 1 starts although "
-                                    f"the batch with {what} is damaged")
+        await _check_start(history, what)
+        if c.kit_at_least("1.7"):
+            for damage in history._damages(region):
+                await _replace_disk(c, *damage)
+                await _check_start(history, what)
     return f"{len(batches)} batches"

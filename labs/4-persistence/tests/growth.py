@@ -2,14 +2,39 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 from conclave import SNAPSHOT, test
 
-from .words import (ALONE, COMPACT, back, beginning, commands, leads,
+from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
                     take_snapshot, write)
 
 FILLED = 24000   # bytes of commands in one life: several files
+
+
+async def _limit_counts_bytes(c: Any) -> None:
+    """A record takes at least 4 bytes in any format, and usually over 20."""
+    limit = c.config["snapshot_log_bytes"]
+
+    def covered() -> int:
+        return max((act.index for act in c.log.acts(1) if act.kind == SNAPSHOT),
+                   default=0)
+
+    for rounds, count, size in (limit // 400 + 1, 100, 2), (1, 1, limit + 1):
+        await c.sleep(200)
+        first = c.log.reached(1)
+        c.note(f"node 1 commits up to {rounds * count} x {size} bytes")
+        for turn in range(rounds):
+            if covered() <= first:
+                with c.story.quiet():
+                    await asyncio.gather(*(
+                        write(c, [bytes([turn, one]).ljust(size)])
+                        for one in range(count)))
+        await c.until(lambda: covered() > first, limit_s=SOON_S,
+                      what=f"a snapshot is taken of a log of over {limit} bytes",
+                      hint="Compare store_log_bytes() with the limit after each "
+                           "entry. It counts whole records, not only commands.")
 
 
 @test("A larger state is snapshotted less often", part="B", points=1,
@@ -18,8 +43,11 @@ FILLED = 24000   # bytes of commands in one life: several files
 async def seldom_if_large(c):
     """The state is at least 256 KB, and another 640 KB are committed. The test
     counts the snapshots taken during that time: there must be at least 3 and
-    at most 20."""
+    at most 20. Before that, the log exceeds its limit once with many tiny
+    commands, and once with a single large one."""
     await leads(c)
+    if c.kit_at_least("1.7"):
+        await _limit_counts_bytes(c)
     await write(c, commands("first ", 40, size=8000))
     before = sum(act.kind == SNAPSHOT for act in c.log.acts(1))
     for command in commands("second ", 80, size=8000):

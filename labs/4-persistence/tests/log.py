@@ -4,10 +4,11 @@ it takes a sync."""
 from __future__ import annotations
 
 import asyncio
+from typing import Any
 
 from conclave import Method, test
 
-from .seat import sit, sit_again
+from .seat import Seat, sit, sit_again
 from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
                     SLOW_US, SOON_S, back, commands, has_all, leads,
                     write)
@@ -89,12 +90,37 @@ async def term_survives(c):
                  "term.")
 
 
+async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> None:
+    """All requests but the first arrive during a sync, and can share the next."""
+    for requests, count, size in ((1, 1, 0), (1, 1, c.rng.randint(256, 9000)),
+                                  (8, 1024, 0), (1, 1, c.rng.randint(1 << 16, 1 << 17)),
+                                  (6, 1, 1_000_000)):
+        entries = [(term, c.rng.randbytes(size))] * count
+        starts = range(last, last + requests * count, count)
+        c.note(f"node 2 sends entries {last + 1} to {starts.stop}, of {size} "
+               "bytes each")
+        calls = [await two.send_append(term, prev, term, entries) for prev in starts]
+        for prev, call in zip(starts, calls):
+            reply = await two.outcome_of(call)
+            if not reply.get("success") or reply["match_index"] < prev + count:
+                await two.give(term, prev, term, entries)
+        last = starts.stop
+        with c.hint("Recovery must accept every batch that the node can write: "
+                    "empty entries, many records, and batches that are larger "
+                    "than a segment or a message."):
+            two, = await sit_again(c, 2)
+            c.check(await two.has(term, last, term), node=1,
+                    expected=f"the log has entry {last}, which was acknowledged",
+                    observed="the entry is missing after the restart")
+
+
 @test("Entries that a follower acknowledged survive a crash",
       part="A", points=2,
       nodes=2, peers=[2], config=CALM, rule=DURABLE,
       about="term-kept")
 async def append_survives(c):
-    """Syncs are slow, and the node crashes as soon as it has replied."""
+    """Syncs are slow, and the node crashes as soon as it has replied. Its
+    batches range from one empty entry to thousands, and to several megabytes."""
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     last, last_term = 0, 0
@@ -112,6 +138,8 @@ async def append_survives(c):
                          f"{msg['conflict_index']}",
                 hint="The entries must be on disk when await_store_sync "
                      "returns OK, before the reply to AppendEntries is sent.")
+    if c.kit_at_least("1.7") and c.proxy.name == "sim":
+        await _batches_of_every_size(c, two, last, last_term)
 
 
 @test("Truncated entries do not come back after a crash",

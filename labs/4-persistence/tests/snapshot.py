@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import Any, List, Set
+from typing import Any, Dict, List, Set
 
-from conclave import (RESTORE, SNAPSHOT, Failure, Method, changed,
+from conclave import (RESTORE, SNAPSHOT, Failure, Method, Region, changed,
                       start_crashing, test, try_start)
 
+from ._corruption import _corruptions, _replace_disk
+from .damage import largest
 from .words import (ALONE, BRISK, COMPACT, DAMAGE, KEPT, SLOW_US, SOON_S,
                     TAKEN, back, beginning, commands, commit_all,
                     commit_past_tail, everyone_back, has_all,
@@ -166,11 +168,40 @@ async def crash_in_snapshot(c):
     return f"{died} crash points"
 
 
+async def _damage_ranges(c: Any, image: Dict[str, bytes],
+                         regions: List[Region]) -> None:
+    for region in regions:
+        for what, damaged in _corruptions(c, image, region):
+            await _replace_disk(c, what, damaged)
+            with c.hint("Verify every byte of the snapshot before you restore "
+                        "it. A header of zeros is damage too."):
+                if not await try_start(c, 1):
+                    await has_promised(c, 1)
+
+
+async def _damage_large_snapshot(c: Any) -> None:
+    """The damage is at the start, in the middle or at the end of 300 KB."""
+    await write(c, commands("large", 15, 20_000))
+    before = await c.disk.image(1)
+    await take_snapshot(c)
+    await c.power_cut(1)
+    image = await c.disk.image(1)
+    regions = changed(before, image)
+    c.check(regions, expected="a snapshot changes the synced data",
+            observed="the disk is unchanged", rule=COMPACT)
+    name, start, end = largest(regions)
+    size = min(4096, end - start)
+    await _damage_ranges(c, image, [
+        Region(name, at, at + size)
+        for at in (start, c.rng.randint(start, end - size), end - size)])
+
+
 @test("A damaged snapshot is detected", part="B", points=1,
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
       about="snapshot-equal")
 async def damaged_snapshot(c):
-    """A bit flips in the snapshot file. The node must refuse to start, or
+    """A bit flips in the snapshot file. Then ranges of that snapshot and of a
+    large one are zeroed or overwritten. The node must refuse to start, or
     recover every acknowledged command from somewhere else."""
     await leads(c)
     await write(c, commands("kept", 12))
@@ -202,6 +233,11 @@ async def damaged_snapshot(c):
                     "cannot start without the snapshot."):
             await has_promised(c, 1)
         await c.power_cut(1)
+    if c.kit_at_least("1.7") and c.proxy.name == "sim":
+        await _damage_ranges(c, image, [region])
+        await _replace_disk(c, "all damage is undone", image)
+        await back(c)
+        await _damage_large_snapshot(c)
 
 
 @test("Disk usage stays bounded", part="B", points=1, nodes=3, config=TIGHT,

@@ -1,0 +1,312 @@
+"""Lab 4: checks without points for the steps of part A.
+
+Before recovery exists, these checks look for an entry's bytes on the disk. A
+store that encodes them differently can instead recover the entry.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import struct
+from typing import Any, Dict, List
+
+from conclave import Method, test
+
+from ._corruption import _overwritten, _replace_disk
+from .batches import _LONG_FILE, _damage_long_file
+from .damage import check_kept, check_refusal, with_entries
+from .faults import FILES, ROOM, fill_up, grants, said, sit_after_fault
+from .seat import Seat, sit, sit_again, sit_or_refused
+from .words import (CALM, DAMAGE, DISK, DURABLE, FULL, GROUP, SLOW_US, commands,
+                    has_book)
+
+_HEADER = struct.Struct("<4sIQQQI")  # of a batch in the suggested format
+_test = functools.partial(test, part="A", points=0, graded=False, nodes=2,
+                          peers=[2], config=FILES, rule=DURABLE)
+
+
+async def _store(two: Seat, book: List[bytes], prev: int = 0) -> None:
+    """Has the node store the commands after `prev`, one at a time."""
+    for last, data in enumerate(book[prev:], prev):
+        await two.give(1, last, min(last, 1), [(1, data)])
+
+
+async def _acknowledges(c: Any, two: Seat, prev: int, *book: bytes) -> bool:
+    """Sends one AppendEntries to a node that may fail, exit or stay silent."""
+    msg = await said(c, two, Method.APPEND_ENTRIES, term=1, leader=2,
+                     prev_log_index=prev, prev_log_term=min(prev, 1),
+                     leader_commit=0, entries=[(1, one) for one in book])
+    return bool(msg and msg["success"]
+                and msg["match_index"] == prev + len(book))
+
+
+async def _check_has(c: Any, two: Seat, index: int, hint: str) -> None:
+    c.check(await two.has(1, index, 1), node=1, hint=hint,
+            expected=f"node 1 has entry {index}, which it acknowledged",
+            observed="the entry is missing after a restart")
+
+
+async def _check_on_disk(c: Any, book: List[bytes], hint: str) -> bool:
+    """Returns whether the node is still running, without a restart."""
+    files = (await c.disk.image(1)).values()
+    lost = [index for index, one in enumerate(book, 1)
+            if not any(one in data for data in files)]
+    if lost:
+        two, = await sit_again(c, 2)
+        c.check(await two.has(1, len(book), 1), node=1, hint=hint,
+                expected=f"entry {lost[0]}, which node 1 acknowledged, is in a "
+                         "durable file",
+                observed="no durable file contains its bytes" if files
+                else "no file has a durable name")
+    return not lost
+
+
+@_test("Each batch is written after the previous one", config=CALM)
+async def batches_are_appended(c: Any) -> None:
+    """A follower stores three entries on a disk that keeps every write."""
+    two, = await sit(c, 2)
+    await c.disk.set(1, through=1)
+    book = commands("entry ", 3)
+    await _store(two, book)
+    await _check_on_disk(c, book, "Write the pending bytes at files.end.offset, "
+                                  "and advance that offset by their length.")
+
+
+@_test("A reply waits for a successful sync", config=CALM)
+async def reply_waits_for_sync(c: Any) -> None:
+    """A follower stores an entry and receives a heartbeat. Then all syncs
+    fail, and another entry arrives."""
+    two, = await sit(c, 2)
+    await _store(two, [b"first"])
+    await c.sleep(2000)
+    before = (await c.disk.counts(1)).syncs
+    await two.append(1, 1, 1)
+    c.check((await c.disk.counts(1)).syncs == before, rule=GROUP,
+            expected="no sync for a heartbeat that changes nothing",
+            observed="node 1 synced",
+            hint="Empty store.pending when you take the batch, and return at "
+                 "once if there is nothing to write.")
+    c.may_give_up(1)
+    await c.disk.set(1, fail=1)
+    c.check(not await _acknowledges(c, two, 1, b"second"),
+            expected="entry 2 is not acknowledged, because no sync succeeds",
+            observed="node 1 acknowledged it",
+            hint="Sync after the write, and pass the sync's result up to the "
+                 "caller of await_store_sync.")
+
+
+@_test("Acknowledged entries are in files with durable names")
+async def files_are_durable(c: Any) -> None:
+    """A follower stores entries that fill several segments. One entry is
+    larger than a segment."""
+    two, = await sit(c, 2)
+    book = [*commands("small ", 7, 1500), b"large".ljust(9000, b"."), b"last"]
+    for count in range(1, len(book) + 1):
+        await _store(two, book[:count], count - 1)
+        if not await _check_on_disk(
+                c, book[:count], "Sync the directory after you create a file, "
+                "and the file after you write to it. Give each segment a new "
+                "number, and write to the newest one."):
+            two, = await sit_again(c, 2)
+
+
+@_test("Each caller waits for the batch with its changes", config=CALM)
+async def callers_wait_for_their_batch(c: Any) -> None:
+    """Syncs are slow. An entry arrives, and a heartbeat or a second entry
+    follows during its sync."""
+    two, = await sit(c, 2)
+    book = [b"first"]
+    await _store(two, book)
+    await c.disk.set(1, sync_us=SLOW_US)
+    for turn in range(6):
+        book.append(b"early %d" % turn)
+        call = await two.send_append(1, len(book) - 1, 1, [(1, book[-1])])
+        await c.sleep(SLOW_US // 2000)
+        later = commands(f"late {turn}.", turn % 2)
+        msg = await two.append(1, len(book), 1, [(1, one) for one in later])
+        book += later
+        if not await _check_on_disk(
+                c, book[:msg["match_index"] * msg["success"]],
+                "Write one batch at a time. Note store.changes when you take "
+                "the batch, and count only those changes as durable after its "
+                "sync. A caller that wakes up must check again."):
+            return
+        await two.answer_to(call)
+        await _store(two, book)
+
+
+def _header_fault(image: Dict[str, bytes]) -> str:
+    """Says what is wrong with the headers of the suggested format, if anything."""
+    number = 1
+    for name, data in sorted(image.items()):
+        at = 0
+        while name.startswith("wal.") and any(data[at:]):
+            header = data[at:at + _HEADER.size].ljust(_HEADER.size)
+            magic, _, log, segment, batch, length = _HEADER.unpack(header)
+            if not at and any(magic) and magic != b"CWL1":
+                return ""  # another format
+            if magic != b"CWL1":
+                return f"{name} has no MAGIC at offset {at}, where a batch starts" \
+                    + " according to the previous length" * bool(at)
+            if not log or (f"wal.{segment:08}", batch) != (name, number):
+                return (f"batch {number}, at offset {at} of {name}, has log {log}, "
+                        f"segment {segment} and batch {batch}")
+            at, number = at + _HEADER.size + length, number + 1
+    return ""
+
+
+@_test("Each batch has a header with its place and length",
+       rule="labs/4-persistence/README.md, Task 2a")
+async def batches_have_headers(c: Any) -> None:
+    """A follower's entries fill several segments. Their headers have the
+    suggested format, or else the node recovers them."""
+    two, = await sit(c, 2)
+    await _store(two, commands("entry ", 6, 1500))
+    fault = _header_fault(await c.disk.image(1))
+    if fault:
+        two, = await sit_again(c, 2)
+        c.check(await two.has(1, 6, 1), observed=fault, node=1,
+                expected="consecutively numbered batches, each with its header",
+                hint="Seal each batch before you write it. Its length does not "
+                     "include the header.")
+
+
+@_test("A log of several files is recovered and continued")
+async def several_files(c: Any) -> None:
+    """A follower's entries fill several segments. Then it loses power after
+    each sync in turn of an entry that needs a new segment."""
+    two, = await sit(c, 2)
+    book = commands("entry ", 12, 3000)
+    await _store(two, book[:4])
+    for last in range(4, len(book)):
+        await c.crash_at(1, "synced", last % 4 + 1)
+        await _acknowledges(c, two, last, book[last])
+        await c.crash_at(1, "synced", 0)
+        two, = await sit_again(c, 2)
+        await _check_has(c, two, last, "Replay every segment, and continue "
+                                       "after the last batch that you found.")
+        await _store(two, book[:last + 1], last)
+    two, = await sit_again(c, 2)
+    await two.append(1, len(book), 1, commit=len(book))
+    await has_book(c, 1, book, "all acknowledged commands")
+
+
+@_test("A node does not start from a log that it could not read")
+async def unreadable_log(c: Any) -> None:
+    """Each of the first disk operations of a restart fails in turn."""
+    two, = await sit(c, 2)
+    await _store(two, commands("entry ", 3, 3000))
+    for n in range(1, 13):
+        await c.power_cut(1)
+        await c.disk.set(1, error_at=(n, 1))
+        for two in await sit_or_refused(c, 2):
+            await _check_has(c, two, 3, "If listing or reading the segments "
+                                        "fails, return that error.")
+
+
+@_test("Recovery syncs the batches that it reads")
+async def recovered_log_is_synced(c: Any) -> None:
+    """The process dies before it syncs an entry. The next process acknowledges
+    the entry, and then the power fails."""
+    two, = await sit(c, 2)
+    book = [*commands("entry ", 2, 3000), b"cached"]
+    await _store(two, book[:2])
+    await c.sleep(1000)
+    await c.disk.set(1, stay=1)
+    await c.crash_at(1, "sync", 1)
+    await _acknowledges(c, two, 2, book[2])
+    two, = await sit_again(c, 2)
+    await c.disk.set(1, stay=0)
+    await _store(two, book, 2)
+    two, = await sit_again(c, 2)
+    await _check_has(c, two, 3, "Sync the last segment that has a batch before "
+                                "await_recover returns.")
+
+
+@_test("Damage before an intact batch in the same file is reported",
+       config=_LONG_FILE, rule=DAMAGE)
+async def damage_in_one_file(c: Any) -> None:
+    """One or several batches are damaged, but never the last one."""
+    await _damage_long_file(c)
+
+
+@_test("Damage at the end of a file is reported in that file", rule=DAMAGE)
+async def damage_between_files(c: Any) -> None:
+    """Segments hold one or two batches. Each batch but the last is damaged in
+    turn, so the next intact batch is often in another file."""
+    book = [*commands("pair ", 4, 1500), *commands("single ", 3, 3000)]
+    _, _, regions = await with_entries(c, book)
+    image = await c.disk.image(1)
+    for number, region in enumerate(regions[:-1]):
+        if region.end > len(image.get(region.name, b"")):
+            continue    # the store has moved that batch
+        part = region._replace(start=(region.start + region.end) // 2)
+        await _replace_disk(c, f"{part} are zeroed", _overwritten(image, part))
+        seats = await sit_or_refused(c, 2)
+        if seats:
+            await check_kept(c, seats[0], book)
+        else:
+            check_refusal(c, regions, number)
+
+
+@_test("Nothing is acknowledged that a failed operation lost", rule=DISK)
+async def log_operation_fails(c: Any) -> None:
+    """Each disk operation for an entry fails in turn, while a heartbeat waits
+    for the same batch. The leader repeats the entry, and the power fails."""
+    two, = await sit(c, 2)
+    book = commands("entry ", 11, 3000)
+    await _store(two, book[:1])
+    for last in range(1, len(book)):
+        await c.sleep(500)
+        c.may_give_up(1)
+        await c.disk.set(1, error_at=(last, 1), op_us=2000)
+        replies = [*await asyncio.gather(
+            _acknowledges(c, two, last, book[last]),
+            _acknowledges(c, two, last + 1)),
+            await _acknowledges(c, two, last, book[last])]
+        await c.disk.set(1, error_at=(0, 0), op_us=0)
+        two, = await sit_after_fault(c, 2)
+        await _check_has(c, two, last + any(replies),
+                         "Check the result of every write and sync. After a "
+                         "failure, waiting and later callers must fail too.")
+        await _store(two, book[:last + 1], last)
+
+
+@_test("The log continues when the disk has space again", rule=FULL)
+async def continues_with_space(c: Any) -> None:
+    """Two entries arrive at a full disk, one shortly after the other. Then
+    space becomes free. A node that has exited is restarted."""
+    two, = await sit(c, 2)
+    book = commands("entry ", 3, 9000)
+    await _store(two, book[:1])
+    c.may_give_up(1)
+    await c.disk.set(1, room=0, op_us=3000)
+    for last in 1, 2:
+        await two.send_append(1, last, 1, [(1, book[last])])
+        await c.sleep(1)
+    await c.sleep(200)
+    await c.disk.set(1, full=ROOM, op_us=0)
+    if not c.alive(1):
+        two, = await sit_after_fault(c, 2)
+    hint = ("If there is no room, put the batch back in front of the pending "
+            "records, with one header, and let the next caller try again.")
+    with c.hint(hint):
+        await _store(two, book)
+        two, = await sit_again(c, 2)
+    await _check_has(c, two, len(book), hint)
+
+
+@_test("A node votes again when the disk has space again", rule=FULL)
+async def votes_with_space(c: Any) -> None:
+    """The node votes in one term after another until its disk is full. Then
+    space becomes free. The node may exit instead."""
+    two, = await sit(c, 2)
+    await _store(two, [b"first"])
+    c.may_give_up(1)
+    term = await fill_up(c, two, 2) + 1
+    await c.sleep(200)
+    c.check(await grants(c, two, term) or not c.alive(1),
+            expected=f"node 1 votes in term {term}, because there is free space",
+            observed="it did not grant the vote",
+            hint="A failure of await_wal_files_room must not stop the store.")
