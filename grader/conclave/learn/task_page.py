@@ -61,6 +61,8 @@ def _contracts(progress: Progress, step: Step, width: int) -> Iterator[Line]:
             for text in contracts.wrapped(one.declaration,
                                           width - 2).splitlines():
                 yield Line(f"  {text}", screen.CYAN)
+        if len(names) > 1 and all(" " in name for name in used):
+            continue  # The text is about the functions that take this type.
         # The text may describe its functions in order.
         subject = f"{', '.join(names)}: " * (len(used) < len(names))
         for text in markdown.render(

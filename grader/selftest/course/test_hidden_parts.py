@@ -15,13 +15,15 @@ SLOW = 10
 HIDDEN = ROOT / "solution" / "hidden"
 
 
-def last_task_of(readme, part):
-    """The number of the last task before the heading of a later part."""
-    sections = tasks.sections(readme)
-    end = min((one.line for one in sections
-               if one.parts and min(one.parts) > part), default=None)
-    return None if end is None else max(
-        one.number for one in sections if one.line < end)
+def last_task_of(course, part):
+    """The label of the last task that a part's public tests, or those of an
+    earlier part, need. It is None for the last part."""
+    directory = ROOT / "labs" / course.lab.folder
+    every = [one for one in tasks.of_lab(directory) if not one.optional]
+    last = max((tasks.checked_by(directory, one.name, one.part)
+                for one in course.tests if not one.hidden and one.part <= part),
+               key=every.index)
+    return None if last is every[-1] else last.label
 
 
 class HiddenParts(unittest.TestCase):
@@ -30,7 +32,7 @@ class HiddenParts(unittest.TestCase):
             work = pathlib.Path(directory)
             for one in ROOT.glob("solution/[1-5]-*"):
                 shutil.copytree(one, work / one.name)
-            cut = Tasks(ROOT / "solution" / lab.folder).after(str(task))
+            cut = Tasks(ROOT / "solution" / lab.folder).after(task)
             for name, text in cut.items():
                 (work / lab.folder / name).write_text(text, encoding="utf-8")
             return subprocess.run(
@@ -47,8 +49,7 @@ class HiddenParts(unittest.TestCase):
                                        if one.hidden]
             self.assertTrue(all(one.tested_part for one in hidden), lab.name)
             for part in sorted({one.tested_part for one in hidden}):
-                task = last_task_of(ROOT / "labs" / lab.folder / "README.md",
-                                    part)
+                task = last_task_of(course, part)
                 if lab.elective or task is None:
                     continue
                 checked += 1

@@ -55,7 +55,7 @@ class Suspects(Planted):
     def test_there_is_no_guess_while_the_next_task_is_not_written(self):
         tasks = task_cuts.Tasks(ROOT / "solution" / "2-election")
         # The next task extends a function, or fills a stub.
-        for task in "4", "5":
+        for task in "4d", "5b":
             with self.subTest(task=task):
                 self.file.write_text(tasks.after(task)["election.c"])
                 self.assertEqual(self.suspects(*LAB), [], self.output[-3000:])

@@ -13,14 +13,11 @@ from unittest import mock
 from conclave.course import course_file, discover, tasks
 from conclave.course.course_file import CourseFile
 from conclave.learn import code, markdown
-from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
-from conclave.learn.session import Session
 from conclave.processes import reaper
 from packing import files, workspace
 from packing.tracked import Trouble
 from paths import ROOT
-from task_cuts import Tasks
 
 LAB = "2-election"
 
@@ -41,38 +38,6 @@ class WithLabs(unittest.TestCase):
         (self.top / "course.ini").write_text(text)
         return course_file.read(self.top / "course.ini", ROOT)
 
-    def test_progress_follows_the_code_through_any_history(self):
-        """Edits, bugs, restarts and a lost or damaged cache, in any order."""
-        cuts, rng = Tasks(ROOT / "solution" / LAB), random.Random(1)
-        session = None
-        for _ in range(80):
-            written = rng.randint(1, 5)
-            bugs = set(rng.sample(range(1, 6), rng.randint(0, 2)))
-            (self.labs / LAB / "election.c").write_text(
-                cuts.after(str(written))["election.c"] + f"// {bugs}\n")
-            truth = {f"election/{one}": one <= written and one not in bugs
-                     for one in range(1, 8)}
-            for path in self.top.glob("build/learn/*") \
-                    if rng.random() < 0.3 else ():
-                path.write_text(rng.choice(["", "[1, 2]", '[{"a": 1}, "ab"]']))
-            restarts = session is None or rng.random() < 0.6
-            if restarts:
-                progress = Progress(ROOT, self.labs, CourseFile())
-                steps = [one for one in progress.steps if one.folder == LAB]
-                session = Session(progress, steps)
-            else:
-                session.saved()
-                self.assertFalse(session.is_done)
-            for job in iter(session.job, None):
-                session.finish(job, Outcome({one.id: truth[one.id]
-                                             for one in job.steps}))
-            self.assertEqual(session.is_done, truth[session.step.id])
-            self.assertEqual(
-                [one.id for one in steps
-                 if progress.verdict(one).passed and not truth[one.id]], [])
-            if restarts:
-                self.assertEqual(session.step.id, min(truth, key=truth.get))
-
     def test_comments_and_layout_start_no_task(self):
         for path in self.labs.glob("*/*.c"):
             text = re.sub(r"(?s)/\* Your .*?\*/", "// { mine\n",
@@ -91,7 +56,8 @@ class WithLabs(unittest.TestCase):
         progress = Progress(ROOT, self.labs, plan)
         self.assertEqual({one.lab for one in progress.steps},
                          {"rpc", "election"})
-        self.assertNotIn("election/5", [one.id for one in progress.steps])
+        self.assertNotIn(5, [one.task.number for one in progress.steps
+                             if one.folder == LAB])
         self.assertFalse(any(map(progress.hints, progress.steps)))
         courses = discover.load_all(ROOT / "labs", ["election"])
         hints = f"labs/{LAB}/{tasks.HINTS}"
@@ -126,7 +92,8 @@ class Parsers(unittest.TestCase):
     def test_every_task_and_hint_keeps_its_words(self):
         for directory in ROOT.glob("labs/[0-9]*"):
             for task in tasks.of_lab(directory):
-                for text in task.text, *tasks.hints(directory, task):
+                for text in (task.text, task.lesson, task.provided_text,
+                             *tasks.hints(directory, task)):
                     lines = markdown.render(text, "labs/1-rpc/README.md", 100)
                     source = re.sub(r"(?s)```\w*|<!--.*?-->", "", text)
                     self.assertLessEqual(

@@ -36,7 +36,7 @@ class Learn(unittest.TestCase):
     def test_keys(self):
         screen = Screen(self, self.work, EDITOR="cp -t build")
         assert_transcript(self, "invitation", re.sub(
-            r"(c:|line |\(0/)\d+", r"\1N", screen.wait_for(IDLE)))
+            r"(c:|md:|\(0/)\d+", r"\1N", screen.wait_for(IDLE)))
         screen.press("n")
         screen.wait_for("not done yet")
         screen.press("h")
@@ -47,15 +47,15 @@ class Learn(unittest.TestCase):
         screen.wait_for("(election/1)", "no failed run")
         self.assertTrue((self.work.home / "build/election.c").is_file())
         screen.press("sl")
-        screen.wait_for("skipped  election/1", ">          election/2")
+        screen.wait_for("skipped   1  election/1", ">           2  election/2")
         self.assertIn("(election/2)", self.work.run("make", "learn"))
         screen.press("\x1b[A\r")
         screen.wait_for("(election/1)")
         self.work.solve(LAB, "1")
-        screen.wait_for("Done: ", "next task: Answer RequestVote", IDLE)
+        screen.wait_for("Done: ", "next step: Answer RequestVote", IDLE)
         screen.press("n")
         self.assertNotIn("FAILED election/",
-                         screen.wait_for("Task 2:", "Your turn", IDLE))
+                         screen.wait_for("Step 2 of", "Your turn", IDLE))
         screen.press("t")
         screen.wait_for("browser: docs/tours/first-election.html")
         screen.press("x")
@@ -72,7 +72,7 @@ class Learn(unittest.TestCase):
     def test_slips(self):
         self.work.solve(LAB, "2")
         screen = Screen(self, self.work)
-        screen.wait_for("Task 3:", "Your turn", "[##>", IDLE)
+        screen.wait_for("Step 3 of", "Your turn", "[##>", IDLE)
 
         self.work.solve(LAB, "2", begin_with("is_up_to_date", "oops;"))
         text = screen.wait_for("does not build", "[##>", IDLE)
@@ -87,7 +87,7 @@ class Learn(unittest.TestCase):
         self.work.solve(LAB, "3", begin_with("election_saw_term", "return;"))
         screen.wait_for("No longer passing: election/1", IDLE)
         screen.press("n")
-        screen.wait_for("Task 1:", "FAILED election/", IDLE)
+        screen.wait_for("Step 1 of", "FAILED election/", IDLE)
 
         screen.resize(50, 16)
         screen.wait_for("more lines", "Not yet")
@@ -95,8 +95,43 @@ class Learn(unittest.TestCase):
         (self.work.home / FILE).unlink()
         text = screen.wait_for(f"{FILE} is missing", IDLE)
         self.work.run(*re.search("start over: (.*)", text)[1].split())
-        screen.wait_for("Task 1:", "Your turn", "[>...", IDLE)
+        screen.wait_for("Step 1 of", "Your turn", "[>...", IDLE)
         screen.quit("\x03")
+
+    def test_an_earlier_failure_is_shown_with_the_students_output(self):
+        self.work.solve(LAB, "3")
+        screen = Screen(self, self.work)
+        screen.wait_for("Step 4 of", IDLE)
+        self.work.solve(LAB, "4a", begin_with(
+            "is_up_to_date", 'int printf(const char *, ...); '
+            'printf("my %s\\\\n", "print"); LOG("me", "my log"); return true;'))
+        screen.wait_for("This step: ", "Checking the earlier steps")
+        screen.resize(100, 80)
+        screen.wait_for("but step 3, ", "my print", "my log", "frames", IDLE)
+        screen.press("n")
+        screen.wait_for("Step 3 of")
+        screen.quit("q")
+
+    def test_an_interrupt_belongs_to_the_editor(self):
+        self.work.save("editor", "trap 'touch saved; exit' INT; echo EDITING\n"
+                                 "while :; do sleep 0.1; done")
+        screen = Screen(self, self.work, EDITOR="sh editor")
+        screen.wait_for("e:edit")
+        screen.press("e")
+        while b"EDITING" not in screen.output:
+            screen.read()
+        screen.output = b""
+        screen.press("\x03")
+        screen.wait_for("e:edit")
+        self.assertTrue((self.work.home / "saved").exists())
+        screen.quit("q")
+
+    def test_a_letter_waits_for_the_tasks_before_it(self):
+        self.work.solve(LAB, "7")
+        self.work.solve("3-replication", "2b")
+        self.assertIn("Waiting: replication/2c comes after replication/4a",
+                      self.work.run("grader/grade", "3/2", "--world", "sim",
+                                    "--no-memory-checks"))
 
     def test_a_grade_names_the_next_task(self):
         text = self.work.run("grader/grade", "--world", "sim", status=1)
@@ -114,13 +149,13 @@ class Learn(unittest.TestCase):
         self.work.run("git", "checkout-index", "--all", "--prefix=../clone/")
         share_objects(self.work.home.with_name("clone"))
         text = self.work.run("make", "-C", "../clone", "learn")
-        self.assertRegex(text, r"(?s)\[##\.>.*Task 4:.*Your turn")
+        self.assertRegex(text, r"(?s)\[##\.>.*Step 4 of.*Your turn")
 
     def test_names(self):
         for variables, shown, status in (
-                (["LAB=kv"], "(kv/1)", 0), (["TASK=kv/3"], "(kv/3)", 0),
+                (["LAB=kv"], "(kv/1", 0), (["TASK=2/4"], "(election/4a)", 0),
                 (["LAB=1", "TASK=0b"], "(rpc/0b)", 0),
-                (["TASK=kv/99"], "its tasks are 1, 2", 2),
+                (["TASK=kv/99"], "its tasks are 1", 2),
                 (["LAB=paxos"], "the labs are 1-rpc, 2-election", 2)):
             self.assertIn(shown, self.work.run("make", "learn", *variables,
                                                status=status))
@@ -129,7 +164,7 @@ class Learn(unittest.TestCase):
         name = "my-tests/2-election/crash.py"
         code = re.search(rf"(?s)`{name}`:\s+```python(.*?)```",
                          (ROOT / "docs/student.md").read_text())[1]
-        self.work.solve(LAB, "6")
+        self.work.solve(LAB, "7")
         grade = "grader/grade", "election/mine", "--world", "sim"
         self.work.save(name, code.replace("points=0", "points=9"))
         self.work.run(*grade, "--json", "build/mine.json")
@@ -139,6 +174,8 @@ class Learn(unittest.TestCase):
                           for one in lab["tests"]], [("passed", 0)])
         self.work.save(name, code.replace("nodes=5", "nodes=2"))
         self.assertIn("election/my_crash", self.work.run(*grade, status=1))
+        self.assertRegex(self.work.run("make", "learn", "TASK=election/1"),
+                         r"(?s)election/my_crash.*Done: .*own tests: 0 of 1")
         self.work.save(name, "def (")
         self.assertIn(name, self.work.run(*grade, status=2))
         self.work.run("grader/grade", "election/1", "--world", "sim")

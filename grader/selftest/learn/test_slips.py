@@ -5,7 +5,8 @@ import shutil
 import tempfile
 import unittest
 
-from conclave.learn import main
+from conclave.learn import main, screen
+from conclave.learn.session import VERIFY, Job
 from paths import ROOT
 
 SLOW = 20
@@ -24,16 +25,18 @@ class Slips(unittest.TestCase):
         source = (work / file).read_text()
         self.assertIn(right, source)
         (work / file).write_text(source.replace(right, wrong))
-        outcome = main.grade(main.start(work).progress,
-                             [task, "--world", "sim", "--no-memory-checks"])
-        text = "\n".join(outcome.problem)
-        self.assertIs(outcome.passed.get(task), False, text)
+        session = main.start(work, task)
+        session.explain()
+        job = Job(VERIFY, [session.step])
+        session.finish(job, main.grade(session.progress, job.args))
+        text = "\n".join(one.text for one in screen.result(session))
+        self.assertEqual(session.outcome.passed, {task: False}, text)
         return " ".join(text.split())
 
     def test_an_ignored_cancellation(self) -> None:
         self.assertIn(
             "actual await_future with a timeout gave OK (expected at this "
-            "point: await_future with a timeout gave RPC_TIMEOUT) steps",
+            "point: await_future with a timeout gave RPC_TIMEOUT) ",
             self.screen("rpc/0b", WARMUP, "int waited =", "int waited = OK;"))
 
     def test_a_pause_after_the_last_attempt(self) -> None:
@@ -59,12 +62,12 @@ class Slips(unittest.TestCase):
     def test_a_term_that_is_read_after_the_sync(self) -> None:
         text = self.screen("election/2", ELECTION, *LATE_TERM)
         self.assertIn("Set the reply's term", text)
-        self.assertNotIn("This test is about", text)
+        self.assertNotIn("it tests", text)
 
     def test_an_earlier_task_is_named_with_its_code(self) -> None:
         self.assertRegex(self.screen("election/3", ELECTION, *LATE_TERM),
-                         r"This test is about Task 2.*c:\d+ await_vote")
+                         r"it tests the code of step 2, .*c:\d+ await_vote")
 
     def test_a_timeout_in_milliseconds(self) -> None:
         self.assertIn("microseconds", self.screen(
-            "election/4", ELECTION, "1000 * (uint64_t)config", "config"))
+            "election/4a", ELECTION, "1000 * (uint64_t)config", "config"))

@@ -6,6 +6,7 @@ import pathlib
 import re
 import select
 import shutil
+import signal
 import struct
 import subprocess
 import tempfile
@@ -52,6 +53,11 @@ class Workspace:
             self.save(f"labs/{folder}/{name}", edit(text))
 
 
+def _take_terminal():
+    fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # A background job ignores it.
+
+
 class Screen:
     """Reads the frames that learn/terminal.py draws."""
 
@@ -64,7 +70,7 @@ class Screen:
             ["make", "learn"], cwd=workspace.home, stdin=self.slave,
             stdout=self.slave, stderr=self.slave, start_new_session=True,
             env={**workspace.env, "TERM": "xterm", **env},
-            preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+            preexec_fn=_take_terminal)
         case.addCleanup(self.process.wait)
         case.addCleanup(os.close, self.master)  # like closing the window
         case.addCleanup(os.close, self.slave)

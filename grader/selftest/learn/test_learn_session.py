@@ -1,0 +1,172 @@
+"""What `make learn` concludes from verdicts. A model replaces the grader."""
+
+import os
+import pathlib
+import random
+import shutil
+import tempfile
+import unittest
+from unittest import mock
+
+from conclave.course.course_file import CourseFile
+from conclave.learn import screen, task_page
+from conclave.learn.check import Outcome
+from conclave.learn.progress import Progress
+from conclave.learn.session import Session
+from conclave.learn.waiting import without_waiting
+from paths import ROOT
+from task_cuts import Tasks
+
+SLOW = 15
+LAB = "2-election"
+
+
+def settle(session, passing):
+    """Answers all checks. Returns whether "Done" was shown at any time."""
+    was_done = False
+    for job in iter(session.job, None):
+        session.finish(job, Outcome({one.id: one.id in passing
+                                     for one in job.steps}))
+        was_done |= screen.status(session)[0].text.startswith("Done")
+    return was_done
+
+
+class WithLabs(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(tempfile.mkdtemp(prefix="cv-learn-"))
+        self.addCleanup(shutil.rmtree, self.top)
+        self.labs = self.top / "labs"
+        shutil.copytree(ROOT / "labs", self.labs,
+                        ignore=shutil.ignore_patterns("tests"))
+        patch = mock.patch.dict(os.environ, BUILD=f"{self.top}/build")
+        patch.start()
+        self.addCleanup(patch.stop)
+
+    def save(self, folder, files, comment=""):
+        for name, text in files.items():
+            (self.labs / folder / name).write_text(text + comment)
+
+    def start(self, folder=LAB):
+        progress = Progress(ROOT, self.labs, CourseFile())
+        progress._kit = "the same"  # Reading it again is slow.
+        return Session(progress, [one for one in progress.steps
+                                  if one.folder == folder])
+
+
+class Verdicts(WithLabs):
+    def test_progress_follows_the_code_through_any_history(self):
+        """Edits, bugs, restarts and a lost or damaged cache, in any order."""
+        cuts, rng = Tasks(ROOT / "solution" / LAB), random.Random(1)
+        ids, session, held_back = [one.id for one in cuts.tasks], None, 0
+        for _ in range(80):
+            written = rng.randint(1, 8)
+            bugs = rng.sample(ids[:8], rng.randint(0, 2))
+            self.save(LAB, cuts.after(cuts.labels[written - 1]), f"// {bugs}\n")
+            passing = set(ids[:written]) - set(bugs)
+            first_failing = next(one for one in ids if one not in passing)
+            for path in self.top.glob("build/learn/*") \
+                    if rng.random() < 0.3 else ():
+                path.write_text(rng.choice(["", "[1, 2]", '[{"a": 1}, "ab"]']))
+            if session is None or rng.random() < 0.5:
+                session = self.start()
+                settle(session, passing)
+                self.assertEqual(session.step.id, first_failing)
+            else:
+                session.saved()
+                self.assertFalse(session.is_done)
+                is_done = ids.index(session.step.id) < ids.index(first_failing)
+                self.assertEqual(settle(session, passing), is_done)
+                if session.step.id in passing and not is_done:
+                    held_back += 1
+                    self.assertEqual(session.following().id, first_failing)
+                    self.assertIn(first_failing, screen.status(session)[0].text)
+            self.assertLessEqual(
+                {one.id for one in session.progress.steps
+                 if session.progress.verdict(one).passed}, passing)
+        self.assertGreater(held_back, 0)
+
+    def test_each_step_is_invited_with_and_without_the_cache(self):
+        for path in ROOT.glob("labs/*/tasks.ini"):
+            folder, passing = path.parent.name, set()
+            cuts, running = Tasks(ROOT / "solution" / folder), self.start(folder)
+            for step in running.progress.of_lab(running.step):
+                shutil.rmtree(self.top / "build", ignore_errors=True)
+                for session in (running, self.start(folder)) * bool(
+                        step.task.code):
+                    settle(session, passing)
+                    self.assertEqual(session.step.id, step.id)
+                    self.assertFalse(session.shows_failure, step.id)
+                page = "".join(one.text for one in task_page.lines(running, 100))
+                for name in step.task.uses:
+                    self.assertRegex(page, rf"\b{name}(\(| \{{)", step.id)
+                passing.add(step.id)
+                self.save(folder, cuts.after(step.task.label))
+                running.saved()
+                self.assertTrue(running.shows_failure, step.id)
+                self.assertTrue(settle(running, passing), step.id)
+                running.go_to(running.following())
+            self.save(folder, cuts.before(cuts.labels[0]))
+            shutil.rmtree(self.top / "build")
+
+    def test_a_skipped_task_is_not_required_even_if_it_was_split(self):
+        self.save(LAB, Tasks(ROOT / "solution" / LAB).after("5a"))
+        (self.labs / ".skipped").write_text("election/4\n")
+        session = self.start()
+        passing = {f"election/{one}" for one in "123"}
+        settle(session, passing)
+        self.assertEqual(session.step.id, "election/5a")
+        session.saved()
+        self.assertTrue(settle(session, {*passing, "election/5a"}))
+
+    def test_a_verdict_lasts_until_something_that_it_depends_on_changes(self):
+        def restarted():
+            progress = Progress(self.top, self.labs, CourseFile())
+            return progress, next(one for one in progress.steps
+                                  if one.id == "election/1")
+
+        for name, matters in (
+                ("labs/2-election/election.c", True),
+                ("labs/1-rpc/frame.c", True),
+                ("labs/2-election/tasks.ini", True),
+                ("labs/2-election/tests/voter.py", True),
+                ("handout/runtime/co.c", True),
+                ("grader/conclave/cli.py", True),
+                ("labs/3-replication/peer.c", False),
+                ("labs/2-election/answers.md", False)):
+            progress, step = restarted()
+            progress.record({step.id: True})
+            (self.top / name).parent.mkdir(parents=True, exist_ok=True)
+            with (self.top / name).open("a") as file:
+                file.write("\n")
+            progress, step = restarted()
+            self.assertEqual(progress.is_done(step), not matters, name)
+
+
+class Code(WithLabs):
+    def test_other_line_endings_start_no_lab(self):
+        path = self.labs / LAB / "election.c"
+        path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
+        self.assertFalse(self.start().progress.code(LAB).is_started)
+
+    def test_only_a_student_who_skipped_lab_1_gets_the_lessons(self):
+        def has_lesson():
+            session = self.start()
+            session.go_to(next(one for one in session.progress.steps
+                               if one.task.lesson))
+            return task_page.lines(session, 100)[0].text.startswith("Lesson")
+
+        self.assertTrue(has_lesson())
+        self.save("1-rpc", Tasks(ROOT / "solution/1-rpc").sources)
+        self.assertFalse(has_lesson())
+
+    def test_only_later_letters_wait(self):
+        cuts, waited = Tasks(ROOT / "solution/3-replication"), {}
+        for at, task in enumerate(cuts.tasks):
+            self.save(cuts.lab.name, cuts.before(task.label))
+            _, notes = without_waiting(ROOT, self.labs, [
+                f"3/{number}" for number in range(1, 12)])
+            waited[task.label] = {note.split()[1] for note in notes}
+            self.assertLessEqual(waited[task.label],
+                                 {one.id for one in cuts.tasks[at + 1:]})
+        self.assertEqual({one[-1] for one in waited["7a"] if "/6" in one},
+                         set("def"))
