@@ -64,16 +64,17 @@ def broken_links(top):
 
 def texts_of(top):
     """The files without markup. The search index has no line breaks, so each
-    secret that it contains is appended as a line."""
+    secret that it contains is appended as a line, unless a page shows it."""
     files = {str(path.relative_to(top)): html.unescape(
         re.sub(r"</?\w[^<>]*>", "", path.read_text()))
         for path in top.rglob("*.html")}
     index, = top.glob("searchindex*.js")
     text = leaks.squeeze(html.unescape(index.read_text().replace("\\", "")))
-    words = set(text.split())
+    words, shown = set(text.split()), leaks.squeeze(" ".join(files.values()))
     files["index"] = "\n".join([text, *(
         one for one in leaks.secrets(ROOT / "solution")
-        if words.issuperset(one.split()[1:-1]) and one in text)])
+        if words.issuperset(one.split()[1:-1]) and one in text
+        and one not in shown)])
     return {name: Entry(text.encode()) for name, text in files.items()}
 
 
@@ -139,15 +140,17 @@ class Site(unittest.TestCase):
     def test_the_leak_check_reads_pages_and_the_search_index(self):
         secret = min(one for one in leaks.secrets(ROOT / "solution").keys()
                      - leaks.shared(ROOT / "solution")
-                     if re.fullmatch(r"if \([\w ]+->[\w &<]+\)", one))
+                     if re.fullmatch(r"if \(\w+->[^|'\"]+&&[^|'\"]+", one))
         pages, _ = site.build({
             "README.md": Entry(f"# A\n\nB\n\nC\n```c\n{secret}\n```".encode()),
             **{f"docs/{one.name}": Entry(b"# D")
                for one in ROOT.glob("docs/*.md")}}, "leaky")
-        site.write_folder(pages, self.top.parent / "leaky")
-        found = leaks.search(texts_of(self.top.parent / "leaky"),
-                             ROOT / "solution")
-        self.assertRegex(found[0], r"^index:\d+ contains")
+        top = self.top.parent / "leaky"
+        site.write_folder(pages, top)
+        for name in "index.html", "index":
+            found = leaks.search(texts_of(top), ROOT / "solution")
+            self.assertEqual(found[0].partition(":")[0], name)
+            (top / "index.html").write_text("")
 
     def test_it_follows_the_course_file(self):
         top = self.build(COURSE.format(hints="off", register="2031-02-01"),
