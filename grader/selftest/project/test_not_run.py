@@ -4,8 +4,12 @@ time limit or a missing git history prevented."""
 import contextlib
 import importlib.util
 import io
+import os
 import pathlib
+import shutil
+import subprocess
 import sys
+import tempfile
 import unittest
 
 from paths import ROOT
@@ -33,6 +37,31 @@ class NotRun(unittest.TestCase):
     def test_the_quick_and_the_slow_run_cover_every_file_once(self):
         self.assertCountEqual(chosen() + chosen("--slow"),
                               runner.HERE.rglob("test_*.py"))
+
+    def test_make_test_fails_unless_all_tests_pass(self):
+        top = pathlib.Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, top)
+        subject = top / "grader/selftest/subject"
+        subject.mkdir(parents=True)
+        (top / "Makefile").write_text("tools sim kit selftest rogue:\n")
+        shutil.copy(runner.__file__, subject.parent)
+        (top / "grader/conclave").symlink_to(ROOT / "grader/conclave")
+        env = {**os.environ, "MAKEFLAGS": ""}
+        recipe = subprocess.check_output(
+            ["make", "-sn", "test"], cwd=ROOT, env=env, text=True)
+        for body, summary in (("pass", "2 passed, 0 failed"),
+                              ("self.fail()", "1 passed, 1 failed"),
+                              ("os._exit(0)", "1 passed, 1 failed")):
+            for name, code in ("a", "pass"), ("b", body):
+                (subject / f"test_{name}.py").write_text(
+                    "import os, unittest\nclass T(unittest.TestCase):\n"
+                    f"    def test(self): {code}\n")
+            shutil.rmtree(subject / "__pycache__", ignore_errors=True)
+            done = subprocess.run(recipe.splitlines()[-1], shell=True, env=env,
+                                  cwd=top, capture_output=True, text=True)
+            self.assertEqual(
+                (done.stdout.splitlines()[-1:], done.returncode),
+                ([summary], int(body != "pass")), done.stderr)
 
     def test_released_options_leave_no_file_out(self):
         self.assertCountEqual(chosen("--all", "--since", "HEAD", "--rotate"),
