@@ -43,8 +43,11 @@ def defined(body: Sequence[ast.stmt], prefix: str) -> Iterator[str]:
 
 
 def lines(root: pathlib.Path) -> Iterator[str]:
+    promised = set(names.lines(root))
     for module, text in names.modules(root):
-        yield from defined(ast.parse(text).body, module)
+        yield from defined(
+            [node for node in ast.parse(text).body
+             if f"{module}.{getattr(node, 'name', '')}" in promised], module)
 
 
 def accepts(function: Callable[..., Any], promised: Sequence[str]) -> bool:
