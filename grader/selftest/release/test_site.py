@@ -177,7 +177,10 @@ class Site(unittest.TestCase):
         with browser.Browser(390, 800) as page:
             for top in self.top.as_uri(), served:
                 page.open(f"{top}/index.html?search=RequestVote")
-                page.click("#mdbook-searchresults a[href*='2-election/index']")
+                result = ("document.querySelector('#mdbook-searchresults "
+                          "a[href*=\"2-election/index\"]')")
+                page.until(f"{result} !== null")
+                page.run(f"{result}.click()")
                 page.until("location.pathname.includes('2-election') && "
                            "document.readyState === 'complete'")
                 self.assertLessEqual(
