@@ -10,7 +10,7 @@ from __future__ import annotations
 import functools
 import hashlib
 import pathlib
-from typing import Dict, FrozenSet, List
+from typing import Dict, FrozenSet, List, Mapping
 
 from ..course.spec import Lab
 from .submission import BadSubmission, Submission
@@ -24,6 +24,14 @@ def is_begun(root: pathlib.Path, submission: Submission, lab: Lab) -> bool:
     wrong."""
     files = _files(submission, lab)
     return not files or len(untouched(root, submission, lab)) < len(files)
+
+
+def unstarted(root: pathlib.Path, submission: Submission,
+              labs: Mapping[str, Lab], name: str) -> List[str]:
+    """The labs in one lab's node that a submission lacks or has not started."""
+    return [stage for stage in labs[name].stages
+            if submission.stage(labs[stage]) is None
+            or not is_begun(root, submission, labs[stage])]
 
 
 def untouched(root: pathlib.Path, submission: Submission, lab: Lab
