@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Awaitable, Callable, Dict, List, Sequence
 
+from ..common.sides import split_sides
 from ..language.world import set_words
 from ..observed.frames import known_messages
 from .client import Watch
@@ -27,6 +28,7 @@ class Breaker:
         self._say = say
         self.commands: Dict[str, Callable[[List[str]], Awaitable[None]]] = {
             "kill": self._kill,
+            "crash": self._kill,
             "restart": self._restart,
             "pause": self._pause,
             "resume": self._resume,
@@ -122,11 +124,11 @@ class Breaker:
 
     async def _partition(self, words: List[str]) -> None:
         usage = "usage: `partition 1 2 | 3 4 5` separates the two sides"
-        sides = [self.nodes(side.split(), usage)
-                 for side in " ".join(words).split("|")]
-        if len(sides) == 1:
+        sides = [self.nodes(side, usage)
+                 for side in split_sides(words) or [words]]
+        if "|" not in words:
             sides.append([node for node in self._cluster.ids
-                          if node not in sides[0]])
+                          if not any(node in side for side in sides)])
         named = [node for side in sides for node in side]
         for node in named:
             if named.count(node) > 1:
