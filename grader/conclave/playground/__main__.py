@@ -20,8 +20,7 @@ from ..demo import bind
 from ..demo.web import Route, Web
 from ..engine.verdict import EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.report import Report
-from ..scenarios import syntax
-from ..scenarios.syntax import LABS
+from ..scenarios import labs, syntax
 from ..submissions.build import NotBuilt
 from ..submissions.submission import BadSubmission
 from . import tours
@@ -29,12 +28,13 @@ from .runner import Runner
 from .session import ACTIONS, Session, free_play
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
+PORT = 7200  # The demo uses 7000 to 7109.
 _POLL_S = 0.3
 
 
 def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="make play")
-    parser.add_argument("--lab", help=" or ".join(LABS))
+    parser.add_argument("--lab", help=", ".join(labs.names()))
     parser.add_argument("--nodes", type=int, default=3,
                         choices=range(1, syntax.MAX_NODES + 1))
     source = parser.add_mutually_exclusive_group()
@@ -43,7 +43,7 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--submission", type=pathlib.Path, metavar="DIR",
                         default=ROOT / ("solution" if (ROOT / "solution")
                                         .is_dir() else "labs"))
-    parser.add_argument("--port", type=int, default=7001)
+    parser.add_argument("--port", type=int, default=PORT)
     options = parser.parse_args(arguments)
     if not 0 <= options.port < 1 << 16:
         parser.error("the port must be from 0 to 65535")
@@ -57,17 +57,19 @@ def _first_text(options: argparse.Namespace, session: Session) -> str:
     if options.tour:
         texts = {**session.tours, **session.challenges}
         return texts[syntax.choose(options.tour, texts, "tour")]
-    lab = options.lab and syntax.lab_named(options.lab)
+    lab = options.lab and labs.named(options.lab)
     if options.scenario:
         text = syntax.read(options.scenario).lstrip("\ufeff")
         directory = options.scenario.resolve().parent.name.partition("-")[2]
-        session.lab = lab or (directory if directory in LABS else session.lab)
+        session.lab = lab or (directory if directory in labs.names()
+                              else session.lab)
         syntax.parse(text, session.lab, str(options.scenario))
         return text
     runner = session.runner
+    core = [name for name, one in runner.labs.items() if not one.elective]
     return free_play(lab or next(
-        (name for name in reversed(LABS) if name in runner.labs
-         and name not in runner.unstarted(name)), LABS[0]), options.nodes)
+        (name for name in reversed(core)
+         if name not in runner.unstarted(name)), core[:2][-1]), options.nodes)
 
 
 def _open_browser(address: str) -> None:
@@ -123,7 +125,7 @@ def main(arguments: Sequence[str]) -> int:
                 ThreadPoolExecutor(1) as worker:
             session = Session(Runner(
                 ROOT, options.submission.resolve(), pathlib.Path(scratch),
-                lambda step: report.live(f"building: {step}")))
+                report))
             text = _first_text(options, session)
             with contextlib.suppress(NotBuilt):  # The page shows the errors.
                 session.runner.build(syntax.parse(text, session.lab))

@@ -1,6 +1,6 @@
 .PHONY: play
 
-play: $(BUILD)/needs ## step through Raft in a browser: LAB=election, TOUR=figure8, SCENARIO=FILE
+play: $(BUILD)/needs ## step through a lab in a browser: LAB=election, TOUR=figure8, SCENARIO=FILE
 	$(now)MAKEFLAGS= PYTHONPATH=grader exec python3 -B -m conclave.playground \
 	    $(if $(asked),--lab $(call q,$(asked))) $(if $(TOUR),--tour $(call q,$(TOUR))) \
 	    $(if $(NODES),--nodes $(NODES)) $(if $(PORT),--port $(PORT)) \

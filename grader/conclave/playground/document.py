@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import pathlib
 import re
-import textwrap
-from typing import Any, Dict, List
+from typing import Any, Dict, Sequence, Tuple
 
 from ..reports.bundle import bundle
 from ..reports.timeline import embed
-from ..scenarios.syntax import LABS, Scenario
 from . import picture
 from .view import View
 
@@ -20,45 +18,31 @@ def _part(name: str) -> str:
     return (_PAGE / name).read_text(encoding="utf-8")
 
 
+def _picture_style() -> str:
+    """It starts with the colors of the demo and the debugger."""
+    light, dark = re.findall(r":root \{.*?\}",
+                             _part("../../reports/page/common.css"), re.S)
+    return (f"{light}\n@media (prefers-color-scheme: dark) {{ {dark} }}\n"
+            + _part("picture.css"))
+
+
 def html(data: Dict[str, Any]) -> str:
     """`data` is a `Setup` of page/api.js."""
-    parts = {"STYLE": _part("picture.css") + _part("play.css"),
+    parts = {"STYLE": _picture_style() + _part("play.css"),
              "SCRIPT": bundle(_PAGE / "main.js"), "DATA": embed(data)}
     return re.sub(r"@(STYLE|SCRIPT|DATA)@", lambda found: parts[found[1]],
                   _part("play.html"))
 
 
-def captions(scenario: Scenario) -> Dict[int, str]:
-    """The narration, by line."""
-    return {move.line: move.args[0] for move in scenario.moves
-            if move.verb == "say"}
+def step(title: str, stops: Sequence[int], line: int,
+         pictures: Sequence[Tuple[str, View]]) -> Dict[str, Any]:
+    """The last picture is the step's own; the others lead to it."""
+    *film, last = ({"caption": caption, "picture": picture.draw(view)}
+                   for caption, view in pictures)
+    return {**pictures[-1][1], **last, "film": film, "line": line,
+            "stops": stops, "title": title}
 
 
-def positions(scenario: Scenario) -> List[int]:
-    """The lines after which the user can stop; 0 is the start."""
-    return [0, *(move.line for move in scenario.moves
-                 if move.verb != "ending")]
-
-
-def stops(scenario: Scenario) -> List[int]:
-    """Where Back and Next lead: each caption, and each move after the last."""
-    said = list(captions(scenario))
-    last = max(said, default=-1)
-    return said + [line for line in positions(scenario) if line > last]
-
-
-def _has_logs(scenario: Scenario) -> bool:
-    return scenario.lab != LABS[0] or bool(scenario.logs)
-
-
-def step(scenario: Scenario, line: int, view: View) -> Dict[str, Any]:
-    return {**view, "picture": picture.draw(view, _has_logs(scenario)),
-            "line": line, "stops": stops(scenario), "title": scenario.title,
-            "caption": captions(scenario).get(line, "")}
-
-
-def figure(scenario: Scenario, line: int, view: View) -> str:
+def figure(caption: str, view: View) -> str:
     """An SVG file of a narrated step."""
-    has_logs = _has_logs(scenario)
-    caption = textwrap.wrap(captions(scenario)[line], 100 if has_logs else 60)
-    return picture.draw(view, has_logs, caption, _part("picture.css"))
+    return picture.figure(view, caption, _picture_style())

@@ -11,16 +11,20 @@ import re
 import shlex
 from typing import Any, Dict, List
 
+from ..command import local_tests
 from ..common.failure import GraderError
 from ..course import own_tests
+from ..course.official import BadOfficial
 from ..diagnosis.sources import short_path
 from ..observed.record import Violation
-from ..scenarios import syntax
-from ..scenarios.syntax import LABS, BadScenario, Scenario
+from ..scenarios import initial, syntax
+from ..scenarios.scenario import Scenario
+from ..scenarios.syntax import BadScenario
 from ..submissions.build import NotBuilt
 from ..submissions.submission import BadSubmission
 from . import document, tours
-from .runner import Outcome, Runner
+from .recorder import Outcome
+from .runner import Runner
 
 Json = Dict[str, Any]
 ACTIONS = ("step", "save", "export", "debug")
@@ -37,11 +41,10 @@ def _explained(violation: Violation) -> str:
 class Session:
     def __init__(self, runner: Runner):
         self.runner = runner
-        self.lab = LABS[1]  # of a scenario that names none
+        self.lab = syntax.DEFAULT_LAB  # of a scenario that names none
         self.debugger_page = "Click Debugger in the playground."
-        self.tours = {name: text for name in tours.TOURS
-                      for text in [tours.text_of(name)]
-                      if syntax.parse(text).lab in runner.labs}
+        self.tours = {name: tours.text_of(name) for name, tour
+                      in tours.TOURS.items() if tour.lab in runner.labs}
         self.challenges = {
             path.stem: syntax.read(path) for path in sorted(
                 runner.root.glob(f"solution/challenges/*{syntax.SUFFIX}"))}
@@ -49,9 +52,9 @@ class Session:
     def page(self, text: str) -> str:
         """The playground, opened on a scenario."""
         menu = {"Free play": {
-            f"{self.runner.labs[lab].title}, {nodes} nodes":
-            free_play(lab, nodes)
-            for lab in LABS if lab in self.runner.labs for nodes in (3, 5)}}
+            lab.title + ", 5 nodes" * (nodes == 5): free_play(name, nodes)
+            for name, lab in self.runner.labs.items() for nodes in (3, 5)
+            if nodes == 3 or lab.stages[1:] and not lab.elective}}
         for group, texts in ("Tours", self.tours), ("Challenges",
                                                     self.challenges):
             if texts:
@@ -64,15 +67,16 @@ class Session:
         request = json.loads(body)
         try:
             scenario = syntax.parse(request.pop("text"), self.lab)
-            wanted = request.pop("line", document.stops(scenario)[0])
-            line = max(one for one in document.positions(scenario)
+            wanted = request.pop("line", scenario.stops()[0])
+            line = max(one for one in scenario.positions()
                        if one <= wanted)
             reply = getattr(self, action)(scenario, line, **request)
         except NotBuilt as error:
             reply = {"error": "Your code does not build. Fix it and save the "
                               "file; your moves are kept.",
                      "details": error.messages or error.sentence}
-        except (GraderError, BadSubmission, OSError) as error:
+        except (GraderError, BadSubmission, BadOfficial, own_tests.BadOwnTest,
+                OSError) as error:
             reply = {"error": str(error), "line": getattr(error, "line", 0)}
         return json.dumps(reply)
 
@@ -84,46 +88,51 @@ class Session:
         return f"the code in {short_path(self.runner.folder)}/"
 
     def step(self, scenario: Scenario, line: int) -> Json:
-        outcome, = self.runner.run(scenario, line)
+        outcome, = self.runner.run(scenario, line, has_films=True)
         step = self._step(scenario, line, outcome)
         text = "\n".join(scenario.lines)
+        profile = scenario.profile
         return {**step, "live": {
-            "lab": scenario.lab, "code": f"Running {self._code(scenario)}",
+            "code": f"Running {self._code(scenario)}",
+            "is_solution": bool(scenario.bug)
+            or self.runner.folder != self.runner.root / "labs",
+            "lacks": profile.lacks, "commands": profile.demo.commands,
             "played": scenario.text_until(line),
-            "positions": document.positions(scenario),
+            "positions": scenario.positions(),
             "goal": "".join(scenario.goal[1:]), "hint": scenario.hint,
             "stuck": bool(outcome.failure or line in outcome.impossible),
             "recording": next((name for name, tour in self.tours.items()
                                if tour == text and step["alerts"]), "")}}
 
     def _step(self, scenario: Scenario, line: int, outcome: Outcome) -> Json:
-        step = document.step(scenario, line, outcome.view)
+        caption = scenario.captions().get(line)
         # A caption is true only of the run that its author intended.
         if outcome.impossible or outcome.unmet or outcome.failure \
-                or outcome.violations and not scenario.bug \
-                or not step["caption"]:
-            step["caption"] = outcome.sentence
+                or outcome.violations and not scenario.bug or not caption:
+            caption = outcome.sentence
+        step = document.step(scenario.title, scenario.stops(), line,
+                             [*outcome.film, (caption, outcome.view)])
         return {**step, "alerts": self._alerts(scenario, line, outcome)}
 
     def _alerts(self, scenario: Scenario, line: int,
                 outcome: Outcome) -> List[List[str]]:
         """Each has a style, a heading and a text."""
         alerts = []
-        skeletons = self.runner.skeletons(scenario)
+        skeletons = self.runner.build(scenario).skeletons
         if skeletons:
             alerts.append(["note", "Not written yet",
                            f"You have not started {', '.join(skeletons)}, "
                            "so these nodes cannot do much. This page updates "
                            "when you save a file."])
+        warning = initial.warning(scenario)
+        if warning:
+            alerts.append(["note", "Unreachable state", warning])
         if outcome.failure:
             alerts.append(["bad", "Failure", outcome.failure])
-        reached = [one for one in outcome.violations
-                   if one.rule in scenario.goal[:1]]
-        if reached:
-            alerts.append(["good", "Goal reached", _explained(reached[0])])
-        elif outcome.violations:
-            one = outcome.violations[0]
-            alerts.append(["note" if scenario.goal else "bad",
+        for one in outcome.violations[:1]:
+            alerts.append(["good", "Goal reached", _explained(one)]
+                          if one.rule in scenario.goal[:1] else
+                          ["note" if scenario.goal else "bad",
                            f"Rule {one.rule} violated", _explained(one)])
         problems = {**outcome.impossible, **outcome.unmet}
         if problems and not outcome.failure:
@@ -137,7 +146,8 @@ class Session:
     def save(self, scenario: Scenario, line: int, name: str,
              expect: bool) -> Json:
         """Saves the moves so far. `expect` adds the nodes' present states."""
-        course = self.runner.courses[scenario.lab]
+        course, = (one for one in local_tests.load(self.runner.root)
+                   if one.lab.name == scenario.profile.lab.name)
         name = re.sub(r"[ -]+", "_", name.strip().lower())
         if not re.fullmatch(r"[a-z][a-z0-9_]{0,39}", name):
             raise BadScenario("A name has up to 40 letters, digits and "
@@ -151,10 +161,15 @@ class Session:
                       scenario.text_until(line))
         if expect:
             outcome, = self.runner.run(scenario, line)
+            keys = dict.fromkeys(["term", "log", *(
+                one.name for one in scenario.profile.columns
+                if one.name.isidentifier())])
             for node, facts in outcome.facts.items():
-                text += " ".join([f"expect {node}", facts["role"], *(
-                    f"{key}={facts[key]}" for key in ("term", "log")
-                    if key in facts)]) + "\n"
+                role = "role=" * (not scenario.profile.has_raft) \
+                    + facts["role"]
+                text += " ".join([f"expect {node}", role, *(
+                    f"{key}={facts[key]}" for key in keys if key in facts)])
+                text += "\n"
         syntax.parse(text, scenario.lab)  # It may exceed a limit now.
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
@@ -165,11 +180,12 @@ class Session:
 
     def export(self, scenario: Scenario, line: int) -> Json:
         """One HTML file that needs no server and has no source code."""
-        stops = document.stops(scenario)
+        stops = scenario.stops()
+        outcomes = self.runner.run(scenario, *stops, has_films=True)
         return {"text": document.html({
             "code": f"A recording of {self._code(scenario)}",
             "steps": [self._step(scenario, line, outcome) for line, outcome
-                      in zip(stops, self.runner.run(scenario, *stops))]})}
+                      in zip(stops, outcomes)]})}
 
     def debug(self, scenario: Scenario, line: int) -> Json:
         self.debugger_page = self.runner.debugger(scenario, line)

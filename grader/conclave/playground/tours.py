@@ -1,58 +1,82 @@
 """The narrated tours.
 
-scripts/ has their scenarios. recordings/ has the reference solution's view at
-each caption, so that pages and figures need neither a build nor that solution.
+scripts/ has their scenarios. recordings/ has what the reference solution
+shows, so that pages and figures need neither a build nor that solution.
 `make docs` regenerates the recordings and the figures.
+
+A recording's first line has the title. Each further line has a
+step's line number, a caption, and the parts of the view that have changed.
 """
 
 from __future__ import annotations
 
 import json
 import pathlib
-from typing import TYPE_CHECKING, Dict, Optional, Tuple
+import string
+from typing import (TYPE_CHECKING, Any, Dict, List, NamedTuple, Optional,
+                    Sequence, Tuple)
 
 from ..course.results import replace_file
-from ..scenarios import syntax
 from ..submissions.build import build_word
 from . import document
+from .view import View
 
 if TYPE_CHECKING:
     from .runner import Runner
 
 _HERE = pathlib.Path(__file__).resolve().parent
-# In the order of the course, with the tasks that each one illustrates.
+
+
+class Tour(NamedTuple):
+    lab: str
+    figure: int           # the step, from 1, that the assignment shows
+    tasks: Sequence[int]  # those that it illustrates
+
+
+# In the order of the course.
 TOURS = {
-    "first-election": ("election/1", "election/2", "election/4"),
-    "split-vote": ("election/5", "election/6"),
-    "stale-candidate": ("election/3",),
-    "replication": ("replication/1", "replication/4", "replication/5",
-                    "replication/6"),
-    "minority": ("replication/8",),
-    "figure7": ("replication/2", "replication/9"),
-    "figure8": ("replication/7",),
-    "snapshot": ("persistence/8", "persistence/10", "persistence/13",
-                 "persistence/14"),
+    "lost-reply": Tour("rpc", 7, [9, 10]),
+    "first-election": Tour("election", 3, [1, 2, 4]),
+    "split-vote": Tour("election", 4, [5, 6]),
+    "stale-candidate": Tour("election", 3, [3]),
+    "broken-link": Tour("election", 7, [7]),
+    "replication": Tour("replication", 4, [1, 4, 5, 6]),
+    "minority": Tour("replication", 5, [8]),
+    "figure7": Tour("replication", 3, [2, 9]),
+    "figure8": Tour("replication", 5, [7]),
+    "sync": Tour("persistence", 2, [1, 2, 4]),
+    "snapshot": Tour("persistence", 5, [8, 10, 13, 14]),
+    "deposed-read": Tour("kv", 4, [7, 8, 9]),
+    "retry": Tour("kv", 6, [10]),
+    "write-back": Tour("register", 4, [3, 4, 5]),
+    "dead-coordinator": Tour("transactions", 4, [1, 7, 9]),
 }
-# The step, counted from 1, that an assignment shows.
-_FIGURES = {"first-election": 3, "stale-candidate": 3, "replication": 4,
-            "figure8": 5, "snapshot": 5}
 
 
 def text_of(name: str) -> str:
-    return syntax.read(_HERE / "scripts" / (name + syntax.SUFFIX))
+    return (_HERE / "scripts" / f"{name}.scenario").read_text(encoding="utf-8")
 
 
 def _recording(name: str) -> pathlib.Path:
     return _HERE / "recordings" / f"{name}.jsonl"
 
 
+def _rows(name: str) -> List[Any]:
+    with _recording(name).open(encoding="utf-8") as file:
+        return list(map(json.loads, file))
+
+
 def page(name: str) -> str:
-    scenario = syntax.parse(text_of(name))
-    views = _recording(name).read_text(encoding="utf-8").splitlines()
+    title, *rows = _rows(name)
+    steps: Dict[int, List[Tuple[str, View]]] = {}
+    view: Any = {}
+    for line, caption, changes in rows:
+        view = {**view, **changes}
+        steps.setdefault(line, []).append((caption, view))
     return document.html({
-        "code": f"A recording. To take over, run: make play TOUR={name}",
-        "steps": [document.step(scenario, line, json.loads(view))
-                  for line, view in zip(document.stops(scenario), views)]})
+        "code": f"To take over: make play TOUR={name}",
+        "steps": [document.step(title, list(steps), line, pictures)
+                  for line, pictures in steps.items()]})
 
 
 def pages() -> Dict[str, str]:
@@ -62,8 +86,9 @@ def pages() -> Dict[str, str]:
 
 def tour_for(root: pathlib.Path,
              task: str) -> Optional[Tuple[str, pathlib.Path]]:
-    """The title and the page of the tour for a task, such as "election/3"."""
-    name = next((name for name in TOURS if task in TOURS[name]), None)
+    """The title and the page of the tour for a task, such as "election/3b"."""
+    name = {f"{tour.lab}/{number}": name for name, tour in TOURS.items()
+            for number in tour.tasks}.get(task.rstrip(string.ascii_lowercase))
     if name is None:
         return None
     path = root / "docs" / "tours" / f"{name}.html"
@@ -71,20 +96,29 @@ def tour_for(root: pathlib.Path,
         path = root / build_word() / "tours" / path.name
         path.parent.mkdir(parents=True, exist_ok=True)
         replace_file(path, page(name))
-    return syntax.parse(text_of(name)).title, path
+    return _rows(name)[0], path
 
 
-def generated(runner: Runner) -> Dict[pathlib.Path, str]:
-    """The recordings and the figures, as they should be."""
+def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
+    """The recordings and the figures of some tours, or of all."""
+    from ..scenarios.syntax import parse  # `make learn` needs no parser.
     files = {}
-    for name in TOURS:
-        scenario = syntax.parse(text_of(name))
-        stops = document.stops(scenario)
-        views = [one.view for one in runner.run(scenario, *stops)]
+    for name in names or TOURS:
+        scenario = parse(text_of(name))
+        captions = scenario.captions()
+        steps = list(zip(captions, runner.run(scenario, *captions,
+                                              has_films=True)))
+        rows: List[object] = [scenario.title]
+        last: Any = {}
+        for line, outcome in steps:
+            for text, view in (*outcome.film, (captions[line], outcome.view)):
+                rows.append([line, text, {
+                    key: value for key, value in view.items()
+                    if value != last.get(key)}])
+                last = view
         files[_recording(name)] = "".join(
-            json.dumps(view, separators=(",", ":")) + "\n" for view in views)
-        if name in _FIGURES:
-            at = _FIGURES[name] - 1
-            files[runner.root / f"docs/images/tour-{name}.svg"] = \
-                document.figure(scenario, stops[at], views[at])
+            json.dumps(row, separators=(",", ":")) + "\n" for row in rows)
+        line, outcome = steps[TOURS[name].figure - 1]
+        files[runner.root / f"docs/images/tour-{name}.svg"] = \
+            document.figure(captions[line], outcome.view)
     return files

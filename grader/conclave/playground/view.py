@@ -3,32 +3,39 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, List, Optional, Sequence, TypedDict
-
-from ..scenarios import narration
+from typing import (TYPE_CHECKING, Collection, Dict, List, Optional, Sequence,
+                    Tuple, TypedDict)
 
 if TYPE_CHECKING:
+    from ..scenarios.messages import Message
     from ..scenarios.player import Player
+
+_CLIENTS = 5  # the latest requests that are shown
 
 
 class NodeView(TypedDict):
     id: int
     role: str
     term: Optional[int]
-    vote: Optional[int]
+    lines: List[str]              # its term and vote, or the lab's columns
+    timer: Sequence[int]          # ms until an election, and the longest time
     commit: int
     base: int                     # the last index of its snapshot
     log: Sequence[Sequence[int]]  # runs: first index, last index and term
+    commands: Sequence[str]       # of the last entries
+    indexes: Sequence[Optional[int]]  # the leader's nextIndex and matchIndex
     syncs: Optional[int]          # that wait; None unless the disk is stalled
 
 
 class MessageView(TypedDict):
     link: Sequence[int]
-    name: str  # selects it in a move
+    name: str  # selects it in a move; empty unless it is in flight
     kind: str
     label: str
     fields: str
     late: bool
+    fate: str  # "flying", "delivered" or "lost"
+    mark: str  # "named" by the caption, "cited" by an alert, "dimmed" or ""
 
 
 class View(TypedDict):
@@ -36,31 +43,88 @@ class View(TypedDict):
     messages: List[MessageView]  # oldest first
     delivered: List[str]         # the links that the latest move used
     sides: Sequence[Sequence[int]]
-    clients: Sequence[Sequence[str]]  # request and reply
+    cuts: Sequence[Sequence[int]]
+    clients: Sequence[Tuple[int, str, str]]    # node, request and reply
+    panels: Sequence[Sequence[Sequence[str]]]  # tables, each with a header
+    has_logs: bool
+    has_tables: bool
+    leader: int                  # of the highest term; 0 if there is none
 
 
-def view_of(player: Player) -> View:
+def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
+              cited: Collection[int]) -> List[MessageView]:
     net = player.net
+    marks = {(one.frame.n, fate): "named" for one, fate in named or ()}
+    fates = {one.frame.n: fate for one, fate in net.past}
+    marks.update({(number, fates.get(number, "flying")): "cited"
+                  for number in sorted(cited) if number in net.sent})
     messages = []
     seen: Counter[str] = Counter()
-    for one in net.held:
-        late = net.is_late(one)
-        name = "{}>{} {} t{}".format(*one.link, one.kind, one.term) \
-            + " late" * late
-        seen[name] += 1
+    for number, fate in [*(key for key in marks if key[1] != "flying"),
+                         *((one.frame.n, "flying") for one in net.held)]:
+        one, name = net.sent[number], ""
+        late = fate == "flying" and net.is_late(one)
+        if fate == "flying":
+            name = "{}>{} {} t{}".format(*one.link, one.kind, one.term) \
+                + " late" * late
+            seen[name] += 1
+            name += f" #{seen[name]}" * (seen[name] > 1)
+        mark = marks.pop((number, fate), "dimmed" * (named is not None))
         messages.append(MessageView(
-            link=one.link, name=name + f" #{seen[name]}" * (seen[name] > 1),
-            kind=one.kind, label=narration.label(one),
-            fields=narration.fields_text(one), late=late))
+            link=one.link, name=name, kind=one.kind, fields=one.fields_text,
+            label=f"frame {number}: " * (mark == "cited") + one.label,
+            late=late, fate=fate, mark=mark))
+    return messages
+
+
+def _lines(player: Player, node: int, columns: Dict[str, str]) -> List[str]:
+    state = player.states[node]
+    if state.role == "down" or state.term is None or state.vote is None:
+        return [f"{name} {value}" for name, value in columns.items()][:2]
+    vote = "no vote" if state.vote < 0 else f"voted for {state.vote}"
+    if state.role != "follower":
+        votes = player.net.progress.votes(state.term, node)
+        vote = f"{votes} vote{'s' * (votes > 1)}"
+    spec = player.c.spec
+    return [f"term {state.term}",
+            f"group {spec.members[node].group}" if spec.groups else vote]
+
+
+async def view_of(player: Player,
+                  named: Optional[Sequence[Tuple[Message, str]]],
+                  cited: Collection[int] = ()) -> View:
+    """`named` has the messages of a caption, which dim all others. `cited`
+    has the frame numbers in an alert."""
+    net, inspector, scenario = player.net, player.inspector, player.scenario
+    longest_ms = player.c.config["election_max_ms"]
+    timers_ms = net.timers_ms(min(3 * longest_ms, 10_000))
+    overview = await inspector.overview(scenario.ids)
+    has_log = scenario.profile.has_log and not player.c.spec.groups
+    term, leader = max(((state.term, node) for node, state
+                        in net.states.items()
+                        if has_log and state.role == "leader"), default=(0, 0))
+    nodes = []
+    for node, state in net.states.items():
+        columns = await inspector.status(node)
+        role = columns.pop("role")
+        nodes.append(NodeView(
+            id=node, term=state.term, lines=_lines(player, node, columns),
+            role={"follower": overview.roles.get(node, role),
+                  "none": "up"}.get(role, role),
+            timer=(timers_ms[node], longest_ms) if node in timers_ms else (),
+            commit=state.commit or 0, base=state.base, log=state.log,
+            commands=await inspector.read_log(node) if has_log else (),
+            indexes=() if leader in (0, node)
+            else net.progress.indexes(term, leader, node),
+            syncs=net.held_syncs.get(node) if node in player.stalled else None))
+    has_logs = has_log or bool(scenario.logs)
+    clients = [(one.node, one.text, one.reply)
+               for one in player.clients.requests[-_CLIENTS:]]
     return View(
-        nodes=[NodeView(id=node, role=str(state.role), term=state.term,
-                        vote=state.vote, commit=state.commit or 0,
-                        base=state.base, log=state.log,
-                        syncs=net.held_syncs.get(node)
-                        if node in player.stalled else None)
-               for node, state in net.states.items()],
-        messages=messages, sides=player.sides,
+        nodes=nodes, messages=_messages(player, named, cited),
+        sides=player.sides, cuts=sorted(player.cuts), clients=clients,
         delivered=sorted({"{}>{}".format(*one.link)
                           for one in player.delivered}),
-        clients=[(f"{one.text} at node {one.node}", one.reply)
-                 for one in player.clients.requests])
+        panels=[[one.header, *one.rows] for one in overview.panels],
+        has_logs=has_logs, leader=leader,
+        has_tables=bool(has_logs or clients or scenario.profile.demo.commands))

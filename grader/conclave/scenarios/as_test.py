@@ -12,49 +12,67 @@ import shlex
 from dataclasses import replace
 from typing import Awaitable, Callable, List, Optional, Sequence
 
+from ..common.failure import Failure
 from ..course.spec import SCENARIO, SIM, Lab, Test
 from ..diagnosis.sources import short_path
 from ..language.cluster import Cluster
-from . import syntax
+from ..observed.record import Violation
+from . import history, initial, syntax
 from .player import Player
-from .syntax import BadScenario, Move, Scenario
+from .scenario import Move, Scenario
+from .syntax import BadScenario
 
 
-def spec_of(scenario: Scenario, name: str,
+def spec_of(scenario: Scenario, name: str, moves: Sequence[Move],
             function: Callable[[Cluster], Awaitable[Optional[str]]]) -> Test:
     """A test on the scenario's cluster, whose nodes are not started yet."""
+    demo, ids = scenario.profile.demo, scenario.ids
+    groups = scenario.groups or [[node] for node in ids if demo.group_size]
+    config = {move.args[0]: move.args[1] for move in moves
+              if move.verb == "config"}
     return Test(
         function=function, name=name, part="", points=0,
         title=scenario.title or f"The scenario {name}",
-        ids=tuple(range(1, scenario.nodes + 1)), peers=(), kind=SCENARIO,
+        ids=ids, peers=(), kind=SCENARIO, groups=dict(enumerate(groups, 1)),
+        # The rules let voters change only in a cluster that has a spare.
+        spares=ids[1:][-1:] if demo.before_story else (),
         start=False, needs=(), worlds=(SIM,), world_seed=scenario.seed,
         # The memory store's delay would wait for a stopped clock.
-        config={**scenario.config, "store_sync_ms": 0}, logs=scenario.logs,
+        config={**scenario.config, **config, "store_sync_ms": 0},
+        logs=scenario.logs,
         rule="the scenario's `expect` lines hold", doc="Runs a scenario.")
+
+
+def violations(player: Player) -> List[Violation]:
+    """Of those rules of Raft that hold in the scenario's lab."""
+    return [one for one in player.net.world.record.violations
+            if one.rule not in player.scenario.profile.lab.replaces]
 
 
 def test_of(scenario: Scenario, name: str, moves: Sequence[Move]) -> Test:
     async def run(c: Cluster) -> str:
-        player = Player(c)
+        player = Player(c, scenario)
         await player.start()
         for move in moves:
-            if c.proxy.record.violations or c.trouble.done():
+            if violations(player) or c.trouble.done():
                 break
             await player.play(move)
             if player.unmet:
                 raise player.unmet[move.line]
         c.log.check_applied()
-        return "; ".join(f"line {line} was not possible: {reason}" for
-                         line, reason in list(player.impossible.items())[:1])
+        for one in history.violations(player):
+            raise Failure(one.expected, one.observed, rule=one.rule,
+                          node=one.node)
+        return initial.warning(scenario) or next(
+            (f"line {line} was not possible: {reason}"
+             for line, reason in player.impossible.items()), "")
 
-    return spec_of(scenario, name, run)
+    return spec_of(scenario, name, moves, run)
 
 
 def load(path: pathlib.Path, lab: Lab) -> List[Test]:
     """One test for each ending. Raises BadScenario."""
     file = short_path(path)
-    if lab.name not in syntax.LABS:
-        raise BadScenario("scenarios work only with labs 2 to 4", file=file)
     scenario = syntax.parse(syntax.read(path), lab.name, file)
     if scenario.lab != lab.name:
         raise BadScenario(f"it names the lab {scenario.lab}; move the file, "

@@ -4,63 +4,16 @@ from __future__ import annotations
 
 from typing import Dict, Iterator, List, Mapping, Sequence, Tuple
 
-from ..observed.frames import OUTCOMES, method_name
 from ..observed.raft_state import NO_VOTE, RaftState
-from .network import Message, last_index, term_at
+from .messages import Message, entries_text, listed
+from .network import last_index, term_at
 
 _MAX_CHANGES = 3  # in one sentence
 
 
-def _listed(words: Sequence[object]) -> str:
-    *rest, last = map(str, words)
-    return f"{', '.join(rest)} and {last}" if rest else last
-
-
 def nodes_text(nodes: Sequence[int]) -> str:
-    return f"node{'s' * (len(nodes) > 1)} {_listed(nodes)}" if nodes \
+    return f"node{'s' * (len(nodes) > 1)} {listed(nodes)}" if nodes \
         else "no node"
-
-
-def _entries(first: int, last: int) -> str:
-    return f"entry {last}" if first == last else f"entries {first}–{last}"
-
-
-def label(message: Message) -> str:
-    """A word or two on what a message says."""
-    fields = message.frame.msg
-    if fields is None:
-        return "malformed"
-    if fields.get("outcome"):
-        return "error"
-    if message.kind == "AppendEntries":
-        before, count = fields["prev_log_index"], len(fields["entries"])
-        return _entries(before + 1, before + count) if count else "heartbeat"
-    return {"RequestVote": "vote?",
-            "VoteReply": "yes" if fields.get("granted") else "no",
-            "AppendReply": "ok" if fields.get("success") else "rejected",
-            "InstallSnapshot": "snapshot", "SnapshotReply": "reply",
-            }.get(message.kind, method_name(message.frame.method))
-
-
-def fields_text(message: Message) -> str:
-    """The fields of a message's body, under their names in raft_msg.h."""
-    parts = []
-    for name, value in (message.frame.msg or {}).items():
-        if name == "entries" and value:
-            terms = [term for term, _ in value]
-            value = f"of term{'s' * (len(terms) > 1)} {_listed(terms)}"
-        elif name == "entries":
-            value = "none"
-        elif name == "outcome" and value:
-            value = OUTCOMES.get(value, value)
-        elif name in ("outcome", "budget_ms", "client", "sequence"):
-            continue
-        elif isinstance(value, bytes):
-            value = f"{len(value)} bytes"
-        elif isinstance(value, bool):
-            value = str(value).lower()
-        parts.append(f"{name}\N{NO-BREAK SPACE}{value}")
-    return " · ".join(parts)
 
 
 def messages_text(messages: Sequence[Message]) -> str:
@@ -104,9 +57,9 @@ def _changes(old: RaftState, new: RaftState) -> Iterator[Tuple[int, str]]:
                  for index in (run.first, run.last + 1) if index >= known
                  and term_at(old, index) != term_at(new, index)), default=0)
     if 0 < first <= last_index(old):
-        yield 2, f"discarded {_entries(first, last_index(old))}"
+        yield 2, f"discarded {entries_text(first, last_index(old))}"
     if 0 < first <= last_index(new):
-        yield 5, f"appended {_entries(first, last_index(new))}"
+        yield 5, f"appended {entries_text(first, last_index(new))}"
     if (new.commit or 0) > (old.commit or 0):
         yield 4, f"committed up to entry {new.commit}"
 
@@ -126,8 +79,8 @@ def sentence(action: str, before: Mapping[int, RaftState],
     clauses = [action]
     for subject, verbs in by_subject.items():
         if action.startswith(subject + " "):
-            clauses[0] = _listed([action, *verbs])
+            clauses[0] = listed([action, *verbs])
         else:
-            clauses.append(f"{subject} {_listed(verbs)}")
+            clauses.append(f"{subject} {listed(verbs)}")
     text = "; ".join(clauses)
     return f"{text[0].upper()}{text[1:]}."

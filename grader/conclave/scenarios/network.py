@@ -4,48 +4,34 @@ clocks and states, and the messages that wait for a move."""
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Callable, Dict, List, NamedTuple, Optional, Tuple
+from typing import Callable, Dict, List, Optional, Tuple
 
-from ..observed.frames import Frame, Method
+from ..observed.frames import Frame
 from ..observed.raft_state import RaftState, self_reported
 from ..worlds.sim_world import SimWorld
-from .syntax import KINDS, Pattern
+from .labs import OTHER, Profile
+from .messages import Message
+from .progress import Progress
+from .scenario import DELIVERED, LOST, Pattern
 
 ALL_CLOCKS, NO_CLOCK = -1, 0
-_METHODS = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES,
-            Method.INSTALL_SNAPSHOT)
-
-
-class Message(NamedTuple):
-    frame: Frame
-    kind: str  # one of KINDS
-    term: int
-    deadline_us: int  # of the call, on the caller's clock
-
-    @property
-    def link(self) -> Tuple[int, int]:
-        return self.frame.frm, self.frame.to
-
-    @property
-    def is_request(self) -> bool:
-        return self.frame.type == "REQUEST"
-
-    @property
-    def call(self) -> Tuple[int, int]:
-        return self.frame.stream, self.frame.call_id
 
 
 class Network:
-    def __init__(self, world: SimWorld):
+    def __init__(self, world: SimWorld, profile: Profile):
         self.world = world
         self.sent: Dict[int, Message] = {}  # by frame number
         self.held: List[Message] = []       # oldest first
+        self.past: List[Tuple[Message, str]] = []  # DELIVERED or LOST
+        self.progress = Progress()
         self.clocks_us: Dict[int, int] = {}  # of the running nodes
         self.held_syncs: Dict[int, int] = {}
         # A node that is down keeps its last state, with the role "down".
         self.states = {node: RaftState("down") for node in world.ids}
         self._reports: Dict[int, str] = {}
-        self._deadlines_us: Dict[Tuple[int, int], int] = {}
+        self._profile = profile
+        self._requests: Dict[Tuple[int, int], Message] = {}  # by call
+        self._pending: Dict[int, int] = {}  # deliveries so far, by frame
         self._frames_seen = 0
 
     def command(self, verb: str, *numbers: int) -> None:
@@ -63,6 +49,30 @@ class Network:
                 self._add(frame, max(0, ran_until_us - frame.time_us))
         self._frames_seen = len(frames)
         self.held = [self.sent[number] for number in sorted(held)]
+        self._read_fates(held, ran_until_us)
+
+    def _read_fates(self, held: List[int], ran_until_us: int) -> None:
+        for number, count in list(self._pending.items()):
+            message = self.sent[number]
+            arrivals_us = message.frame.delivered_us
+            self._pending[number] = len(arrivals_us)
+            if len(arrivals_us) > count:
+                self.past.append((message, DELIVERED))
+                age_us = max(0, ran_until_us - arrivals_us[count])
+                request = self._requests.get(message.call)
+                if request and not (message.is_request
+                                    or self.is_late(message, age_us)):
+                    self.progress.answered(request, message)
+            if number not in held and (arrivals_us or message.frame.lost):
+                del self._pending[number]
+                if not arrivals_us:
+                    self.past.append((message, LOST))
+
+    def timers_ms(self, limit_ms: int) -> Dict[int, int]:
+        """How long each node's clock would run until it asks for votes."""
+        words = self.world.order("manual", "timers", 1000 * limit_ms)
+        return {int(node): round(int(left_us) / 1000)
+                for node, left_us in zip(words[::2], words[1::2])}
 
     def _read_nodes(self, lines: List[str]) -> None:
         self.clocks_us, self.held_syncs, reports = {}, {}, {}
@@ -73,33 +83,39 @@ class Network:
             self.held_syncs[node] = int(syncs)
             reports[node] = report
             if report != self._reports.get(node):
-                self.states[node] = \
-                    self_reported(report) or RaftState("starting")
+                self.states[node] = self_reported(report) or RaftState(
+                    "starting" if self._profile.has_raft else "up")
         for node in self._reports.keys() - reports.keys():
             self.states[node] = replace(self.states[node], role="down")
         self._reports = reports
 
     def _add(self, frame: Frame, age_us: int) -> None:
         fields = frame.msg or {}
-        call = frame.stream, frame.call_id
         is_reply = frame.type == "REPLY"
+        request = self._requests.get((frame.stream, frame.call_id))
+        sender = self.states[frame.frm]
+        kinds = self._profile.kinds.get(frame.method, (OTHER, OTHER))
+        message = Message(
+            frame, kinds[is_reply], fields.get("term", 0),
+            self.clocks_us.get(frame.frm, 0) - age_us
+            + 1000 * fields.get("budget_ms", 0),
+            (sender.role, sender.term) == ("leader", fields.get("term")))
         if not is_reply:
-            self._deadlines_us[call] = (
-                self.clocks_us.get(frame.frm, 0) - age_us
-                + 1000 * fields.get("budget_ms", 0))
-        kind = KINDS[2 * _METHODS.index(frame.method) + is_reply] \
-            if frame.method in _METHODS else KINDS[-1]
-        self.sent[frame.n] = Message(frame, kind, fields.get("term", 0),
-                                     self._deadlines_us.get(call, 0))
+            self._requests[message.call] = message
+            self.progress.sent(message)
+        elif request:
+            message = message._replace(deadline_us=request.deadline_us,
+                                       is_leaders=request.is_leaders)
+        self.sent[frame.n] = message
+        self._pending[frame.n] = 0
 
-    def is_late(self, message: Message) -> bool:
+    def is_late(self, message: Message, ago_us: int = 0) -> bool:
         """Whether the call's deadline has passed for its caller."""
         caller = message.link[not message.is_request]
-        return self.clocks_us.get(caller, 0) >= message.deadline_us
+        return self.clocks_us.get(caller, 0) - ago_us >= message.deadline_us
 
     def matching(self, pattern: Pattern) -> List[Message]:
-        return [one for one in self.held if one.kind in pattern.kinds
-                and pattern.term in (None, one.term)
+        return [one for one in self.held if one.matches(pattern)
                 and (not pattern.is_late or self.is_late(one))]
 
     def find(self, link: Tuple[int, int],
@@ -123,7 +139,9 @@ class Network:
             left_us = until_us - self.clocks_us.get(watched, until_us)
             if left_us <= 0 or self.world.sim.has_ended:
                 return False
-            self.command("tick", left_us, node)
+            # A lease is safe only if the clocks run at similar rates.
+            self.command("tick", left_us,
+                         ALL_CLOCKS if self._profile.has_leases else node)
         return True
 
 

@@ -7,19 +7,21 @@ something that a node has not done yet, that node's clock runs for a while.
 from __future__ import annotations
 
 import asyncio
-from typing import (Any, Callable, Coroutine, Dict, List, Optional,
+import itertools
+from typing import (Awaitable, Callable, Dict, Iterator, List, Optional,
                     Sequence, Set, Tuple)
 
 from ..common.failure import Failure
 from ..language.cluster import Cluster
-from ..observed.raft_state import NO_VOTE
+from ..observed.frames import Method
 from ..worlds.sim_world import SimWorld
-from . import narration
+from . import initial, narration
 from .clients import Clients, let_tasks_run
+from .inspector import Inspector
+from .messages import Message, listed
 from .narration import nodes_text
-from .network import (ALL_CLOCKS, NO_CLOCK, Message, Network, last_index,
-                      term_at)
-from .syntax import MAX_MOVES, Move, Pattern
+from .network import ALL_CLOCKS, NO_CLOCK, Network, last_index, term_at
+from .scenario import IN_FLIGHT, PASSIVE, Move, Pattern, Scenario
 
 MAX_SECONDS = 120  # of simulated time
 MAX_HELD = 1000    # messages in flight
@@ -27,9 +29,6 @@ _GAP_US = 20_000   # separates the moves on the debugger's time axis
 _REPLY_MS = 40     # for a node to react
 _SEND_MS = 150     # for a node to send, or to retry
 _TIMEOUT_MS = 700  # for a node to start an election
-# `expect` waits longer for a leader, which has no election timer.
-_WAITS_MS = 0, 1, 2, 4, 8, 16, 32
-_LEADER_WAITS_MS = *_WAITS_MS, 64, 128, 128
 _MAX_ELECTIONS = 3
 _MAX_CALLS = 100   # of one goal, to each follower
 _FROM_LEADER = ("AppendEntries", "InstallSnapshot")
@@ -43,15 +42,23 @@ class Impossible(Exception):
 class Player:
     """The method of each move returns what it did, as a clause."""
 
-    def __init__(self, c: Cluster):
+    def __init__(self, c: Cluster, scenario: Scenario):
         assert isinstance(c.proxy, SimWorld)
         self.c = c
-        self.net = Network(c.proxy)
+        self.scenario = scenario
+        self.net = Network(c.proxy, scenario.profile)
         self.states = self.net.states
         self.line = 0  # of the latest move
         self.stalled: Set[int] = set()
         self.sides: Sequence[Sequence[int]] = ()
-        self.clients = Clients(c)
+        self.cuts: Set[Tuple[int, int]] = set()  # a partition's links too
+        self.clients = Clients(c, scenario.profile)
+        self.inspector = Inspector(c, self.net, self.clients, scenario.profile)
+        # What `show` lines have selected since the latest action, with fates.
+        self.shown: Optional[List[Tuple[Message, str]]] = None
+        # It gets a clause after each exchange inside a move.
+        self.on_exchange: Optional[Callable[[str], Awaitable[None]]] = None
+        self._narrated = 0  # the length of net.past at the latest caption
         self.impossible: Dict[int, str] = {}  # the reasons, by line
         self.unmet: Dict[int, Failure] = {}   # the failed `expect` lines
         self.delivered: List[Message] = []    # by the latest move
@@ -64,18 +71,30 @@ class Player:
         return narration.sentence(self._action, self._before, self.states)
 
     async def start(self) -> None:
+        for node, (term, vote) in self.scenario.terms.items():
+            self.c.node(node).disk_write(
+                initial.STORE_FILE, initial.store_image(
+                    term, vote, self.scenario.logs.get(node, ())))
         self.net.command("settle")
         await self._start(None)
+        for spare in self.c.spec.spares:
+            await self._start(spare)
 
     async def play(self, move: Move) -> None:
-        if move.verb == "say":
+        if move.verb in ("say", "config"):
+            self._narrated = len(self.net.past)
             return
-        if move.verb != "expect":
+        if move.verb not in PASSIVE and not self.scenario.profile.has_leases:
             self.net.command("tick", _GAP_US, NO_CLOCK)
         self.line = move.line
         self.c.note(f"line {move.line}: {move.text}")
         if move.verb == "expect":
-            await self._expect(move, *move.args)
+            failure = await self.inspector.expect(move, *move.args)
+            if failure:
+                self.unmet[move.line] = failure
+            return
+        if move.verb == "show":
+            self._show(*move.args)
             return
         if self.net.world.now_us > MAX_SECONDS * 1e6 \
                 or len(self.net.held) > MAX_HELD:
@@ -83,7 +102,7 @@ class Player:
                 "a scenario stays within its limits",
                 f"line {move.line} is past the limit of {MAX_SECONDS} "
                 f"simulated seconds or {MAX_HELD} messages in flight")
-        self._before, self.delivered = dict(self.states), []
+        self._before, self.delivered, self.shown = dict(self.states), [], None
         try:
             with self.c.story.quiet():
                 self._action = await getattr(self, "_" + move.verb)(*move.args)
@@ -101,15 +120,22 @@ class Player:
     def _leads(self, node: int) -> bool:
         return self.states[node].role == "leader"
 
+    async def _report(self, clause: str) -> None:
+        if self.on_exchange:
+            await self.on_exchange(clause)
+
     # Clocks
 
     async def _timeout(self, node: int) -> str:
         self._require_up(node)
         if self._leads(node):
             return await self._wait(node)
-        term = self.states[node].term
-        if not self.net.tick_until(node, _TIMEOUT_MS,
-                                   lambda: self.states[node].term != term):
+        term, sent = self.states[node].term, len(self.c.frames)
+        if not self.net.tick_until(node, _TIMEOUT_MS, lambda: (
+                self.states[node].term != term or any(
+                    one.frm == node and one.method == Method.PRE_VOTE
+                    and one.type == "REQUEST"
+                    for one in self.c.frames[sent:]))):
             raise Impossible(f"node {node} did not start an election within "
                              f"{_TIMEOUT_MS} ms")
         return f"node {node} timed out"
@@ -146,32 +172,42 @@ class Player:
 
     def _wait_for(self, link: Tuple[int, int],
                   pattern: Pattern) -> Optional[Message]:
-        is_cut = any((link[0] in side) != (link[1] in side)
-                     for side in self.sides)
-        if self.c.alive(link[1]) and not is_cut:
+        if self.c.alive(link[1]) and link not in self.cuts:
             self.net.tick_until(link[0], _SEND_MS,
                                 lambda: self.net.find(link, pattern))
         return self.net.find(link, pattern)
 
-    def _for_each(self, pattern: Pattern,
-                  act: Callable[[Message], None]) -> List[Message]:
-        """Acts on the selected messages, and returns them."""
-        selected, missing = [], []
+    def _show(self, pattern: Pattern) -> None:
+        """On each link, selects the latest match that was delivered or lost
+        since the last caption, or else one in flight."""
+        self.shown = list(self.shown or ())
+        for link in pattern.links:
+            found = [(one, fate) for one, fate
+                     in self.net.past[self._narrated:]
+                     if one.link == link and one.matches(pattern)
+                     and pattern.fate in ("", fate)][-1:]
+            if not (found or pattern.fate):
+                held = self._wait_for(link, pattern)
+                found = [(held, IN_FLIGHT)] if held else []
+            if not found:
+                self.impossible[self.line] = \
+                    "node {} sent no such message to node {}".format(*link)
+            self.shown += found
+
+    def _select(self, pattern: Pattern) -> Iterator[Message]:
+        """Finds each message after the caller has handled the previous one."""
+        missing = []
         if not pattern.links:
-            selected = self.net.matching(pattern)
-            for one in selected:
-                act(one)
+            yield from self.net.matching(pattern)
         for link in pattern.links:
             message = self._wait_for(link, pattern)
             if message is None:
                 missing.append(link)
             else:
-                selected.append(message)
-                act(message)
+                yield message
         if missing:
             raise Impossible("no such message is in flight from node {} to "
                              "node {}".format(*missing[0]))
-        return selected
 
     def _hand_over(self, message: Message) -> None:
         self.delivered.append(message)
@@ -180,38 +216,61 @@ class Player:
             self.net.tick_until(message.frame.to, _REPLY_MS,
                                 lambda: self.net.reply_to(message))
 
-    def _exchange(self, request: Optional[Message]) -> None:
+    async def _relay(self, message: Message) -> None:
+        self._hand_over(message)
+        await self._report(narration.received([message]))
+
+    async def _exchange(self, request: Optional[Message]) -> None:
         if request is not None:
-            self._hand_over(request)
+            await self._relay(request)
             reply = self.net.reply_to(request)
             if request.is_request and reply is not None:
-                self._hand_over(reply)
+                await self._relay(reply)
 
     async def _deliver(self, pattern: Pattern) -> str:
-        return narration.received(self._for_each(pattern, self._hand_over))
+        for message in self._select(pattern):
+            self._hand_over(message)
+        return narration.received(self.delivered)
 
     async def _call(self, pattern: Pattern) -> str:
-        requests = self._for_each(pattern, self._exchange)
+        requests = []
+        for request in self._select(pattern):
+            requests.append(request)
+            await self._exchange(request)
         return narration.received(
             requests if len(requests) == 1 else self.delivered)
 
+    def _apply(self, verb: str, pattern: Pattern) -> str:
+        messages = []
+        for message in self._select(pattern):
+            messages.append(message)
+            self.net.command(verb, message.frame.n)
+        return narration.messages_text(messages)
+
     async def _drop(self, pattern: Pattern) -> str:
-        return "the network lost " + narration.messages_text(self._for_each(
-            pattern, lambda one: self.net.command("drop", one.frame.n)))
+        return "the network lost " + self._apply("drop", pattern)
 
     async def _duplicate(self, pattern: Pattern) -> str:
-        copied = self._for_each(
-            pattern, lambda one: self.net.command("duplicate", one.frame.n))
-        return "the network duplicated " + narration.messages_text(copied)
+        return "the network duplicated " + self._apply("duplicate", pattern)
+
+    async def _cut(self, links: Sequence[Tuple[int, int]]) -> str:
+        self.cuts.update(links)
+        for link in links:
+            await self.c.cut_one_way(*link)
+        self.net.command("settle")
+        return "the network now loses all messages " + listed(
+            ["from node {} to node {}".format(*link) for link in links])
 
     async def _partition(self, sides: Sequence[Sequence[int]]) -> str:
         self.sides = sides
+        self.cuts = {link for pair in itertools.permutations(sides, 2)
+                     for link in itertools.product(pair[0], pair[1])}
         await self.c.partition(*sides)
         self.net.command("settle")
         return "a partition separates " + " from ".join(map(nodes_text, sides))
 
     async def _heal(self) -> str:
-        self.sides = ()
+        self.sides, self.cuts = (), set()
         await self.c.heal()
         self.net.command("settle")
         return "the network is whole again"
@@ -222,11 +281,17 @@ class Player:
         if self._leads(node):
             return f"node {node} is already a leader"
         for _ in range(_MAX_ELECTIONS):
-            await self._timeout(node)
+            term = self.states[node].term
+            await self._report(await self._timeout(node))
+            for voter in voters:
+                if self.states[node].term == term:
+                    await self._exchange(self._wait_for(
+                        (node, voter), Pattern((), ["PreVote"])))
             request = Pattern((), ["RequestVote"], self.states[node].term)
             for voter in voters:
                 if self.states[node].role == "candidate":
-                    self._exchange(self._wait_for((node, voter), request))
+                    await self._exchange(
+                        self._wait_for((node, voter), request))
             self.net.tick_until(node, _REPLY_MS,
                                 lambda: self.states[node].role != "candidate")
             if self._leads(node):
@@ -245,7 +310,7 @@ class Player:
             return index <= max(state.base, state.commit or 0) \
                 or term is not None and term_at(state, index) == term
 
-        self._call_until(node, peers, has_entry, f"entry {index}")
+        await self._call_until(node, peers, has_entry, f"entry {index}")
         return f"node {node} replicated its log up to entry {index}"
 
     async def _heartbeat(self, node: int, peers: Sequence[int]) -> str:
@@ -254,11 +319,11 @@ class Player:
                 self.states[peer].commit or 0) >= (
                 self.states[node].commit or 0)
 
-        self._call_until(node, peers, knows_commit, "the commit index")
+        await self._call_until(node, peers, knows_commit, "the commit index")
         return f"{nodes_text(peers)} heard from node {node}"
 
-    def _call_until(self, node: int, peers: Sequence[int],
-                    is_done: Callable[[int], bool], what: str) -> None:
+    async def _call_until(self, node: int, peers: Sequence[int],
+                          is_done: Callable[[int], bool], what: str) -> None:
         """Serves the followers in turn, so that none of them starves."""
         self._require_up(node, *peers)
         request = Pattern((), _FROM_LEADER, self.states[node].term)
@@ -267,14 +332,14 @@ class Player:
             for one in self.net.held:
                 if one.kind in _FROM_FOLLOWER and one.frame.to == node \
                         and one.frame.frm in peers:
-                    self._hand_over(one)
+                    await self._relay(one)
             if not self._leads(node):
                 raise Impossible(f"node {node} is not a leader")
             behind = [peer for peer in peers if not is_done(peer)]
             if not behind:
                 return
             for peer in behind:
-                self._exchange(self._wait_for((node, peer), request))
+                await self._exchange(self._wait_for((node, peer), request))
             if len(self.delivered) == count:
                 break
         raise Impossible(f"{what} did not reach {nodes_text(behind)}")
@@ -292,6 +357,7 @@ class Player:
 
     async def _crash(self, node: int) -> str:
         self._require_up(node)
+        await self.inspector.read_log(node)
         await self.c.kill(node)
         await self._unstall(node)
         return f"node {node} crashed"
@@ -322,58 +388,22 @@ class Player:
 
     # Clients
 
-    async def _ask(self, node: int, text: str,
-                   command: Callable[..., Coroutine[Any, Any, str]],
-                   *args: object) -> str:
+    async def _request(self, node: int, send: Callable[..., str],
+                       *args: object) -> str:
         self._require_up(node)
-        await self.clients.send(node, text, command(node, *args))
+        text = send(node, *args)
+        await let_tasks_run()
         self.net.command("settle")
         return f"a client asked node {node} to {text}"
 
+    async def _ask(self, node: int, words: Sequence[str]) -> str:
+        return await self._request(node, self.clients.ask, words)
+
     async def _write(self, node: int, value: str, size: int = 0) -> str:
-        return await self._ask(node, f"write {value}", self.clients.write,
-                               value, size)
+        return await self._request(node, self.clients.write, value, size)
 
     async def _read(self, node: int) -> str:
-        return await self._ask(node, "read", self.clients.read)
+        return await self._request(node, self.clients.read)
 
     async def _snapshot(self, node: int) -> str:
-        return await self._ask(node, "take a snapshot", self.clients.snapshot)
-
-    # Expectations
-
-    def facts(self, node: int) -> Dict[str, str]:
-        """What `expect` can compare."""
-        state = self.states[node]
-        acked = [value for asked, value in self.clients.acked if asked == node]
-        terms = [str(run.term) for run in state.log
-                 for _ in range(min(run.last - run.first + 1, MAX_MOVES))]
-        sent = next((narration.label(one) for one in reversed(self.net.held)
-                     if one.frame.frm == node), "none")
-        facts = {"role": state.role, "acked": ",".join(acked) or "none",
-                 "sent": sent.replace(" ", "").replace("–", "-")}
-        volatile = {} if state.role == "down" else {
-            "term": state.term, "commit": state.commit, "snapshot": state.base,
-            "vote": "none" if state.vote == NO_VOTE else state.vote,
-            "log": ",".join(terms) or "none", "last": last_index(state)}
-        return {name: str(value)
-                for name, value in (*facts.items(), *volatile.items())}
-
-    async def _expect(self, move: Move, nodes: Sequence[int],
-                      wanted: Dict[str, str]) -> None:
-        for node in nodes:
-            for ms in _LEADER_WAITS_MS if self._leads(node) else _WAITS_MS:
-                self.net.tick_until(node, ms)
-                await self.clients.collect()
-                facts = self.facts(node)
-                wrong = [f"{name}={facts.get(name)}" for name in wanted
-                         if facts.get(name) != wanted[name]]
-                if not wrong:
-                    break
-            else:
-                self.unmet[move.line] = Failure(
-                    f"line {move.line}: {move.text}",
-                    f"node {node} has {' '.join(wrong)}"
-                    if self.c.alive(node) else f"node {node} is down",
-                    node=node)
-                return
+        return await self._request(node, self.clients.snapshot)

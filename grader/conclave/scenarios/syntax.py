@@ -5,11 +5,15 @@ from __future__ import annotations
 import difflib
 import pathlib
 import re
-from dataclasses import dataclass, field
-from typing import (Any, Dict, Iterable, List, NamedTuple, Optional, Sequence,
-                    Tuple)
+import shlex
+from typing import Any, Dict, Iterable, List, Tuple
 
 from ..common.failure import GraderError
+from ..common.layout import DEFAULTS
+from ..common.sides import split_sides
+from ..observed.raft_state import NO_VOTE
+from . import labs
+from .scenario import DELIVERED, LOST, Move, Pattern, Scenario
 
 SUFFIX = ".scenario"
 MAX_BYTES = 64 << 10
@@ -19,23 +23,21 @@ MAX_MS = 1000
 MAX_ENTRIES = 30  # of an initial log
 MAX_WRITE_BYTES = 10_000
 MAX_NUMBER = 1_000_000
-LABS = ("election", "replication", "persistence")
-KINDS = ("RequestVote", "VoteReply", "AppendEntries", "AppendReply",
-         "InstallSnapshot", "SnapshotReply", "Other")
-ROLES = ("leader", "candidate", "follower", "down")
-_FACTS = ("term", "vote", "commit", "snapshot", "log", "last", "sent",
-          "acked")
-_CONFIG = {"append_max_bytes": MAX_NUMBER, "append_window": 1024,
-           "snapshot_log_bytes": MAX_NUMBER,
-           "snapshot_chunk_bytes": MAX_NUMBER}  # with the highest values
+DEFAULT_LAB = "replication"
+_RAFT_ROLES = ("leader", "candidate", "follower")
+_RAFT_FACTS = ("term", "vote", "votes", "commit", "snapshot", "log", "last")
+_FACTS = ("role", "sent", "acked", "reply", "shows")
+_LABELS = ("granted", "refused", "ok", "rejected", "heartbeat")
+_MAX_CONFIG = {"append_window": 1024, "pre_vote": 1, "active": 1}
 
 # Each verb's parameters, and an example. "?" marks an optional parameter, and
 # "*" one that takes the rest of the line.
 _SETUP = {
     "title": ("text*", "A split vote"), "lab": ("lab", "election"),
     "nodes": ("count", "5"), "seed": ("number", "2"),
-    "config": ("key number", "append_max_bytes 1"),
+    "config": ("key word", "append_max_bytes 1"),
     "log": ("nodes terms", "1 1,1,2"), "bug": ("word", "votes-twice"),
+    "term": ("nodes number node?", "1,2 3 1"), "groups": ("sides*", "1 2,3"),
     "goal": ("word text*", "election-safety Elect two leaders"),
     "hint": ("text*", "Restart a voter."),
 }
@@ -50,6 +52,8 @@ MOVES = {
     "crash": ("node", "1"), "restart": ("node", "1"),
     "stall": ("node", "1"), "sync": ("node", "1"), "unstall": ("node", "1"),
     "partition": ("sides*", "1,2 3"), "heal": ("", ""),
+    "cut": ("cuts*", "1 3"), "ask": ("node command*", "1 GET k"),
+    "show": ("shown*", "2>1 VoteReply"),
     "write": ("node word size?", "1 x"), "read": ("node", "1"),
     "snapshot": ("node", "1"),
     "expect": ("nodes facts*", "1 leader term=1 log=1,1"),
@@ -62,9 +66,8 @@ _SYNONYMS = {"send": "deliver", "receive": "deliver", "lose": "drop",
              "sleep": "wait", "tick": "wait", "propose": "write",
              "set": "write", "put": "write", "get": "read", "dup": "duplicate",
              "assert": "expect", "check": "expect", "isolate": "partition",
-             "cut": "partition", "split": "partition", "campaign": "timeout"}
-_ONLY_IN = {"write": LABS[1:], "read": LABS[1:], "replicate": LABS[1:],
-            "snapshot": LABS[2:], "log": LABS[:2]}
+             "split": "partition", "campaign": "timeout", "client": "ask",
+             "cmd": "ask", "command": "ask"}
 
 
 class BadScenario(GraderError):
@@ -75,59 +78,6 @@ class BadScenario(GraderError):
             f"line {line}" if line else file
         super().__init__(f"{place}: {problem}" if place else problem)
         self.line = line
-
-
-class Pattern(NamedTuple):
-    """Selects one message on each link. Without links, it selects every
-    match, including the late ones."""
-
-    links: Sequence[Tuple[int, int]] = ()
-    kinds: Sequence[str] = KINDS
-    term: Optional[int] = None
-    is_late: bool = False
-    skip: int = 0
-
-
-class Move(NamedTuple):
-    line: int
-    text: str
-    verb: str
-    args: Sequence[Any]
-    ending: int  # the line that starts its ending; 0 before the first one
-
-
-@dataclass
-class Scenario:
-    lab: str
-    lines: List[str]
-    title: str = ""
-    nodes: int = 3
-    seed: int = 1
-    bug: str = ""
-    goal: Sequence[str] = ()  # a rule's name, and the task in words
-    hint: str = ""
-    config: Dict[str, int] = field(default_factory=dict)
-    logs: Dict[int, Sequence[int]] = field(default_factory=dict)
-    moves: List[Move] = field(default_factory=list)
-
-    def path(self, line: int) -> List[Move]:
-        """The moves up to a line, without those of other endings."""
-        moves = [move for move in self.moves if move.line <= line]
-        return [move for move in moves if move.verb != "ending"
-                and move.ending in (0, moves[-1].ending)]
-
-    def paths(self) -> List[List[Move]]:
-        """One complete path for each ending."""
-        starts = [move.line for move in self.moves if move.verb == "ending"]
-        return [self.path(line - 1)
-                for line in (*starts[1:], len(self.lines) + 1)]
-
-    def text_until(self, line: int) -> str:
-        """A scenario with this setup and the path to a line."""
-        kept = {move.line for move in self.path(line)}
-        others = {move.line for move in self.moves} - kept
-        return "\n".join(text for number, text in enumerate(self.lines, 1)
-                         if number not in others).rstrip() + "\n"
 
 
 def read(path: pathlib.Path) -> str:
@@ -141,7 +91,7 @@ def read(path: pathlib.Path) -> str:
     return data.decode("utf-16" if is_wide else "utf-8", errors="replace")
 
 
-def parse(text: str, lab: str = LABS[1], file: str = "") -> Scenario:
+def parse(text: str, lab: str = DEFAULT_LAB, file: str = "") -> Scenario:
     """Raises BadScenario. `lab` applies unless the text names one."""
     if len(text.encode(errors="replace")) > MAX_BYTES:
         raise BadScenario("a scenario may have at most "
@@ -156,7 +106,8 @@ def parse(text: str, lab: str = LABS[1], file: str = "") -> Scenario:
     return parser.scenario
 
 
-def choose(word: str, choices: Iterable[str], what: str) -> str:
+def choose(word: str, choices: Iterable[str], what: str,
+           page: str = "") -> str:
     """The choice that a word names, in any case. Raises ValueError."""
     known = {one.lower(): one for one in choices}
     word = word.lower()[:60]
@@ -167,7 +118,7 @@ def choose(word: str, choices: Iterable[str], what: str) -> str:
         difflib.get_close_matches(word, known, 1)
     raise ValueError(f"unknown {what} {word!r}; " + (
         f"did you mean '{known[close[0]]}'?" if close
-        else f"use one of: {', '.join(known.values())}"))
+        else f"see {page}" if page else f"use one of: {', '.join(known.values())}"))
 
 
 def _integer(word: str, what: str, high: int, low: int = 1) -> int:
@@ -191,15 +142,25 @@ class _Parser:
             return
         first = code.split()[0]
         verb = _ALIASES.get(first.lower()) or choose(first, _VERBS, "move")
-        if self.scenario.lab not in _ONLY_IN.get(verb, LABS):
-            raise ValueError(f"'{verb}' works only with the lab "
-                             f"{' or '.join(_ONLY_IN[verb])}, but this "
-                             f"scenario runs the lab {self.scenario.lab}")
+        if verb in (*MOVES, "log", "term", "groups") \
+                and verb in self.scenario.profile.lacks:
+            raise ValueError(f"'{verb}' does not work with the lab "
+                             f"{self.scenario.lab}, which this scenario runs")
         words = line.split() if "text*" in _VERBS[verb][0] else [
             first, *re.sub(r" ?(?:-(?=>))?([,=>]) ?", r"\1",
                            " ".join(code.lower().split()[1:])).split()]
+        if verb == "ask":
+            code, words = line, line.split(None, 2)
         self._read_arguments(verb, words[1:])
-        if verb in _SETUP:
+        if verb == "config":
+            key, value = self._args
+            self._args[1] = _integer(
+                value, "a number", _MAX_CONFIG.get(key, MAX_NUMBER),
+                min(DEFAULTS[key], 1))
+        # Endings that share no move may differ in their configuration.
+        is_of_ending = verb == "config" and self._ending and all(
+            move.verb == verb for move in self.scenario.path(number))
+        if verb in _SETUP and not is_of_ending:
             self._set_up(verb, *self._args)
             return
         if len(self.scenario.moves) == MAX_MOVES:
@@ -228,15 +189,19 @@ class _Parser:
             example = f"{verb} {example}".strip()
             raise ValueError(f"{error} (example: {example})") from None
 
-    def _set_up(self, verb: str, first: Any, second: Any = None) -> None:
+    def _set_up(self, verb: str, first: Any, second: Any = None,
+                vote: int = NO_VOTE) -> None:
         scenario = self.scenario
         if scenario.moves:
             raise ValueError(f"'{verb}' must come before the first move")
-        if verb in ("nodes", "lab") and scenario.logs:
-            raise ValueError(f"'{verb}' must come before 'log'")
+        if verb in ("nodes", "lab") and (
+                scenario.logs or scenario.terms or scenario.groups):
+            raise ValueError(f"'{verb}' must come before 'log', 'term' and "
+                             "'groups'")
         if verb == "config":
-            scenario.config[first] = _integer(
-                str(second), "a number", _CONFIG[first])
+            scenario.config[first] = second
+        elif verb == "term":
+            scenario.terms.update(dict.fromkeys(first, (second, vote)))
         elif verb == "log":
             if len(second) > MAX_ENTRIES or second != sorted(second):
                 raise ValueError(f"a log lists up to {MAX_ENTRIES} terms, "
@@ -244,6 +209,19 @@ class _Parser:
             scenario.logs.update(dict.fromkeys(first, second))
         else:
             setattr(scenario, verb, (first, second) if second else first)
+        for node, (term, _) in scenario.terms.items():
+            if term < max(scenario.logs.get(node, [0])):
+                raise ValueError(f"node {node}'s term is lower than that of "
+                                 "its last entry")
+
+    def _command(self, words: List[str]) -> List[str]:
+        try:
+            name, *args = shlex.split(re.sub(r"(^|\s)#\s[^'\"]*$", "",
+                                             words[0].encode().decode()))
+        except ValueError:
+            raise ValueError("expected a command, with matching "
+                             "quotes") from None
+        return [name.upper(), *args]
 
     def _text(self, words: List[str]) -> str:
         return " ".join(words)
@@ -255,10 +233,11 @@ class _Parser:
         return word.lower()
 
     def _lab(self, word: str) -> str:
-        return lab_named(word)
+        return labs.named(word)
 
     def _key(self, word: str) -> str:
-        return choose(word, _CONFIG, "key")
+        return choose(word, sorted({*DEFAULTS} - {"store_sync_ms"}), "key",
+                      "docs/configuration.md")
 
     def _count(self, word: str) -> int:
         return _integer(word, "a number of nodes", MAX_NODES)
@@ -280,20 +259,23 @@ class _Parser:
 
     def _nodes(self, word: str) -> List[int]:
         if word == "*":
-            return list(range(1, self.scenario.nodes + 1))
+            return list(self.scenario.ids)
         return list(dict.fromkeys(map(self._node, word.split(","))))
 
     def _peers(self, word: str) -> List[int]:
         return [node for node in self._nodes(word) if node != self._args[0]]
 
     def _sides(self, words: List[str]) -> List[List[int]]:
-        sides = [self._nodes(word) for word in words]
+        sides = [self._nodes(",".join(side))
+                 for side in split_sides(words) or zip(words)]
         named = [node for side in sides for node in side]
         if len(set(named)) < len(named):
             raise ValueError("a node can be on only one side")
         rest = [node for node in self._nodes("*") if node not in named]
         if len(sides) == 1 and not rest:
             raise ValueError("a partition needs at least two sides")
+        if "|" in "".join(words):
+            return sides + [[node] for node in rest]
         return sides + [rest] * bool(rest)
 
     def _links(self, word: str) -> List[Tuple[int, int]]:
@@ -306,46 +288,71 @@ class _Parser:
             raise ValueError("a node sends no messages to itself")
         return links
 
+    def _cuts(self, words: List[str]) -> List[Tuple[int, int]]:
+        if len(words) != 2 - (">" in words[0]):
+            raise ValueError("expected two nodes, or FROM>TO")
+        links = self._links(">".join(words))
+        return links + [link[::-1] for link in links] * (len(words) == 2)
+
     def _message(self, words: List[str]) -> Pattern:
         pattern = Pattern(() if words[0] == "all" else self._links(words[0]))
         for word in words[1:]:
+            name, _, value = word.partition("=")
             if word == "late":
                 pattern = pattern._replace(is_late=True)
             elif word.startswith("#") and pattern.links:
                 pattern = pattern._replace(skip=self._number(word[1:]) - 1)
             elif re.fullmatch(r"t(erm=)?[0-9]{1,20}", word):
                 pattern = pattern._replace(term=int(word.lstrip("term=")))
+            elif name == "entry":
+                pattern = pattern._replace(entry=self._number(value))
+            elif word in _LABELS or name == "label" and value:
+                pattern = pattern._replace(label=value or word)
             else:
+                kinds = [kind for pair in self.scenario.profile.kinds.values()
+                         for kind in pair] + [labs.OTHER]
                 pattern = pattern._replace(
-                    kinds=[choose(word, KINDS, "message type")])
+                    kinds=[choose(word, kinds, "message type")])
         return pattern
 
+    def _shown(self, words: List[str]) -> Pattern:
+        if words == ["none"]:
+            return Pattern()
+        if words[0] == "all":
+            raise ValueError("expected FROM>TO or 'none'")
+        if words[1:] and words[-1] in (DELIVERED, LOST):
+            return self._message(words[:-1])._replace(fate=words[-1])
+        return self._message(words)
+
     def _facts(self, words: List[str]) -> Dict[str, str]:
+        profile = self.scenario.profile
+        roles = (*_RAFT_ROLES * profile.has_raft, "down")
+        names = (*roles, *_RAFT_FACTS * profile.has_raft, *_FACTS,
+                 *(one.name for one in profile.columns))
         facts: Dict[str, str] = {}
         for word in words:
-            name, _, value = word.removeprefix("role=").partition("=")
-            name = choose(name, (*ROLES, *_FACTS), "role or variable")
-            if (name in ROLES) == bool(value):
+            name, _, value = word.partition("=")
+            name = choose(name, names, "role or variable")
+            if (name in roles) == bool(value):
                 raise ValueError("expected a role, or NAME=VALUE, not "
                                  f"{word[:40]!r}")
-            if name in ROLES:
+            if name in roles:
                 name, value = "role", name
-            elif name in ("term", "commit", "snapshot", "last"):
-                value = str(_integer(value, "a number", MAX_NUMBER, 0))
-            elif value != "none" and name == "vote":
-                value = str(self._node(value))
-            elif value != "none" and name == "log":
-                value = ",".join(map(str, self._terms(value)))
             if name in facts:
                 raise ValueError(f"the {name} is given twice")
-            facts[name] = value
+            facts[name] = self._raft_value(name, value) if profile.has_raft \
+                else value
         return facts
 
-
-def lab_named(word: str) -> str:
-    """Accepts "election", "2" and "2-election". Raises ValueError."""
-    for number, name in enumerate(LABS, 2):
-        if word.lower() in (name, str(number), f"{number}-{name}"):
-            return name
-    raise ValueError(f"scenarios run the lab {', '.join(LABS[:-1])} or "
-                     f"{LABS[-1]}, not {word[:40]!r}")
+    def _raft_value(self, name: str, value: str) -> str:
+        if name == "role":
+            return choose(value, (*_RAFT_ROLES, "down"), "role")
+        if name in ("term", "commit", "snapshot", "last", "votes"):
+            return str(_integer(value, "a number", MAX_NUMBER, 0))
+        if value != "none" and name == "vote":
+            return str(self._node(value))
+        if value != "none" and name == "log":
+            return ",".join(map(str, self._terms(value)))
+        if name == "sent":  # Kit 1.6 had other labels for votes.
+            return {"yes": "granted", "no": "refused"}.get(value, value)
+        return value

@@ -79,7 +79,7 @@ class Playground(unittest.TestCase):
         page.tap("#undo")
         page.visit(self.address)
         self.assertEqual(page.labels(".node"), [
-            "Node 1, leader, term 1, voted for 1, side B",
+            "Node 1, leader, term 1, 2 votes, side B",
             "Node 2, follower, term 1, voted for 1, side B",
             "Node 3, follower, term 0, no vote, side A"])
         self.assertEqual(page.run("[document.body.scrollWidth, "
@@ -113,11 +113,19 @@ class Playground(unittest.TestCase):
         page = self.page
         self.type_moves(TWO_CANDIDATES)
         page.tap("#save")
-        for name in "../out", "one_vote_a_term":
+        mine = self.kit / "my-tests/2-election"
+        mine.mkdir(parents=True, exist_ok=True)
+        (mine / "crash.py").write_text(
+            'from conclave import test\n@test("A leader", points=0)\n'
+            "async def my_crash(c):\n    await c.wait_for_leader()\n")
+        endings = "ending a\nstep\nending b\nheal\n"
+        (mine / "two.scenario").write_text(endings)
+        for name in "../out", "one_vote_a_term", "my crash", "two", "two_1":
             page.fill("name", name)
             page.tap("#confirm")
             self.assertTrue(page.text("save-error"))
-            self.assertEqual(list(self.kit.glob("my-tests/**/*.scenario")), [])
+            self.assertEqual([path.read_text() for path
+                              in mine.parent.rglob("*.scenario")], [endings])
         page.fill("name", "Rival pair")
         page.tap("#confirm")
         self.assertEqual(
@@ -150,7 +158,7 @@ class Playground(unittest.TestCase):
             "raft.role = role;", "*(volatile int *)0 = 1;")),
             r"Failure.*node 1.*election\.c:\d+")
         self.assertEqual(page.text("caption"),
-                         "The run stopped at line 6: timeout 1")
+                         "The run stopped at line 7: timeout 1")
         self.assertIn("You have not started labs/2-election,",
                       self.edit(self.skeleton))
         self.assertEqual(page.text("caption"),
@@ -158,6 +166,37 @@ class Playground(unittest.TestCase):
         page.visit(page.run("document.querySelector('#alerts a').href"))
         page.press("ArrowRight")
         self.assertEqual(page.text("caption"), narrated)
+
+    def test_a_command_and_a_cut_in_another_lab(self):
+        page = self.page
+        page.tap("#open", '#menu [value^="lab rpc"]', "#partition",
+                 '#menu [value="1"]', '#menu [value="2"]',
+                 '#menu [value="cut 2>1"]', '[data-key="1"]', "#command")
+        page.do("Input.insertText", text="rpc.call 2 add 7")
+        page.press("Enter")
+        page.move("1>2", "deliver")
+        self.assertEqual(page.labels(".node")[1], "Node 2, up, counter 7")
+        self.assertEqual(page.labels(".message"), [])
+
+    def test_each_exchange_can_be_watched(self):
+        page = self.page
+        self.type_moves("lab election\nelect 1 2")
+        page.tap("#film button")
+        for label in "1 to node 2: vote?", "2 to node 1: granted":
+            page.press("ArrowRight")
+            self.assertEqual(page.labels(".message.named"),
+                             [f"from node {label}"])
+
+    def test_a_stray_key_shows_no_source_of_a_solution(self):
+        page = self.page
+        with served(ROOT, "LAB=election") as address:
+            page.visit(address)
+            page.run("window.tabs = 0; window.open = () => void tabs++; 0")
+            page.press("d")
+            page.tap("#debug")
+            page.press("Enter")
+            self.assertEqual(page.run("[tabs, document.all.menu.open]"),
+                             [0, False])
 
     def test_an_export_needs_no_server(self):
         page, path = self.page, self.kit / "Playground.html"

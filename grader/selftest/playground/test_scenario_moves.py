@@ -9,9 +9,9 @@ import re
 import unittest
 from xml.etree import ElementTree
 
-from conclave.playground import document, picture, tours
-from conclave.scenarios.syntax import LABS, parse
-from playing import alarms, reference
+from conclave.playground import picture, tours
+from conclave.scenarios.syntax import parse
+from playing import alarms, random_moves, reference
 from transcripts import assert_transcript
 
 EVERY_MOVE = """lab persistence
@@ -49,32 +49,12 @@ expect 2 leader term=1
 
 def random_scenario(rng, lab):
     count = rng.choice([1, 2, 3, 3, 3, 4, 5, 7])
-    moves = ["timeout {0}", "wait {0} {2}", "wait {0}", "run {2}", "heal",
-             "step", "step", "step", "elect {0} *", "heartbeat {0} {1}",
-             "crash {0}", "restart {0}", "restart {0}", "stall {0}",
-             "sync {0}", "unstall {0}", "unstall {0}", "drop all late"]
-    if count > 1:
-        moves += ["partition {0}", "deliver {0}>{1} late", "call {0}>*",
-                  "deliver *>{0}", "deliver {0}>{1} #2", "drop {0}>{1}",
-                  "duplicate {0}>{1}", "call {0}>{1}"]
-    if lab != "election":
-        moves += ["write {0} x"] * 4 + ["read {0}", "replicate {0} {1}"]
-    if lab == "persistence":
-        moves += ["snapshot {0}"] * 2
-    lines = [f"lab {lab}", f"nodes {count}", f"seed {rng.randint(1, 9999)}"]
-    node = 1
-    for _ in range(80):
-        if rng.random() < .4:
-            node = rng.randint(1, count)
-        other = rng.choice([one for one in range(1, count + 1)
-                            if one != node] or [node])
-        lines.append(rng.choice(moves).format(node, other,
-                                              rng.randint(1, 400)))
-    return parse("\n".join(lines))
+    setup = f"lab {lab}\nnodes {count}\nseed {rng.randint(1, 9999)}\n"
+    return parse(setup + random_moves(rng, parse(setup), 80))
 
 
 def outcomes(scenario):
-    return reference().run(scenario, *document.positions(scenario))
+    return reference().run(scenario, *scenario.positions())
 
 
 def entries(node):
@@ -102,7 +82,7 @@ class Moves(unittest.TestCase):
 
     def test_random_moves_raise_no_alarm_and_are_told_truly(self):
         commits = claims = 0
-        for lab in LABS:
+        for lab in "election", "replication", "persistence":
             for seed in range(int(os.environ.get("SCENARIOS", 5))):
                 rng = random.Random(f"{lab}{seed}")
                 scenario = random_scenario(rng, lab)
@@ -121,7 +101,7 @@ class Moves(unittest.TestCase):
             scenario = parse(tours.text_of(name))
             steps = reference().run(scenario, *(
                 move.line for move in scenario.moves
-                if move.verb not in ("say", "expect")))
+                if move.verb not in ("say", "expect", "show")))
             self.assertGreater(sum(map(self.check_sentence, steps, steps[1:])),
                                3)
 
@@ -149,7 +129,7 @@ class Moves(unittest.TestCase):
             return [(one["link"], one["fields"]) for one in messages]
 
         held = view["messages"]
-        svg = ElementTree.fromstring(picture.draw(view, True))
+        svg = ElementTree.fromstring(f"<p>{picture.draw(view)}</p>")[0]
         self.assertEqual(
             {one.get("data-key") for one in svg
              if "message" in one.get("class", "")},

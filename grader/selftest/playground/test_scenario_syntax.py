@@ -16,9 +16,13 @@ MISTAKES = (
     "crash 1 2", "wait 1 5000", "deliver 1 2", "deliver 1>1",
     "drop 1>2 RequestVotes", "elect 1 2 3", "partition 1,2 2,3", "partition *",
     "expect 1 leeder", "expect 1 term", "expect 1 log=a",
-    "expect 1 leader follower", "nodes 8", "log 1 2,1", "lab kv",
+    "expect 1 leader follower", "nodes 8", "log 1 2,1", "cut 1",
     "config append_windw 1", "config append_window 2000", "heal\nnodes 5",
-    "log * 1\nnodes 5", "lab election\n\nwrite 1 x", "lab 4\nlog 1 1")
+    "log * 1\nnodes 5", "lab election\n\nwrite 1 x", "lab 4\nlog 1 1",
+    "cut 2 2", "ask 1", "ask 1 SET k 'x", "lab rpc\nelect 1 2", "show all",
+    "lab register\ndrop 1>2 LocalWrit", "lab rpc\nexpect 1 term=1",
+    "log 1 1,2\nterm 1 1", "config pre_vote 2", "partition 1 |",
+    "step\nending a\nconfig pre_vote 1")
 
 
 def meaning(text):
@@ -63,6 +67,22 @@ class Syntax(unittest.TestCase):
                         str(self.refusal(f"\n{slip} {example}")),
                         f"line 2: unknown move '{slip}'; did you mean "
                         f"'{verb}'?")
+
+    def test_both_spellings_of_faults(self):
+        for spellings, wanted in (
+                (["partition 1,2 3,4", "partition 1 2 | 3 4", "partition 1,2",
+                  "partition 1, 2|3,4"], [[1, 2], [3, 4]]),
+                (["partition 1 | 2"], [[1], [2], [3], [4]]),
+                (["partition 1 2"], [[1], [2], [3, 4]]),
+                (["cut 1>3", "cut 1 > 3"], [(1, 3)]),
+                (["cut 1 3"], [(1, 3), (3, 1)])):
+            for line in spellings:
+                self.assertEqual(parse(f"nodes 4\n{line}").moves[0].args,
+                                 [wanted], line)
+
+    def test_a_command_keeps_its_case_and_its_quotes(self):
+        move, = parse("ask 2 set Key#1 'a,  # b'  # a comment").moves
+        self.assertEqual(move.args, [2, ["SET", "Key#1", "a,  # b"]])
 
     def test_limits(self):
         self.assertEqual(len(parse("step\n" * 500).moves), 500)

@@ -1,45 +1,79 @@
 """The tours and the challenges.
 
-VARIANTS=all runs the tours on every correct variant of labs 2 to 4, instead of
-one for each lab.
+VARIANTS=all runs the tours on every correct variant of their labs, instead of
+a sample. TAKEOVERS=N sets the number of random takeovers at each step.
 """
 
 import os
 import pathlib
+import random
+import string
 import tempfile
 import unittest
 from dataclasses import replace
 
 from conclave.course import tasks
-from conclave.playground import document, tours
+from conclave.playground import tours
 from conclave.playground.session import Session
+from conclave.scenarios import initial, labs
 from conclave.scenarios.syntax import parse
 from paths import ROOT
-from playing import alarms, endings, reference
+from playing import alarms, endings, graded, played, random_moves, reference
 
-SLOW = 10
+SLOW = 25
 SAMPLE = "ticking-timer", "begins-by-probing", "keeps-a-tail"
 SCENARIOS = {name: parse(tours.text_of(name)) for name in tours.TOURS}
 
 
 class Tours(unittest.TestCase):
     def check(self, scenario):
-        for seed in range(1, 6):
+        for seed in scenario.seed, 2, 3:
             with self.subTest(scenario.title, code=scenario.bug, seed=seed):
                 for outcome in endings(replace(scenario, seed=seed)):
                     self.assertEqual((alarms(outcome), outcome.impossible),
                                      ([], {}))
 
     def test_they_pass_on_correct_code(self):
+        checked = set()
         for scenario in SCENARIOS.values():
+            self.assertEqual(initial.warning(scenario), "")
             self.check(scenario)
             variants = [
                 path.stem for path in sorted(ROOT.glob(
                     f"solution/right/*-{scenario.lab}/*.patch"))
                 if path.stem in SAMPLE or os.environ.get("VARIANTS") == "all"]
-            self.assertTrue(variants)
             for name in variants:
                 self.check(replace(scenario, bug=name))
+            checked.update(variants)
+        self.assertLessEqual(set(SAMPLE), checked)
+
+    def check_takeovers(self, start, count):
+        for seed in range(int(os.environ.get("TAKEOVERS", 1))):
+            text = start + random_moves(random.Random(f"{start}{seed}"),
+                                        parse(start), count)
+            with self.subTest(text):
+                self.assertEqual(alarms(played(text)), [])
+
+    def test_a_takeover_at_any_step_breaks_no_rule(self):
+        for scenario in SCENARIOS.values():
+            for line in scenario.stops():
+                self.check_takeovers(scenario.text_until(line), 20)
+
+    def test_every_lab_can_be_played(self):
+        for lab in labs.names():
+            start = f"lab {lab}\nrun 1000\n"
+            self.check_takeovers(start, 60)
+            if "write" not in labs.profile(lab).lacks:
+                clients = played(start + "".join(
+                    f"write {node} x\nrun 90\nread {node}\nrun 90\n"
+                    for node in (1, 2, 3))).view["clients"]
+                self.assertIn("x", [reply for *_, reply in clients], lab)
+
+    def test_scenarios_of_kit_1_6_still_run(self):
+        paths = list(pathlib.Path(__file__).with_name("kit-1.6").iterdir())
+        self.assertTrue(paths)
+        for path in paths:
+            self.check(parse(path.read_text()))
 
     def test_recordings_and_figures_are_up_to_date(self):
         self.assertEqual(
@@ -47,10 +81,13 @@ class Tours(unittest.TestCase):
              if path.read_text(encoding="utf-8") != text], [], "run make docs")
 
     def test_figure_8_catches_its_bug_and_loses_its_caption(self):
-        scenario = replace(SCENARIOS["figure8"], bug="old-term-counted")
+        # The leader must also know that a majority has entry 2.
+        scenario = parse("bug old-term-counted\n" + tours.text_of("figure8")
+                         .replace("1 3 2", "1 3,4 2")
+                         .replace("expect 4 log=1\n", ""))
         self.assertIn("state-machine-safety",
                       [one.rule for one in endings(scenario)[0].violations])
-        line, caption = list(document.captions(scenario).items())[4]
+        line, caption = list(scenario.captions().items())[4]
         step = Session(reference()).step(scenario, line)
         self.assertNotEqual(step["caption"], caption)
         self.assertIn("committed up to entry 2", step["caption"])
@@ -60,9 +97,14 @@ class Tours(unittest.TestCase):
             root = pathlib.Path(scratch)
             for name, scenario in SCENARIOS.items():
                 lab, = ROOT.glob(f"labs/*-{scenario.lab}")
-                self.assertLessEqual(set(tours.TOURS[name]),
-                                     {task.id for task in tasks.of_lab(lab)})
-                title, path = tours.tour_for(root, tours.TOURS[name][0])
+                tour = tours.TOURS[name]
+                self.assertIn(f"/tour-{name}.svg)",
+                              (lab / "README.md").read_text(encoding="utf-8"))
+                ids = {task.id.rstrip(string.ascii_lowercase): task.id
+                       for task in tasks.of_lab(lab)}
+                (title, path), = {
+                    tours.tour_for(root, ids[f"{tour.lab}/{number}"])
+                    for number in tour.tasks}
                 self.assertEqual((title, path.read_text(encoding="utf-8")),
                                  (scenario.title, tours.page(name)))
             self.assertIsNone(tours.tour_for(root, "rpc/1"))
@@ -80,14 +122,44 @@ class Tours(unittest.TestCase):
 class Challenges(unittest.TestCase):
     def test_each_solution_reaches_its_goal_only_with_the_bug(self):
         session = Session(reference())
-        self.assertEqual(len(session.challenges), 5)
+        self.assertEqual(len(session.challenges), 7)
         for scenario in map(parse, session.challenges.values()):
             with self.subTest(scenario.title):
                 *earlier, last = (
                     [style for style, *_ in
                      session.step(scenario, line)["alerts"]]
-                    for line in document.stops(scenario))
+                    for line in scenario.stops())
                 self.assertEqual(last, ["good"])
                 self.assertNotIn("good", sum(earlier, []))
                 correct, = endings(replace(scenario, bug=""))
                 self.assertEqual(alarms(correct), [])
+        for scenario in map(parse, session.challenges.values()):
+            self.assertEqual(session.step(scenario, 0)["alerts"], [])
+
+    def test_an_alert_highlights_the_messages_that_it_cites(self):
+        scenario = parse("lab election\nbug vote-not-durable\ntimeout 1\n"
+                         "stall 2\ncall 1>2")
+        step = Session(reference()).step(scenario, 5)
+        cited, = (one for one in step["messages"] if one["mark"] == "cited")
+        frame, label = cited["label"].split(": ")
+        self.assertEqual((cited["link"], label), ((2, 1), "granted"))
+        self.assertIn(frame, step["alerts"][0][2])
+        self.assertIn(cited["label"], step["picture"])
+
+    def test_only_the_bug_makes_a_history_wrong(self):
+        start = "lab kv\nelect 1 2\nask 1 SESSION\nrun 100\n"
+        for commands, is_wrong in (
+                ("REQ 1 1 INCR n; REQ 1 1 INCR n", True),
+                ("REQ 1 1 SET n 1; SET n 2; REQ 1 1 SET n 1; GET n", True),
+                ("INCR n; INCR n; GET n", False),
+                ("REQ 1 1 INCR n; REQ 1 2 INCR n; DEL n; GET n", False),
+                ("REQ 1 1 SET n 1; REQ 1 1 SET n 2; GET n", False),
+                ("SET n 1; SET n 2 PX 5; GET n; DECR m; GET m", False),
+                ("SET n x; INCR n; INCRBY m y; GET; MULTI; GET n", False)):
+            text = start + "".join(f"ask 1 {one}\nrun 20\n"
+                                   for one in commands.split("; "))
+            self.assertEqual(alarms(played(text)), [], commands)
+            text = "bug retry-applied-twice\n" + text
+            self.assertEqual([one.rule for one in alarms(played(text))],
+                             ["linearizability"] * is_wrong, commands)
+            self.assertEqual(graded(text).passed, not is_wrong, commands)

@@ -10,9 +10,13 @@ import shutil
 import signal
 import subprocess
 import tempfile
+from dataclasses import replace
 
 from browser import Browser
+from conclave.engine.trial import run_sim
 from conclave.playground.runner import Runner
+from conclave.scenarios import as_test
+from conclave.scenarios.syntax import parse
 from paths import ROOT
 
 
@@ -33,6 +37,49 @@ def alarms(outcome):
     """Everything that would fail the scenario as a test."""
     return [*outcome.violations, *outcome.unmet.items(),
             *filter(None, [outcome.failure])]
+
+
+def random_moves(rng, scenario, count):
+    """Lines that the scenario's lab accepts, with runs of one node's moves."""
+    profile = scenario.profile
+    moves = ["timeout {0}", "wait {0} {2}", "wait {0}", "run {2}", "heal",
+             "step", "step", "step", "elect {0} *", "heartbeat {0} {1}",
+             "crash {0}", "restart {0}", "restart {0}", "stall {0}",
+             "sync {0}", "unstall {0}", "unstall {0}", "drop all late",
+             *["write {0} v{2}"] * 4, *["read {0}", "snapshot {0}"] * 2,
+             "replicate {0} {1}", "heal", *(
+                 f"ask {{0}} {command}" for command in
+                 ("INCR n", "GET n", "RPC.CALL {1} add 1 ATTEMPT 50",
+                  "TXN TRANSFER 1 alice bob", "MEMBER ADD {1}")
+                 if command.split()[0] in profile.demo.commands)]
+    if scenario.nodes > 1:
+        moves += ["partition {0}", "deliver {0}>{1} late", "call {0}>*",
+                  "deliver *>{0}", "deliver {0}>{1} #2", "drop {0}>{1}",
+                  "duplicate {0}>{1}", "call {0}>{1}", "cut {0}>{1}"]
+    moves = [one for one in moves if one.split()[0] not in profile.lacks]
+    node, text = rng.choice(scenario.ids), ""
+    for _ in range(count):
+        if rng.random() < .4:
+            node = rng.choice(scenario.ids)
+        other = rng.choice([one for one in scenario.ids if one != node]
+                           or [node])
+        text += rng.choice(moves).format(node, other, rng.randint(1, 400))
+        text += "\n"
+    return text
+
+
+def played(text):
+    """The outcome of a scenario that has one ending."""
+    scenario = parse(text)
+    return reference().run(scenario, scenario.positions()[-1])[0]
+
+
+def graded(text):
+    """The result of a scenario that runs as a test."""
+    scenario = parse(text)
+    return run_sim(replace(
+        reference().build(scenario).test.trial,
+        spec=as_test.test_of(scenario, "play", scenario.moves)))
 
 
 @contextlib.contextmanager

@@ -3,11 +3,15 @@
  */
 #include "drive_manual.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "../world/manual.h"
 #include "../world/raft_state.h"
+#include "../world/report.h"
 
 static char states[MAX_NODES][RAFT_STATE_BYTES]; /* by the host's index */
 
@@ -35,6 +39,56 @@ static void tick_until_change(struct world *world, int id, uint64_t left_us)
            !read_states(world));
 }
 
+static uint64_t term_of(struct world *world, int id)
+{
+    uint64_t term = 0;
+
+    sscanf(raft_state_of(world, id), "%*s %" SCNu64, &term);
+    return term;
+}
+
+/* Runs a node's clock until it asks for votes, and prints how long that took. */
+static void print_timer(struct world *world, FILE *out, int id,
+                        uint64_t limit_us)
+{
+    uint64_t term = term_of(world, id);
+    int prevotes = manual_prevotes(world);
+
+    for (uint64_t passed_us = 0; passed_us < limit_us;) {
+        passed_us += manual_tick(world, id, limit_us - passed_us);
+        if (term_of(world, id) > term || manual_prevotes(world) > prevotes) {
+            fprintf(out, " %d %" PRIu64, id, passed_us);
+            fflush(out);
+            return;
+        }
+    }
+}
+
+/* No variable is the election timer of every design, so a copy of the simulator
+ * lets each timer run out. A crash ends only that copy. */
+static void answer_timers(struct world *world, FILE *out, uint64_t limit_us)
+{
+    pid_t child;
+
+    fputs("ok", out);
+    fflush(out);
+    child = fork();
+    if (child == 0) {
+        report_start(NULL);
+        world->watch = (struct world_watch){0};
+        for (int i = 0; i < world->count; i++)
+            for (int j = 0; j < world->count; j++)
+                world->links[i][j].link.faults.is_cut = false;
+        for (int i = 0; i < world->count; i++)
+            if (states[i][0] != '\0' && strncmp(states[i], "leader", 6) != 0)
+                print_timer(world, out, world->ids[i], limit_us);
+        _exit(0);
+    }
+    while (child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR)
+        ;
+    fputc('\n', out);
+}
+
 static void answer(const struct world *world, FILE *out)
 {
     int syncs[MAX_NODES] = {0};
@@ -59,6 +113,10 @@ void drive_manual(struct world *world, FILE *out, const char *command)
     int id = WORLD_ANYONE;
 
     sscanf(command, "%15s %" SCNu64 " %d", verb, &number, &id);
+    if (strcmp(verb, "timers") == 0) {
+        answer_timers(world, out, number);
+        return;
+    }
     if (strcmp(verb, "tick") == 0) {
         tick_until_change(world, id, number);
     } else if (strcmp(verb, "run") == 0) {

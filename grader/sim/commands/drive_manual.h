@@ -15,6 +15,9 @@
  *     ok NOW_US FRAME... | ID CLOCK_US HELD_SYNCS STATE | ID ...
  *
  * STATE is described in world/raft_state.h. It is empty until the store is open.
+ *
+ *     manual timers US      changes nothing, and answers "ok [ID US]...": after how
+ *                           long each node would ask for votes, if within US
  */
 #ifndef CONCLAVE_SIM_DRIVE_MANUAL_H
 #define CONCLAVE_SIM_DRIVE_MANUAL_H

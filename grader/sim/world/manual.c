@@ -4,10 +4,11 @@
 #include "manual.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "conns.h"
 
-#define TYPE_OFFSET 5 /* in a frame */
+#define TYPE_OFFSET 5 /* in a frame; the method follows */
 
 /* Limits for a node that never rests, such as one that reconnects in a loop. */
 #define MAX_SETTLE_US     2000000
@@ -184,6 +185,17 @@ static void let_through(struct world *world, struct event **place)
 void manual_deliver(struct world *world, uint64_t frame)
 {
     let_through(world, find(world, frame));
+}
+
+int manual_prevotes(const struct world *world)
+{
+    static const uint8_t head[] = {FRAME_REQUEST, 4, 0}; /* docs/protocol.md */
+    int count = 0;
+
+    for (const struct event *one = world->held; one != NULL; one = one->next)
+        count += is_message(one) &&
+                 memcmp(one->bytes + TYPE_OFFSET, head, sizeof(head)) == 0;
+    return count;
 }
 
 void manual_sync(struct host *host)

@@ -31,6 +31,9 @@ void manual_deliver(struct world *world, uint64_t frame);
 void manual_drop(struct world *world, uint64_t frame);
 void manual_duplicate(struct world *world, uint64_t frame);
 
+/* The number of held PreVote requests. */
+int manual_prevotes(const struct world *world);
+
 /* Lets the oldest held sync of a stalled node finish. */
 void manual_sync(struct host *host);
 

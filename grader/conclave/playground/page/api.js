@@ -5,11 +5,14 @@ import { byId } from "./dom.js";
 /**
  * @typedef {{id: number, role: string, syncs: number | null}} RaftNode
  * @typedef {{link: number[], name: string, kind: string, fields: string,
- *   late: boolean}} Message
+ *   late: boolean, fate: string}} Message
+ * @typedef {{picture: string, caption: string}} Picture
  * @typedef {{text: string, line?: number}} Place A scenario, and a line in it.
  *
  * @typedef {object} Live What only a server can provide.
- * @property {string} lab
+ * @property {string[]} lacks The moves that the lab does not have.
+ * @property {Record<string, string>} commands Its clients' commands, with their arguments.
+ * @property {boolean} is_solution The code is not the user's own labs/.
  * @property {string} code Whose code runs.
  * @property {string} played The scenario up to this line.
  * @property {number[]} positions
@@ -24,11 +27,12 @@ import { byId } from "./dom.js";
  * @property {string} title
  * @property {string} caption
  * @property {string} picture
+ * @property {Picture[]} film What has happened since the previous stop.
  * @property {RaftNode[]} nodes
  * @property {Message[]} messages
  * @property {string[]} delivered
- * @property {number[][]} sides
- * @property {string[][]} clients
+ * @property {number[][]} cuts
+ * @property {[node: number, request: string, reply: string][]} clients
  * @property {string[][]} [alerts] Style, heading and text.
  * @property {Live} [live]
  *

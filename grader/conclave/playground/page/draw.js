@@ -2,6 +2,7 @@
 
 import { setup } from "./api.js";
 import { byId, control, make, shape } from "./dom.js";
+import { loadFilm } from "./film.js";
 
 /** @typedef {import("./api.js").Step} Step */
 
@@ -32,7 +33,7 @@ function inside(label, node) {
 function animate(before, delivered) {
   const arrived = before.filter((label) => delivered.includes(label.dataset.key ?? ""));
   const waiting = before.filter((label) => !arrived.includes(label));
-  for (const label of shapes(".message:not(.late)")) {
+  for (const label of shapes(".message.flying:not(.faint)")) {
     if (waiting.some((old) => old.ariaLabel === label.ariaLabel)) continue;
     const [sender] = (label.dataset.key ?? "").split(">");
     label.animate([{ ...inside(label, sender), offset: 0 }], { duration: FLIGHT_MS, easing: "ease-out" });
@@ -68,17 +69,19 @@ export const positionsOf = (step) => step.live?.positions ?? step.stops;
  */
 export function draw(step, isForward) {
   const { live, line, stops } = step;
-  const before = shapes(".message[data-key]");
+  const before = shapes(".message.flying[data-key]");
   const focused = shapes(":focus")[0]?.dataset.key;
-  byId("picture").innerHTML = step.picture;
+  const isMoving = isForward && !matchMedia("(prefers-reduced-motion)").matches;
+  const first = live?.lacks.includes("timeout") ? "send it a command" : "time it out";
+  const caption = live && line === 0 && !live.stuck
+    ? `You are the network, and the clocks are stopped. Click a node to ${first}, and then click its messages.`
+    : step.caption;
+  loadFilm([...step.film, { picture: step.picture, caption }], isMoving);
   if (focused) (shape(focused) ?? shapes(".message")[0] ?? shape("1")).focus();
-  if (isForward && !matchMedia("(prefers-reduced-motion)").matches) animate(before, step.delivered);
+  if (isMoving && !step.film.length) animate(before, step.delivered);
 
   document.title = byId("title").textContent = step.title || "Playground";
   byId("code").textContent = live?.code ?? setup.code ?? "";
-  byId("caption").textContent = live && line === 0 && !live.stuck
-    ? "You are the network, and the clocks are stopped. Click a node to time it out, and then click its messages."
-    : step.caption;
   byId("challenge").hidden = !live?.goal;
   byId("goal").textContent = `Goal: ${live?.goal}`;
   byId("hint").textContent = live?.hint || "There is no hint.";
@@ -90,7 +93,7 @@ export function draw(step, isForward) {
   }
 
   control("back").disabled = line <= stops[0];
-  control("next").disabled = line >= stops[stops.length - 1];
+  byId("next").classList.toggle("last", line >= stops[stops.length - 1]);
   const isUnsolved = live?.goal && line === stops[0];
   byId("next").textContent = isUnsolved ? "Show a solution" : "Next →";
   byId("next").classList.toggle("primary", !isUnsolved);
@@ -99,5 +102,5 @@ export function draw(step, isForward) {
   const counted = stops.filter((stop) => stop > 0);
   byId("count").textContent = stops.includes(line)
     ? `${counted.indexOf(line) + 1} of ${counted.length}` : `line ${line}`;
-  byId("partition").textContent = step.sides.length ? "Heal" : "Partition";
+  control("heal").disabled = !step.cuts.length;
 }

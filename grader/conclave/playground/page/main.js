@@ -3,7 +3,8 @@
 import { ask, setup, stepAt } from "./api.js";
 import { byId, control, dialog, make, shape } from "./dom.js";
 import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
-import { linkMenu, nodeMenu, partitionMenu, scenarioMenu } from "./menus.js";
+import { advanceFilm, endFilm } from "./film.js";
+import { linkMenu, nodeMenu, partitionMenu, scenarioMenu, sourceMenu } from "./menus.js";
 
 /** @typedef {import("./api.js").Place} Place */
 
@@ -100,6 +101,7 @@ async function openMenu(key) {
   if (!key) return;
   runSlowly(false);
   await queue;
+  endFilm();
   const anchor = shape(key);
   if (!step || !anchor || dialog("menu").open) return;
   move(await (key.includes(">") ? linkMenu(anchor, step, key) : nodeMenu(anchor, step, Number(key))));
@@ -112,10 +114,11 @@ const keyOf = (event) =>
 /** @type {Record<string, () => unknown>} */
 const buttons = {
   back: () => goTo(({ stops, line }) => stops.filter((stop) => stop < line).pop()),
-  next: () => goTo(({ stops, line }) => stops.find((stop) => stop > line)),
+  next: () => advanceFilm() || goTo(({ stops, line }) => stops.find((stop) => stop > line)),
   step: () => move("step"),
   undo: () => enqueue(async () => earlier.length && await show(earlier[earlier.length - 1]) && earlier.pop()),
-  partition: async () => step && move(step.sides.length ? "heal" : await partitionMenu(step)),
+  partition: async () => step && move(await partitionMenu(step)),
+  heal: () => move("heal"),
   apply: () => enqueue(() => change({ text: control("text").value, line: END })),
   async open() {
     const text = await scenarioMenu();
@@ -136,7 +139,8 @@ const buttons = {
     const href = URL.createObjectURL(new Blob([reply.text], { type: "text/html" }));
     return make("a", { href, download: `${document.title}.html` }).click();
   }),
-  debug() {
+  async debug() {
+    if (step?.live?.is_solution && !await sourceMenu()) return;
     // A browser allows a new tab only during the click.
     const tab = window.open();
     tab?.document.body.append("Recording the lines that ran…");

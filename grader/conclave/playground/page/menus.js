@@ -43,26 +43,49 @@ function open(anchor, title, parts) {
 const choice = (label, value) => make("button", { value }, label);
 
 /**
+ * A field for a client's command. It starts with the previous command, for a retry.
+ * @param {Step} step
+ * @param {number} id
+ */
+function commandField(step, id) {
+  const usages = Object.entries(step.live?.commands ?? {}).map((words) => words.join(" ").trim());
+  const value = step.clients.map(([, request]) => request).filter((text) => /^[A-Z]/.test(text)).pop() ?? "";
+  const field = make("input", { type: "text", id: "command", ariaLabel: "Command", value, autocomplete: "off" });
+  const send = choice("Send", "");
+  const update = () => Object.assign(send, { value: `ask ${id} ${field.value}`, disabled: !field.value.trim() });
+  field.oninput = update;
+  field.onkeydown = (event) => {
+    if (event.key !== "Enter") return;
+    event.preventDefault();
+    send.click();
+  };
+  return usages.length ? [make("section", {}, make("div", { className: "buttons" }, field, update()),
+    make("p", { className: "quiet" }, usages.join(" · ")))] : [];
+}
+
+/**
  * @param {Element} anchor
  * @param {Step} step
  * @param {number} id
  */
 export function nodeMenu(anchor, step, id) {
   const { role, syncs } = step.nodes[id - 1];
-  const lab = step.live?.lab;
-  const value = VALUES[step.clients.length % VALUES.length];
-  const choices = role === "down" ? [choice("Restart", `restart ${id}`)] : [
+  const { live } = step;
+  const title = `Node ${id}`;
+  if (!live) return open(anchor, title, [make("p", {}, "This page is a recording. Run make play to make your own moves.")]);
+  if (role === "down") return open(anchor, title, [choice("Restart", `restart ${id}`)]);
+  const value = VALUES[(live.played.match(/^write /gm)?.length ?? 0) % VALUES.length];
+  const choices = [
     role !== "leader" && choice("Time out", `timeout ${id}`),
-    lab !== "election" && choice(`Write ${value}`, `write ${id} ${value}`),
-    lab !== "election" && choice("Read", `read ${id}`),
-    lab === "persistence" && choice("Take a snapshot", `snapshot ${id}`),
+    choice(`Write ${value}`, `write ${id} ${value}`),
+    choice("Read", `read ${id}`),
+    choice("Take a snapshot", `snapshot ${id}`),
     role !== "follower" && choice("Run its clock until it sends", `wait ${id}`),
     syncs === null ? choice("Stall its disk", `stall ${id}`) : choice("Resume its disk", `unstall ${id}`),
     Boolean(syncs) && choice("Finish one sync", `sync ${id}`),
     choice("Crash", `crash ${id}`),
-  ];
-  return open(anchor, `Node ${id}`, lab ? choices.flatMap((one) => one || [])
-    : [make("p", {}, "This page is a recording. Run make play to make your own moves.")]);
+  ].flatMap((one) => one && !live.lacks.includes(one.value.split(" ")[0]) ? one : []);
+  return open(anchor, title, [...choices, ...commandField(step, id)]);
 }
 
 /**
@@ -74,9 +97,9 @@ export function nodeMenu(anchor, step, id) {
 export function linkMenu(anchor, step, link) {
   const list = (/** @type {boolean} */ late) => step.messages
     .filter((one) => one.link.join(">") === link && one.late === late).reverse()
-    .map(({ kind, fields, name }) => make("section", {},
-      make("b", {}, kind), make("p", {}, fields),
-      make("div", { className: "buttons live" }, ...["Deliver", "Drop", "Duplicate"].map(
+    .map(({ kind, fields, name, fate }) => make("section", {},
+      make("b", {}, name ? kind : `${kind} (${fate})`), make("p", {}, fields),
+      make("div", { className: "buttons live", hidden: !name }, ...["Deliver", "Drop", "Duplicate"].map(
         (verb) => choice(verb, `${verb.toLowerCase()} ${name}`)))));
   const [parts, late] = [list(false), list(true)];
   if (late.length) {
@@ -90,14 +113,26 @@ export function linkMenu(anchor, step, link) {
 export function partitionMenu(step) {
   const button = make("button", { className: "primary", disabled: true }, "Partition");
   const boxes = step.nodes.map(({ id }) => make("input", { type: "checkbox", value: String(id) }));
+  const cuts = make("section", {}, make("p", { className: "quiet" }, "Select two nodes to cut one link."));
+  const advice = [...cuts.children];
   const onchange = () => {
     const side = boxes.filter((box) => box.checked).map((box) => box.value);
     button.value = `partition ${side.join(",")}`;
     button.disabled = side.length === 0 || side.length === boxes.length;
+    const [one, other] = side;
+    cuts.replaceChildren(...side.length !== 2 ? advice : [make("div", { className: "buttons" }, "Cut only",
+      choice(`${one} ↔ ${other}`, `cut ${one} ${other}`), choice(`${one} → ${other}`, `cut ${one}>${other}`),
+      choice(`${other} → ${one}`, `cut ${other}>${one}`))]);
   };
   for (const box of boxes) box.onchange = onchange;
   const labels = boxes.map((box) => make("label", {}, box, ` Node ${box.value}`));
-  return open(byId("partition"), "Separate from the others", [...labels, button]);
+  return open(byId("partition"), "Separate from the others", [...labels, button, cuts]);
+}
+
+/** Cancel comes first, so that a stray key shows nothing. */
+export function sourceMenu() {
+  return open(byId("debug"), "The debugger shows this solution's source code",
+    [choice("Cancel", ""), choice("Show the source code", "show")]);
 }
 
 export function scenarioMenu() {

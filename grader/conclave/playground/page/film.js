@@ -1,0 +1,50 @@
+// Plays the exchanges that lead to a step. Each has a dot, which pauses there.
+
+import { byId, make } from "./dom.js";
+
+/** @typedef {import("./api.js").Picture} Picture */
+
+const PICTURE_MS = 800;
+
+/** @type {Picture[]} */
+let pictures = [];
+let shown = 0;
+let filmTimer = 0;
+
+/**
+ * @param {number} index
+ * @param {boolean} isPlaying
+ */
+function showPicture(index, isPlaying) {
+  const isEarlier = index < pictures.length - 1;
+  shown = index;
+  clearTimeout(filmTimer);
+  filmTimer = isPlaying && isEarlier ? setTimeout(() => showPicture(index + 1, true), PICTURE_MS) : 0;
+  byId("picture").innerHTML = pictures[index].picture;
+  byId("caption").textContent = pictures[index].caption;
+  document.body.classList.toggle("earlier", isEarlier);
+  [...byId("film").children].forEach((dot, at) => dot.setAttribute("aria-pressed", String(at === index)));
+}
+
+/**
+ * @param {Picture[]} all The last one is the step's own.
+ * @param {boolean} isPlaying
+ */
+export function loadFilm(all, isPlaying) {
+  pictures = all;
+  byId("film").replaceChildren(...all.length < 2 ? [] : all.map(({ caption }, index) =>
+    make("button", { title: caption, onclick: () => showPicture(index, false) })));
+  showPicture(isPlaying ? 0 : all.length - 1, isPlaying);
+}
+
+/** Skips to the step itself. */
+export function endFilm() {
+  if (shown < pictures.length - 1) showPicture(pictures.length - 1, false);
+}
+
+/** Ends a running film, or advances a paused one. Returns whether there was one. */
+export function advanceFilm() {
+  if (shown >= pictures.length - 1) return false;
+  showPicture(filmTimer ? pictures.length - 1 : shown + 1, false);
+  return true;
+}

@@ -1,0 +1,121 @@
+"""Draws the logs, a lab's own tables and the clients' requests, as SVG."""
+
+from __future__ import annotations
+
+import textwrap
+from html import escape
+from typing import Dict, Iterator, List, Sequence, Tuple
+
+from .shapes import Box, text
+from .view import NodeView, View
+
+WIDTH = 480
+_CELLS_X, _CELLS_WIDTH = 44, 336
+_INDEX_XS = 402, 453  # of nextIndex and matchIndex
+_MIN_COLUMNS, _MAX_COLUMNS = 4, 12
+_LINE_CHARACTERS = 48
+_TERM_COLORS = 8
+
+_Row = Tuple[int, str]  # a height, and elements that are centered on y = 0
+
+
+def draw(view: View) -> Tuple[int, List[str]]:
+    """The height and the elements."""
+    rows = list(_logs(view)) if view["has_logs"] else []
+    for panel in view["panels"]:
+        rows += _panel(panel)
+    rows += _clients(view)
+    y, parts = 10, []
+    for height, row in rows:
+        parts.append(f'<g transform="translate(0 {y + height // 2})">{row}'
+                     "</g>")
+        y += height
+    return y + 4, parts
+
+
+def _last_index(node: NodeView) -> int:
+    return node["log"][-1][1] if node["log"] else node["base"]
+
+
+def _logs(view: View) -> Iterator[_Row]:
+    nodes = view["nodes"]
+    last = max(_MIN_COLUMNS, *map(_last_index, nodes))
+    longest = max((len(command) for node in nodes for command
+                   in node["commands"] if command != "no-op"), default=1)
+    fitting = max(_MIN_COLUMNS, _CELLS_WIDTH // (9 * longest + 5))
+    count = min(last if last < 9 else _MAX_COLUMNS, fitting)
+    pitch = _CELLS_WIDTH // count
+    columns = {max(last - count, 0) + place + 1: _CELLS_X + pitch * (place + .5)
+               for place in range(count)}
+    names = ("next", "match") if view["leader"] else ()
+    yield 24, text(0, "node", "left dim small") + "".join(
+        text(x, name, "dim small")
+        for name, x in (*columns.items(), *zip(names, _INDEX_XS)))
+    for node in nodes:
+        yield 50, "".join([
+            f'<g class="row {escape(node["role"])}">',
+            text(20, node["id"], "large bold role"),
+            *_log(node, columns, complex(pitch - 4, 44)),
+            *(text(x, "?" if index is None else index, "large")
+              for index, x in zip(node["indexes"], _INDEX_XS)), "</g>"])
+    yield 24, text(0, "Entries show term and command. Solid: committed.",
+                   "left dim small")
+    yield 18, text(0, f"next, match: derived from node {view['leader']}'s "
+                   "messages.", "left dim small") * bool(names)
+    yield 14, ""
+
+
+def _log(node: NodeView, columns: Dict[int, float],
+         size: complex) -> Iterator[str]:
+    end = _last_index(node)
+    if 0 < end < min(columns):
+        yield text(_CELLS_X + 4, f"ends at index {end}", "left dim")
+        return
+    commands = dict(zip(range(end, 0, -1), reversed(node["commands"])))
+    most = int(size.real / 8.6)
+    for index, x in columns.items():
+        term = next((term for first, last, term in node["log"]
+                     if first <= index <= last), None)
+        if term is None:
+            yield Box(x, size).rect(6, "slot")
+            continue
+        command = commands.get(index, "")
+        if command == "no-op" and most < len(command):
+            command = "–"
+        yield (f'<g class="cell term{term % _TERM_COLORS}'
+               f'{" committed" * (index <= node["commit"])}">'
+               + Box(x, size).rect(6)
+               + text(x - 9j * bool(command), term, "large bold")
+               + text(x + 10j, command, "small", most) * bool(command)
+               + "</g>")
+    covered = [x for index, x in columns.items() if index <= node["base"]]
+    if covered:
+        box = Box((covered[0] + covered[-1]) / 2,
+                  size + covered[-1] - covered[0])
+        yield box.rect(6, "badge") + text(
+            box.center, "snapshot" if box.size.real > 90 else "S", "inverse")
+
+
+def _panel(rows: Sequence[Sequence[str]]) -> Iterator[_Row]:
+    widths = [min(max(map(len, column)), 24) + 2 for column in zip(*rows)]
+    scale = min(1.4, _LINE_CHARACTERS / sum(widths))
+    for number, row in enumerate(rows):
+        yield 24, "".join(
+            text(10 * scale * sum(widths[:at]), cell,
+                 "left" if number else "left dim", int(scale * widths[at]))
+            for at, cell in enumerate(row))
+    yield 14, ""
+
+
+def _clients(view: View) -> Iterator[_Row]:
+    if view["clients"]:
+        yield 24, text(0, "Clients", "left dim")
+    for node, request, reply in view["clients"]:
+        *lines, last = textwrap.wrap(f"at node {node}: {request}",
+                                     _LINE_CHARACTERS, max_lines=2)
+        reply = f"→ {reply or 'waiting'}"
+        if len(last) + 1.2 * len(reply) > _LINE_CHARACTERS:
+            lines, last = [*lines, last], ""
+        yield from ((24, text(0, line, "left")) for line in lines)
+        yield 24, text(0, last, "left") + text(WIDTH - 4, reply, "right bold",
+                                               _LINE_CHARACTERS - 6)

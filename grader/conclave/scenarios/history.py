@@ -1,0 +1,87 @@
+"""Checks that the replies to a scenario's clients are linearizable.
+
+A key is not checked once a command without a model here has named it.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Dict, List, Sequence, Tuple
+
+from ..language.kv_history import NOT_DONE, History, Operation, kind_of
+from ..observed.record import Violation
+from .clients import Request
+from .player import Player
+
+RULE = "linearizability"
+_WORDS = {"GET": 2, "SET": 3, "DEL": 2, "INCRBY": 3, "APPEND": 3}
+
+# A command and its attempts. Only a request in a session has more than one.
+_Call = Tuple[Tuple[str, ...], List[Request]]
+
+
+def _calls(requests: Sequence[Request], reads: Sequence[str]) -> List[_Call]:
+    calls: Dict[object, _Call] = {}
+    unchecked = set()
+    for request in requests:
+        words = tuple(request.words)
+        if not words or kind_of(request.value) in NOT_DONE:
+            continue
+        identity: object = request.sent_at
+        if words[0] == "REQ" and words[3:]:
+            if words[3].upper() not in reads:
+                identity = tuple(word.lstrip("+0") for word in words[1:3])
+            words = words[3].upper(), *words[4:]
+        if words[0].startswith("FLUSH"):
+            return []
+        if words[0] == "INCR":
+            words = "INCRBY", *words[1:], "1"
+        first, attempts = calls.setdefault(identity, (words, []))
+        attempts.append(request)
+        if first != words or not (_has_model(words) or words[0] in reads):
+            unchecked.update([*first, *words])
+    return [call for call in calls.values()
+            if _has_model(call[0]) and call[0][1] not in unchecked]
+
+
+def _has_model(words: Sequence[str]) -> bool:
+    return len(words) == _WORDS.get(words[0]) and (
+        words[0] != "INCRBY" or bool(re.fullmatch(r"-?[0-9]{1,15}", words[2])))
+
+
+def _answered(requests: Sequence[Request]) -> List[Request]:
+    return sorted((one for one in requests
+                   if one.answered_at and not kind_of(one.value)),
+                  key=lambda one: one.answered_at)
+
+
+def violations(player: Player) -> List[Violation]:
+    """The first reply that no order of the commands explains, if any."""
+    profile = player.scenario.profile
+    if not profile.is_linearizable:
+        return []
+    calls = _calls(player.clients.requests, list(profile.demo.reads))
+
+    def holds_until(last: Request) -> bool:
+        history = History()
+        for client, (words, attempts) in enumerate(calls, 1):
+            replies = [one for one in _answered(attempts)
+                       if one.answered_at <= last.answered_at]
+            if any(one.value != replies[0].value for one in replies):
+                return False
+            operation = Operation(client, words, attempts[0].sent_at)
+            if replies:
+                operation.return_us = replies[0].answered_at
+                operation.reply = replies[0].value
+            history.operations.append(operation)
+        return not history.judge(player.c.kv.checker)
+
+    answered = _answered([one for _, attempts in calls for one in attempts])
+    if not answered or holds_until(answered[-1]):
+        return []
+    wrong = next(one for one in answered if not holds_until(one))
+    return [Violation(
+        0, wrong.node, RULE,
+        "each command takes effect once, between its request and its reply",
+        f"{wrong.text} at node {wrong.node} returned {wrong.reply}, which no "
+        "order of the commands explains")]

@@ -1,0 +1,95 @@
+"""What a scenario can do in a lab. It all follows from the lab's own files:
+lab.mk, the messages of its LAB, and demo.py if there is one."""
+
+from __future__ import annotations
+
+import functools
+import pathlib
+import sys
+from dataclasses import replace
+from typing import Dict, List, Sequence
+
+from ..course import discover
+from ..course.spec import Lab
+from ..demo import lab as demos
+from ..demo.messages import KIT_MESSAGES
+from ..observed import frames
+from ..observed.frames import Method
+
+OTHER = "Other"  # the type of a message that no lab describes
+_LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
+_RAFT = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT,
+         Method.PRE_VOTE, *KIT_MESSAGES)
+_REPLIES = {"RequestVote": "VoteReply", "AppendEntries": "AppendReply",
+            "InstallSnapshot": "SnapshotReply"}
+
+
+class Profile:
+    def __init__(self, stages: Sequence[Lab]):
+        self.lab = lab = stages[-1]
+        directory = _LABS / lab.folder
+        app = (directory / "lab.mk").read_text(encoding="utf-8")
+        self.demo = demos.find(_LABS, lab.name) \
+            if (directory / demos.FILE).is_file() else demos.LabDemo()
+        self.has_raft = "election" in lab.stages
+        self.has_log = "replication" in lab.stages
+        self.has_ledger = "apps/ledger/" in app
+        self.has_leases = "lease" in lab.stages
+        self.is_linearizable = bool({"kv", "register"} & set(lab.stages))
+        methods = [*_RAFT * self.has_raft, *(
+            one for stage in stages[1:] or stages for one in stage.messages)]
+        # The types of a method's request and reply.
+        self.kinds: Dict[int, Sequence[str]] = {
+            one: (one.name, _REPLIES.get(one.name, one.name + "Reply"))
+            for one in methods}
+        allowed = {
+            "timeout elect heartbeat": self.has_raft,
+            "replicate": self.has_log,
+            "snapshot": "persistence" in lab.stages,
+            "log term": self.has_raft and "memstore" in app,
+            "groups": bool(self.demo.group_size),
+            "write read": self.has_ledger
+            or {"SET", "GET"} <= set(self.demo.commands)}
+        self.lacks = [verb for verbs, is_allowed in allowed.items()
+                      if not is_allowed for verb in verbs.split()]
+        # Raft's own state takes the place of a Raft lab's columns. A probe is
+        # local only in a lab without a leader.
+        self.columns = [
+            one for one in self.demo.columns if not self.has_raft
+            and not (one.is_probe and self.demo.leader)]
+
+
+@functools.lru_cache(maxsize=None)
+def _folders() -> Dict[str, str]:
+    folders = sorted((path.parent.name for path in _LABS.glob("*/lab.mk")),
+                     key=lambda name: (name.find("-"), name))
+    return {folder.partition("-")[2]: folder for folder in folders}
+
+
+def names() -> List[str]:
+    """The labs that have a node, in the order of the course."""
+    return list(_folders())
+
+
+def named(word: str) -> str:
+    """Accepts "election", "2" and "2-election". Raises ValueError."""
+    for name, folder in _folders().items():
+        if word.lower() in (name, folder, folder.partition("-")[0]):
+            return name
+    raise ValueError(f"this kit has no lab {word[:40]!r}; use one of: "
+                     + ", ".join(names()))
+
+
+@functools.lru_cache(maxsize=None)
+def profile(name: str) -> Profile:
+    """Raises ValueError and GraderError."""
+    folder = _folders()[named(name)]
+    # Loading a lab again would replace modules that a grade is using.
+    if discover.package_of(folder) not in sys.modules:
+        discover.load_all(_LABS, [name])
+    stages = discover.stages_of(_LABS, folder)
+    *below, lab = (sys.modules[discover.package_of(_folders()[stage])].LAB
+                   for stage in stages)
+    if "election" in stages:
+        frames.learn(KIT_MESSAGES)
+    return Profile([*below, replace(lab, folder=folder, stages=stages)])

@@ -1,0 +1,125 @@
+"""A request or reply between nodes, and what it says."""
+
+from __future__ import annotations
+
+import re
+from typing import Dict, NamedTuple, Sequence, Tuple
+
+from ..observed.frames import OUTCOMES, Frame, field_texts
+from .scenario import Pattern
+
+_MAX_VALUE = 8  # characters of a value in a label
+_MAX_TEXT = 40  # bytes of a field that is shown as text
+
+
+def listed(words: Sequence[object]) -> str:
+    *rest, last = map(str, words)
+    return f"{', '.join(rest)} and {last}" if rest else last
+
+
+def entries_text(first: int, last: int) -> str:
+    return f"entry {last}" if first == last else f"entries {first}–{last}"
+
+
+def compact(text: str) -> str:
+    """A label or a reply as one word of a scenario."""
+    return re.sub(r'[\s"]', "", text.lower()).replace("–", "-")
+
+
+class Message(NamedTuple):
+    frame: Frame
+    kind: str  # its type; see Profile.kinds
+    term: int
+    deadline_us: int  # of the call, on the caller's clock
+    is_leaders: bool  # the caller led the request's term
+
+    @property
+    def link(self) -> Tuple[int, int]:
+        return self.frame.frm, self.frame.to
+
+    @property
+    def is_request(self) -> bool:
+        return self.frame.type == "REQUEST"
+
+    @property
+    def call(self) -> Tuple[int, int]:
+        return self.frame.stream, self.frame.call_id
+
+    @property
+    def indexes(self) -> range:
+        """Of the entries that it carries."""
+        fields = self.frame.msg
+        if self.kind != "AppendEntries" or not fields:
+            return range(0)
+        first = fields["prev_log_index"] + 1
+        return range(first, first + len(fields["entries"]))
+
+    def matches(self, pattern: Pattern) -> bool:
+        """Whether its contents do; links, deadlines and fates are ignored."""
+        return (not pattern.kinds or self.kind in pattern.kinds) \
+            and pattern.term in (None, self.term) \
+            and (not pattern.entry or pattern.entry in self.indexes) \
+            and (not pattern.label
+                 or compact(self.label).startswith(pattern.label))
+
+    @property
+    def label(self) -> str:
+        """A word or two on what it says."""
+        fields = self.frame.msg
+        if fields is None:
+            return "malformed"
+        if fields.get("outcome"):
+            return "error"
+        if self.indexes:
+            return entries_text(self.indexes[0], self.indexes[-1])
+        vote = "granted" if fields.get("granted") else "refused"
+        return {"RequestVote": "vote?", "VoteReply": vote,
+                # A leader uses PreVote to check that it still has a majority.
+                "PreVote": "alive?" if self.is_leaders else "pre-vote?",
+                "PreVoteReply": "ok" if self.is_leaders else vote,
+                "AppendEntries": "heartbeat",
+                "AppendReply": "ok" if fields.get("success") else "rejected",
+                "InstallSnapshot": "snapshot", "SnapshotReply": "reply",
+                }.get(self.kind) or self._lab_label()
+
+    def _lab_label(self) -> str:
+        """The start of the lab's own description, or else the last field."""
+        for text in filter(None, field_texts(self.frame).values()):
+            start = re.match(r"[A-Za-z]+( [a-z]+(?=$|,| \())?", text)
+            if start:
+                return start[0]
+        body = self._body()
+        body.pop("client", "")
+        sequence = body.pop("sequence", "")
+        name, value = body.popitem() if body else ("ok", "")
+        return " ".join(filter(None, [
+            self.kind if self.is_request else name,
+            value * (len(value) <= _MAX_VALUE), sequence and f"#{sequence}"]))
+
+    def _body(self) -> Dict[str, str]:
+        body = {}
+        for name, value in {**(self.frame.msg or {}),
+                            **field_texts(self.frame)}.items():
+            if name == "budget_ms" or value == "" or \
+                    name in ("outcome", "client", "sequence") and not value:
+                continue
+            if name == "entries" and self.indexes:
+                terms = [term for term, _ in value]
+                value = f"of term{'s' * (len(terms) > 1)} {listed(terms)}"
+            elif value in ([], b""):
+                value = "none"
+            elif name == "outcome":
+                value = OUTCOMES.get(value, value)
+            elif isinstance(value, bytes):
+                is_text = re.fullmatch(rb"[ -~]{1,%d}" % _MAX_TEXT, value)
+                value = value.decode() if is_text else f"{len(value)} bytes"
+            elif isinstance(value, bool):
+                value = str(value).lower()
+            body[name] = str(value)
+        return body
+
+    @property
+    def fields_text(self) -> str:
+        """The fields of its body, under their names in the protocol."""
+        return " · ".join(f"{name}\N{NO-BREAK SPACE}{value}"
+                          for name, value in self._body().items())

@@ -1,0 +1,93 @@
+"""A parsed scenario."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+
+from . import labs
+
+IN_FLIGHT, DELIVERED, LOST = "flying", "delivered", "lost"
+PASSIVE = "say", "expect", "show", "config"  # lines that are not actions
+
+
+class Pattern(NamedTuple):
+    """Selects one message on each link. Without links, it selects every
+    match, including the late ones."""
+
+    links: Sequence[Tuple[int, int]] = ()
+    kinds: Sequence[str] = ()  # none: any
+    term: Optional[int] = None
+    is_late: bool = False
+    skip: int = 0
+    label: str = ""  # the start of its label
+    entry: int = 0   # an index that it carries
+    fate: str = ""   # for `show`: DELIVERED or LOST
+
+
+class Move(NamedTuple):
+    line: int
+    text: str
+    verb: str
+    args: Sequence[Any]
+    ending: int  # the line that starts its ending; 0 before the first one
+
+
+@dataclass
+class Scenario:
+    lab: str
+    lines: List[str]
+    title: str = ""
+    nodes: int = 3
+    seed: int = 1
+    bug: str = ""
+    goal: Sequence[str] = ()  # a rule's name, and the task in words
+    hint: str = ""
+    config: Dict[str, int] = field(default_factory=dict)
+    logs: Dict[int, Sequence[int]] = field(default_factory=dict)
+    terms: Dict[int, Tuple[int, int]] = field(default_factory=dict)  # and vote
+    groups: Sequence[Sequence[int]] = ()
+    moves: List[Move] = field(default_factory=list)
+
+    @property
+    def ids(self) -> Tuple[int, ...]:
+        return tuple(range(1, self.nodes + 1))
+
+    @property
+    def profile(self) -> labs.Profile:
+        return labs.profile(self.lab)
+
+    def path(self, line: int) -> List[Move]:
+        """The moves up to a line, without those of other endings."""
+        moves = [move for move in self.moves if move.line <= line]
+        return [move for move in moves if move.verb != "ending"
+                and move.ending in (0, moves[-1].ending)]
+
+    def paths(self) -> List[List[Move]]:
+        """One complete path for each ending."""
+        starts = [move.line for move in self.moves if move.verb == "ending"]
+        return [self.path(line - 1)
+                for line in (*starts[1:], len(self.lines) + 1)]
+
+    def captions(self) -> Dict[int, str]:
+        """The narration, by line."""
+        return {move.line: move.args[0] for move in self.moves
+                if move.verb == "say"}
+
+    def positions(self) -> List[int]:
+        """The lines after which the user can stop; 0 is the start."""
+        return [0, *(move.line for move in self.moves
+                     if move.verb != "ending")]
+
+    def stops(self) -> List[int]:
+        """Where Next leads: each caption, and each move after the last."""
+        said = list(self.captions())
+        last = max(said, default=-1)
+        return said + [line for line in self.positions() if line > last]
+
+    def text_until(self, line: int) -> str:
+        """A scenario with this setup and the path to a line."""
+        kept = {move.line for move in self.path(line)}
+        others = {move.line for move in self.moves} - kept
+        return "\n".join(text for number, text in enumerate(self.lines, 1)
+                         if number not in others).rstrip() + "\n"

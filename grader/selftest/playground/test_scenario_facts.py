@@ -1,0 +1,105 @@
+"""What is shown and checked is true: timers, counts, indexes, initial states
+and `expect` lines."""
+
+import itertools
+import random
+import unittest
+
+from conclave.playground import tours
+from conclave.scenarios import initial
+from conclave.scenarios.syntax import parse
+from playing import alarms, graded, played, random_moves, reference
+
+WRITTEN = "elect 1 2\nwrite 1 x\nreplicate 1 2\n"
+
+
+def node(text, number):
+    return played(text).view["nodes"][number - 1]
+
+
+class Facts(unittest.TestCase):
+    def test_a_false_expectation_fails_the_test(self):
+        for true, false in (
+                ("1 leader", "1,2 leader"), ("3 term=0", "3 term=1"),
+                ("2 vote=1", "2 vote=none"), ("1 votes=2", "2 votes=1"),
+                ("1 commit=2", "1 commit=1"), ("2 log=1,1", "2 log=1"),
+                ("2 last=2", "2 last=2 snapshot=1"),
+                ("1 acked=x", "2 acked=x"), ("3 sent=none", "3 sent=ok"),
+                ("2 reply=none", "1 reply=none"),
+                ("1 shows=none", "1 shows=x")):
+            self.assertTrue(graded(f"{WRITTEN}expect {true}").passed, true)
+            result = graded(f"{WRITTEN}expect {false}\nstep")
+            self.assertEqual((result.passed, result.expected),
+                             (False, f"line 4: expect {false}"))
+
+    def test_a_caption_can_name_only_what_has_happened(self):
+        for line in ("show 1>2 entry=3", "show 2>1 rejected",
+                     "show 1>2 entry=2 lost", "show 1>3 entry=2 delivered",
+                     "say Done.\nshow 1>2 entry=2 delivered"):
+            self.assertTrue(played(WRITTEN + line).impossible, line)
+
+    def test_a_timer_runs_out_when_it_says(self):
+        for seed, pre_vote in itertools.product((1, 2, 3), (0, 1)):
+            text = (f"lab election\nseed {seed}\nconfig pre_vote {pre_vote}\n"
+                    "elect 1 2\nrun 70\ncrash 1\npartition 2\n")
+            left_ms = node(text, 2)["timer"][0]
+            self.assertEqual(
+                [bool(played(f"{text}heal\nwait 2 {ms}").view["messages"])
+                 for ms in (left_ms - 1, left_ms + 1)], [False, True])
+
+    def test_a_vote_counts_once_and_only_if_it_arrives_in_time(self):
+        for moves, votes in (("", "1 vote"), ("drop 2>1", "1 vote"),
+                             ("duplicate 2>1\ndeliver all granted", "2 votes"),
+                             ("wait 1 45\ndeliver 2>1 late", "1 vote"),
+                             ("deliver 2>1\ntimeout 1", "1 vote")):
+            text = f"nodes 5\ntimeout 1\ndeliver 1>2\n{moves}"
+            self.assertEqual(node(text, 1)["lines"][1], votes, moves)
+
+    def test_indexes_follow_a_repair_and_a_snapshot(self):
+        for name, steps, wanted in (
+                ("figure7", slice(2, 5), [(11, 0), (5, 0), (12, 11)]),
+                ("snapshot", slice(5, 6), [(5, 4)])):
+            scenario = parse(tours.text_of(name))
+            self.assertEqual(
+                [one.view["nodes"][2]["indexes"] for one in
+                 reference().run(scenario, *scenario.stops()[steps])], wanted)
+
+    def test_a_cut_has_a_direction(self):
+        for cut, roles in (("1>2", "candidate 0"), ("2>1", "candidate 1"),
+                           ("2 1", "candidate 0"), ("1 2\nheal", "leader 1")):
+            facts = played(f"cut {cut}\ntimeout 1\ncall 1>2").facts
+            self.assertEqual(f"{facts[1]['role']} {facts[2]['term']}", roles)
+
+    def test_watching_does_not_change_a_run(self):
+        for seed in range(3):
+            start = "lab persistence\n" + WRITTEN
+            text = start + random_moves(random.Random(seed), parse(start), 30)
+            scenario = parse(text)
+            watched = reference().run(scenario, *scenario.positions(),
+                                      has_films=True)
+            self.assertEqual(watched[-1].view, played(text).view)
+
+
+class InitialStates(unittest.TestCase):
+    def test_an_unreachable_state_runs_with_a_warning(self):
+        for setup in ("log 1 1", "log 1 1\nterm * 1", "nodes 2\nlog 1 1",
+                      "log 1 1,3\nlog 2 2,3\nterm * 4",
+                      "log 1,2 1,1\nlog 3 1,2\nterm * 2 3",
+                      "log 1 1\nterm 1 1 1\nterm 2 1 2"):
+            result = graded(f"{setup}\nheal")
+            self.assertTrue(result.passed, setup)
+            self.assertIn("cannot reach", result.observed, setup)
+
+    def test_a_state_that_raft_has_reached_is_accepted_and_restored(self):
+        for seed in range(15):
+            moves = WRITTEN + random_moves(random.Random(seed), parse(""), 40)
+            facts = played(moves + "restart 1\nrestart 2\nrestart 3").facts
+            setup = checks = ""
+            for number, one in facts.items():
+                term, vote, log = one["term"], one["vote"], one["log"]
+                setup += f"log {number} {log}\n" * (log != "none")
+                setup += f"term {number} {term} {vote}\n".replace("none", "") \
+                    * (term != "0")
+                checks += f"expect {number} term={term} vote={vote} log={log}\n"
+            self.assertEqual(initial.warning(parse(setup)), "", setup)
+            self.assertEqual(alarms(played(setup + checks)), [], setup)
