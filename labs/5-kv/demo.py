@@ -12,6 +12,7 @@ from conclave.demo.lab import Column, LabDemo, Step, Story
 from conclave_lab_5_kv.messages import entry_commands
 
 _MOST_SHOWN = 16                 # commands of an entry
+_SIGNS = {"SET": "=", "INCRBY": "+="}
 _NAMES = {"a new session": "session", "a timestamp": "time"}
 
 
@@ -23,7 +24,7 @@ def entry(data: bytes) -> List[Tuple[str, str]]:
         keys = [key.decode(errors="replace") for key in names]
         rest = fields["value"].decode(errors="replace") if "value" in fields \
             else str(fields.get("amount", ""))
-        words = f"{keys[0]} = {rest}" if name == "SET" and keys else " ".join(
+        words = f"{keys[0]} {_SIGNS[name]} {rest}" if name in _SIGNS and keys else " ".join(
             filter(None, (_NAMES.get(name, name.lower()), *keys[:4], rest)))
         found.append((words, keys[0] if keys else ""))
     return found

@@ -182,5 +182,5 @@ def _arrow(source: complex, target: complex) -> Tuple[complex, complex]:
     """From the edge of one node to the other's, right of the center line."""
     ahead = (target - source) / abs(target - source)
     edge = 10 + 1 / max(abs(ahead.real) / _NODE_SIZE.real,
-                       abs(ahead.imag) / _NODE_SIZE.imag) / 2
+                        abs(ahead.imag) / _NODE_SIZE.imag) / 2
     return source + ahead * (edge + 12j), target - ahead * (edge - 12j)

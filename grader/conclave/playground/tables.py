@@ -45,7 +45,8 @@ def _logs(view: View) -> Iterator[_Row]:
     fitting = max(_MIN_COLUMNS, _CELLS_WIDTH // (9 * longest + 5))
     count = min(last if last < 9 else _MAX_COLUMNS, fitting)
     pitch = _CELLS_WIDTH // count
-    columns = {max(last - count, 0) + place + 1: _CELLS_X + pitch * (place + .5)
+    first = max(last - count, 0) + 1
+    columns = {first + place: _CELLS_X + pitch * (place + .5)
                for place in range(count)}
     names = ("next", "match") if view["leader"] else ()
     yield 24, text(0, "node", "left dim small") + "".join(

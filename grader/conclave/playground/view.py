@@ -116,7 +116,8 @@ async def view_of(player: Player,
             commands=await inspector.read_log(node) if has_log else (),
             indexes=() if leader in (0, node)
             else net.progress.indexes(term, leader, node),
-            syncs=net.held_syncs.get(node) if node in player.stalled else None))
+            syncs=net.held_syncs.get(node)
+            if node in player.stalled else None))
     has_logs = has_log or bool(scenario.logs)
     clients = [(one.node, one.text, one.reply)
                for one in player.clients.requests[-_CLIENTS:]]

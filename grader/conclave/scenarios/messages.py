@@ -83,11 +83,11 @@ class Message(NamedTuple):
                 }.get(self.kind) or self._lab_label()
 
     def _lab_label(self) -> str:
-        """The start of the lab's own description, or else the last field."""
+        """The lab's own description in short, or else the last field."""
         for text in filter(None, field_texts(self.frame).values()):
             start = re.match(r"[A-Za-z]+( [a-z]+(?=$|,| \())?", text)
             if start:
-                return start[0]
+                return start[0] + "".join(re.findall(r": [a-z]+$", text))
         body = self._body()
         body.pop("client", "")
         sequence = body.pop("sequence", "")

@@ -118,7 +118,8 @@ def choose(word: str, choices: Iterable[str], what: str,
         difflib.get_close_matches(word, known, 1)
     raise ValueError(f"unknown {what} {word!r}; " + (
         f"did you mean '{known[close[0]]}'?" if close
-        else f"see {page}" if page else f"use one of: {', '.join(known.values())}"))
+        else f"see {page}" if page
+        else f"use one of: {', '.join(known.values())}"))
 
 
 def _integer(word: str, what: str, high: int, low: int = 1) -> int:
@@ -266,8 +267,8 @@ class _Parser:
         return [node for node in self._nodes(word) if node != self._args[0]]
 
     def _sides(self, words: List[str]) -> List[List[int]]:
-        sides = [self._nodes(",".join(side))
-                 for side in split_sides(words) or zip(words)]
+        sides = [self._nodes(",".join(side)) for side
+                 in split_sides(words) or [[word] for word in words]]
         named = [node for side in sides for node in side]
         if len(set(named)) < len(named):
             raise ValueError("a node can be on only one side")

@@ -100,6 +100,7 @@ class InitialStates(unittest.TestCase):
                 setup += f"log {number} {log}\n" * (log != "none")
                 setup += f"term {number} {term} {vote}\n".replace("none", "") \
                     * (term != "0")
-                checks += f"expect {number} term={term} vote={vote} log={log}\n"
+                checks += f"expect {number} term={term} vote={vote} "
+                checks += f"log={log}\n"
             self.assertEqual(initial.warning(parse(setup)), "", setup)
             self.assertEqual(alarms(played(setup + checks)), [], setup)

@@ -81,10 +81,7 @@ class Tours(unittest.TestCase):
              if path.read_text(encoding="utf-8") != text], [], "run make docs")
 
     def test_figure_8_catches_its_bug_and_loses_its_caption(self):
-        # The leader must also know that a majority has entry 2.
-        scenario = parse("bug old-term-counted\n" + tours.text_of("figure8")
-                         .replace("1 3 2", "1 3,4 2")
-                         .replace("expect 4 log=1\n", ""))
+        scenario = replace(SCENARIOS["figure8"], bug="old-term-counted")
         self.assertIn("state-machine-safety",
                       [one.rule for one in endings(scenario)[0].violations])
         line, caption = list(scenario.captions().items())[4]

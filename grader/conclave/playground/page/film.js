@@ -5,6 +5,7 @@ import { byId, make } from "./dom.js";
 /** @typedef {import("./api.js").Picture} Picture */
 
 const PICTURE_MS = 800;
+const MAX_FILM_MS = 9000;
 
 /** @type {Picture[]} */
 let pictures = [];
@@ -17,9 +18,10 @@ let filmTimer = 0;
  */
 function showPicture(index, isPlaying) {
   const isEarlier = index < pictures.length - 1;
+  const pauseMs = Math.min(PICTURE_MS, MAX_FILM_MS / pictures.length);
   shown = index;
   clearTimeout(filmTimer);
-  filmTimer = isPlaying && isEarlier ? setTimeout(() => showPicture(index + 1, true), PICTURE_MS) : 0;
+  filmTimer = isPlaying && isEarlier ? setTimeout(() => showPicture(index + 1, true), pauseMs) : 0;
   byId("picture").innerHTML = pictures[index].picture;
   byId("caption").textContent = pictures[index].caption;
   document.body.classList.toggle("earlier", isEarlier);
