@@ -13,13 +13,14 @@ from dataclasses import dataclass, replace
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence
 
 from ..common.failure import Failure
+from ..common.tolerance import TOLERANCE_MS
 from ..observed.frames import Frame, Method, method_name
 from .seat import Seat, sit
 
 Fields = Dict[str, Any]
 
 NO_NODE = -1
-SETTLE_MS = 50  # a node may poll and sync
+SETTLE_MS = TOLERANCE_MS  # a node may poll and sync
 MAX_REQUESTS = 60  # of other kinds, before the one that a case waits for
 TERM_HINT = ("Pass the term of every request and reply to election_saw_term "
              "first, whatever the node's role and the message's contents.")

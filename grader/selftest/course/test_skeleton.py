@@ -97,7 +97,7 @@ class Making(unittest.TestCase):
 
     def test_near_misses_are_refused(self):
         end = "// END SOLUTION\n"
-        self.refused("// BEGIN SOLUTION\n" + end, "lab.c:1:", "form")
+        self.refused("// BEGIN SOLUTION return 0;\n" + end, "lab.c:1:", "form")
         self.refused("/* BEGIN SOLUTION: */\n" + end, "lab.c:1:", "form")
         self.refused("int a; // BEGIN SOLUTION:\n" + end, "lab.c:1:", "form")
         self.refused("// begin solution:\n" + end, "lab.c:1:", "form")
