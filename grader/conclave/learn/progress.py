@@ -187,7 +187,8 @@ class Progress:
         for step in steps:
             passed, code = self.verdict(step).passed, self.code(step.folder)
             if passed is None and step in left:
-                passed = not step.task.code or code.has_edited(step.task.code)
+                passed = not step.task.code or code.has_edited(
+                    step.new_code or step.task.code)
             if not (passed and code.is_started or step.id in self.skipped):
                 return step
         return None

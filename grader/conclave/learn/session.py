@@ -158,6 +158,7 @@ class Session:
         return sorted((
             one for one in progress.steps[:count]
             if not progress.is_checked(one)
+            and (one.lab == self.step.lab or one.id not in progress.skipped)
             and (progress.code(one.folder).is_started
                  or progress.verdict(one).passed)),
             key=lambda one: one.lab != self.step.lab)

@@ -14,6 +14,9 @@ from .route import Step
 from .screen import BOLD, DIM, Line
 from .session import Session
 
+_OLDER = ("Your files are from an earlier kit, which left this code to you. "
+          "Write it yourself, or copy it from the end of this page.")
+
 
 def lines(session: Session, width: int) -> List[Line]:
     progress, step = session.progress, session.step
@@ -26,11 +29,11 @@ def lines(session: Session, width: int) -> List[Line]:
     skipped_lab_1 = not progress.code(step.stack[0]).is_started
     provided = list(_provided(progress, step))
     prefaces = [prose(task.lesson * skipped_lab_1),
-                prose(task.provided_text * bool(provided)), provided]
+                prose(f"{task.provided_text}\n\n{_OLDER}" * bool(provided))]
     heading = [Line("Your task", BOLD)] * any(prefaces)
     blocks = [*prefaces, heading + prose(task.text),
               list(_contracts(progress, step, width)),
-              list(_links(progress, step))]
+              list(_links(progress, step)), provided]
     return [line for block in blocks if block for line in (Line(), *block)][1:]
 
 
@@ -39,8 +42,7 @@ def _provided(progress: Progress, step: Step) -> Iterator[Line]:
     for file, name in screen.outdated(progress, step):
         source = skeletons(progress.root, step.folder)[file].decode()
         function = c_source.functions_in(source)[name]
-        yield Line(f"Your {file} is from an earlier kit. Write {name} "
-                   "yourself, or copy this code:", BOLD)
+        yield Line(f"Provided code for {file}:", BOLD)
         for text in source[function.start:function.end].splitlines():
             yield Line(f"    {text}".rstrip())
 

@@ -22,15 +22,17 @@ IDLE = "Each save runs the check."
 
 
 class Workspace:
-    def __init__(self, add_cleanup, *variables):
+    def __init__(self, add_cleanup, *variables, kit=ROOT):
         top = pathlib.Path(tempfile.mkdtemp(prefix="cv-learn-")).resolve()
         add_cleanup(shutil.rmtree, top)
         self.home = top / "my-labs"
         self.env = {name: value for name, value in os.environ.items()
                     if not name.startswith(_FORGET)}
+        # A released kit is unpacked inside this repository's build directory.
+        self.env["GIT_CEILING_DIRECTORIES"] = str(kit.parent)
         self.greeting = subprocess.check_output(
             ["make", "-s", "workspace", f"DIR={self.home}", *variables],
-            cwd=ROOT, env=self.env, text=True)
+            cwd=kit, env=self.env, text=True)
 
     def run(self, *args, status=0):
         done = subprocess.run(
