@@ -31,6 +31,19 @@ async def check_read(c: Any, chunks: Sequence[bytes], wanted: List[Any],
             expected=f"for {what}, frame_next returns {short(wanted)}")
 
 
+async def _check_header(c: Any, kind: int, method: int, call_id: int,
+                        payload: bytes) -> None:
+    wanted = encode_frame(kind, method, call_id, payload)[:HEADER_BYTES]
+    found = await c.cmd(1, "FRAME.HEADER", kind, method, call_id,
+                        len(payload))
+    shown = found.hex(" ") if isinstance(found, bytes) else short(found)
+    c.check(found == wanted, observed="frame_put_header appended "
+                                      f"{shown or 'nothing'}",
+            expected=f"for type {kind}, method {method}, call id "
+                     f"{call_id} and a payload of {len(payload)} bytes, "
+                     f"frame_put_header appends {wanted.hex(' ')}")
+
+
 @test("frame_put_header and frame_next encode and decode frames", part="A",
       points=1, nodes=1, config=CALM, rule=FRAMES,
       hint="Integers are little-endian, and the length field does not count "
@@ -44,16 +57,8 @@ async def frame_codec(c: Any) -> None:
         [1, 32, MANY + c.rng.randint(1, 99), b"hello"],
         [4, 0, c.rng.randint(1, 99), b""],
         [2, c.rng.randint(256, 999), 7, b"bye" * c.rng.randint(1, 3)]]
-    for kind, method, call_id, payload in frames:
-        wanted = encode_frame(kind, method, call_id, payload)[:HEADER_BYTES]
-        found = await c.cmd(1, "FRAME.HEADER", kind, method, call_id,
-                            len(payload))
-        shown = found.hex(" ") if isinstance(found, bytes) else short(found)
-        c.check(found == wanted, observed="frame_put_header appended "
-                                          f"{shown or 'nothing'}",
-                expected=f"for type {kind}, method {method}, call id "
-                         f"{call_id} and a payload of {len(payload)} bytes, "
-                         f"frame_put_header appends {wanted.hex(' ')}")
+    for frame in frames:
+        await _check_header(c, *frame)
 
     stream = b"".join(encode_frame(*frame) for frame in frames)
     for size in len(stream), 1, 7, 19:

@@ -104,6 +104,17 @@ async def check_group_sizes(c: Any, *seats: Seat) -> None:
                 expected=f"a full group refuses the unknown node {node}")
 
 
+async def _check_drain_time(c: Any, seat: Seat) -> None:
+    await seat.ask(Service.HOLD, delay_ms=LONG_MS)
+    await c.sleep(SLACK_MS)
+    start_ms = c.now_ms()
+    await c.terminate(1)
+    await c.exited(1)
+    check_duration(c, start_ms, DRAIN_MS,
+                   "with a request in progress, a drain",
+                   f"{SERVICE}, await_service_drain")
+
+
 @peer_test("Time limits and group sizes are respected", part="C", points=1,
            ids=range(MAX_NODES), peers=PEERS, worlds=("sim",), rule=GROUPS,
            needs=("group_first", "keepalive"),
@@ -119,11 +130,4 @@ async def at_limits(c: Any) -> None:
     await check_budget(c, seats[0])
     await check_keep_time(c, seats[0])
     await check_group_sizes(c, *seats)
-    await seats[0].ask(Service.HOLD, delay_ms=LONG_MS)
-    await c.sleep(SLACK_MS)
-    start_ms = c.now_ms()
-    await c.terminate(1)
-    await c.exited(1)
-    check_duration(c, start_ms, DRAIN_MS,
-                   "with a request in progress, a drain",
-                   f"{SERVICE}, await_service_drain")
+    await _check_drain_time(c, seats[0])

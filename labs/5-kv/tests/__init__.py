@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (state, drawn, values, expiry, writes,
+from . import (_steps, state, drawn, values, expiry, writes,
                clocks, front, text, reads, history,
                sessions)
 
@@ -22,4 +22,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (state, drawn, values, expiry, writes, clocks,
-         front, text, reads, history, sessions)
+         front, text, reads, history, sessions, _steps)

@@ -135,9 +135,9 @@ class Drawn:
         if self.model.gone and words[0] in READS and is_of_gone \
                 and reply != -1:  # an expired key that is shown has an expiry
             return EXPIRY, (f"{' and '.join(self.model.gone)} had expired. "
-                            "Every kind of read must put the current time "
-                            "into the log (with a KV_TICK) when it finds "
-                            "that a key's expiry has passed.")
+                            "Advance the state's time before an entry's "
+                            "commands. A read without an entry must first "
+                            "propose a KV_TICK if an expiry has passed.")
         if words[0] == "GETM" and wanted and isinstance(reply, list) and \
                 reply[0] == wanted[0]:
             return VERSIONS, ("Every write takes the next version, and reads "

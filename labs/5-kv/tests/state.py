@@ -6,6 +6,7 @@ import asyncio
 
 from conclave import RESTORE, test
 from conclave.common.resp import encode_command
+from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe
 
 from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, leader, number,
@@ -277,6 +278,10 @@ async def snapshot_of_one_moment(c):
     Then the power fails. The entries after the snapshot are applied again, so
     the result is wrong if the snapshot already includes any of those
     entries."""
+    return await _check_one_moment(c, has_session=True)
+
+
+async def _check_one_moment(c, has_session):
     one = await leader(c)
     await c.disk.set(one, sync_us=0)    # entries commit while a piece is written
     for step in range(64):
@@ -295,7 +300,8 @@ async def snapshot_of_one_moment(c):
         stays = asyncio.ensure_future(_persist(c, one))
         while not taken.done():
             count += 1
-            await says(c, one, count, "REQ", session, count, "INCR", "count")
+            prefix = ("REQ", session, count) if has_session else ()
+            await says(c, one, count, *prefix, "INCR", "count")
             changed = changed or asyncio.ensure_future(
                 _change(c, client, turn))
         await asyncio.gather(stays, changed)
@@ -315,7 +321,7 @@ async def snapshot_of_one_moment(c):
         if stays.result() == 1:
             await says(c, one, b"x", "GET", "brief", rule=STATE)
         left_ms = await number(c, one, "PTTL", "lock", rule=STATE)
-        least_ms = int(ends_ms - c.now_ms()) - 20
+        least_ms = int(ends_ms - c.now_ms()) - TOLERANCE_MS
         c.check(left_ms >= least_ms, observed="'PTTL lock' returned "
                 f"{left_ms}",
                 expected=f"the lock has at least {least_ms} ms left, because "

@@ -233,10 +233,10 @@ static const struct story election_stories[] = {
      "nodes 3; leases; win 1 1; at 10; beat 1 2 1; deliver; yes 2 1 1; at 100; "
      "ask 3 2 2; deliver; refuse 2 3 2"},
     {"released", 2, "with leases, a voter refuses after its promise expires",
-     "nodes 3; leases; win 1 1; at 10; beat 1 2 1; deliver; yes 2 1 1; at 200; "
+     "nodes 3; leases; win 1 1; at 10; beat 1 2 1; deliver; yes 2 1 1; at 300; "
      "ask 3 2 2; deliver; refuse 2 3 1"},
     {"released", 1, "with leases, a deposed leader keeps refusing votes",
-     "nodes 3; leases; win 1 1; at 200; beat 1 2 1; deliver; yes 2 1 1; "
+     "nodes 3; leases; win 1 1; at 300; beat 1 2 1; deliver; yes 2 1 1; "
      "deliver; ask 3 1 2; deliver; refuse 1 3 1; beat 1 3 1; deliver; no 3 1 "
      "2; deliver; ask 3 1 4; deliver; refuse 1 3 2"},
     {"confirmed", 1, "a read is confirmed by only half of the nodes",

@@ -1,0 +1,155 @@
+"""Lab 1: checks without points for the warm-up, frames and links."""
+
+from __future__ import annotations
+
+from typing import Any, List
+
+from conclave.observed.frames import encode_frame
+
+from ._step import check_freed, step_check
+from .endings import SLACK_MS
+from .events import check_events
+from .first_steps import BAD_HEADERS, MAX_PAYLOAD, _check_header, check_read
+from .warmup import MAX_FAN_OUT, NAMES, mixed, starts, words
+from .words import MANY, around, check_answer, expecting, linked
+
+_FRAMES: List[Any] = [[1, 32, 7, b"hello"], [5, 0, MANY + 1, b""],
+                      [2, 999, 8, b"x" * 70_000]]
+
+
+@step_check("0d", "warmup", "An overdue tick does not get a negative delay",
+            hint="Times are unsigned, so compare them before you subtract.")
+async def overdue_ticks(c: Any) -> None:
+    """The first tick takes two and a half periods."""
+    await c.start()
+    check_events(c, await c.cmd(1, "WARMUP.TICKS", 400, 3, 1, -1, "STRICT"),
+                 "await_ticks", "OK", ["tick 1", "tick 2", "tick 3", "returned"],
+                 "ticks 2 and 3 follow with no sleep or a sleep of 0")
+
+
+@step_check("0g", "warmup", "await_all runs its jobs concurrently",
+            hint="Give each job its own coroutine and argument. Wait in a loop "
+                 "until no job is running.")
+async def jobs_overlap(c: Any) -> None:
+    """No job finishes before all have started. Some jobs fail."""
+    await c.start()
+    for count in 4, MAX_FAN_OUT:
+        order, outcomes = mixed(c, count), sorted(NAMES) * (count // 4)
+        check_events(
+            c, await c.cmd(1, "WARMUP.ALL", words(outcomes), words(order)),
+            "await_all", "OK",
+            [starts(count), *(f"end {i}" for i in order), "returned",
+             *(f"outcome {i}: {NAMES[outcomes[i]]}" for i in range(4))],
+            f"all {count} jobs start and finish, and then await_all returns OK "
+            "with the result of job i in outcomes[i]", is_prefix=True)
+
+
+@step_check("1a", "A", "frame_put_header appends the five fields",
+            hint="The length field is 12 plus the size of the payload.")
+async def header_encoded(c: Any) -> None:
+    """The test calls frame_put_header with small and large numbers."""
+    await c.start()
+    for frame in _FRAMES:
+        await _check_header(c, *frame)
+
+
+@step_check("1b", "A", "frame_next decodes whole frames",
+            hint="Advance *in past exactly one frame. Frames are shown as "
+                 "[type, method, call id, payload].")
+async def frames_decoded(c: Any) -> None:
+    """The input holds one, two and three frames."""
+    await c.start()
+    for count, what in enumerate(("one frame", "two frames", "three frames"), 1):
+        frames = _FRAMES[:count]
+        await check_read(c, [b"".join(encode_frame(*one) for one in frames)],
+                         frames, what)
+
+
+@step_check("1c", "A", "frame_next rejects exactly the invalid headers",
+            hint="Check the length, magic and type before you use the payload.")
+async def headers_validated(c: Any) -> None:
+    """Each field is just outside its range. Then a header announces the
+    largest valid payload."""
+    await c.start()
+    rest = encode_frame("PING")[4:]
+    for what, header in (*BAD_HEADERS.items(),
+                         ("a length of 0xFFFFFFFF", b"\xff" * 4 + rest)):
+        await check_read(c, [header], [b"BAD_BYTES"], f"a header with {what}")
+    await check_read(c, [(12 + MAX_PAYLOAD).to_bytes(4, "little") + rest], [],
+                     "a valid header whose payload of FRAME_MAX_PAYLOAD bytes "
+                     "has not arrived")
+
+
+@step_check("2a", "A", "A node dials every peer", ids=[0, 1, 7, 15],
+            hint="Call stream_open for each nodes[i].id except your own.")
+async def streams_opened(c: Any) -> None:
+    """The peers have the ids 0, 7 and 15."""
+    peers = [await c.peer(node) for node in (0, 7, 15)]
+    await c.start()
+    for peer in peers:
+        await peer.accept(1, 10)
+
+
+@step_check("2b", "A", "link_to returns only a dialled link that is up",
+            ids=[0, 1, 7, 15],
+            hint="Return NULL unless you dialled the link and it is up.")
+async def links_come_up(c: Any) -> None:
+    """Nodes 0 and 15 are running, node 7 is not, and node 9 does not exist."""
+    await around(c, 1, 0, 15)
+    for node in 7, 9:
+        check_answer(c, await c.cmd(1, "RPC.UP", node), 0,
+                     f"whether link_to({node}) returns a link")
+
+
+async def _check_pongs(c: Any, stream: Any, count: int) -> None:
+    ids = [MANY + c.rng.randrange(MANY) for _ in range(count)]
+    await c.pause(1)
+    await stream.send_raw(b"".join(encode_frame("PING", 0, one) for one in ids))
+    await c.sleep(SLACK_MS)
+    await c.resume(1)
+    for number, call_id in enumerate(ids, 1):
+        with expecting(f"PING {number} of {count} is answered on its stream"):
+            frame = await stream.recv(1)
+        c.check((frame.type, frame.call_id, frame.size) == ("PONG", call_id, 0),
+                expected=f"an empty PONG with call id {call_id}",
+                observed=f"a {frame.type} of {frame.size} bytes with call id "
+                         f"{frame.call_id}")
+
+
+@step_check("2c", "A", "Every PING is answered on its own stream",
+            hint="Each stream needs its own link and reader. Call frame_next "
+                 "until it has no more frames.")
+async def pings_answered(c: Any) -> None:
+    """PINGs arrive on both streams: alone, together, and split into chunks.
+    Meanwhile, a third stream stops inside a header."""
+    [seat] = await around(c, 1, 2)
+    for count, chunk in (1, 0), (3, 0), (2, 5):
+        await c.link(2, 1, chunk=chunk)
+        if chunk:
+            await (await seat.peer.dial(1)).send_raw(bytes(11))
+        for stream in seat.asked_on, seat.ask_on:
+            await _check_pongs(c, stream, count)
+
+
+@step_check("2d", "A", "A link that ends is freed, and only a dialled one is "
+            "replaced", hint="Find the link by its stream, not by its peer.")
+async def links_replaced(c: Any) -> None:
+    """Streams in each direction end inside a header. The other stream must
+    still answer a PING."""
+    [seat] = await around(c, 1, 2)
+
+    async def end(stream: Any, other: Any) -> None:
+        await stream.send_raw(bytes(11))
+        await c.sleep(SLACK_MS)
+        stream.reset()
+        await _check_pongs(c, other, 1)
+
+    async def end_both() -> None:
+        await end(seat.asked_on, seat.ask_on)
+        seat.asked_on = await seat.peer.accept(1, 10)
+        await end(await seat.peer.dial(1), seat.asked_on)
+        await linked(c, 1, 2)
+
+    await check_freed(c, "a stream that ends", end_both,
+                      "Free the link and its reader. Dial again only if you "
+                      "dialled the stream.")

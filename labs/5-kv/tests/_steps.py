@@ -1,0 +1,305 @@
+"""Lab 5: checks without points, which use only the commands written so far."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Callable, List
+
+from conclave import test
+from conclave.common.resp import encode_command
+
+from . import pool
+from .drawn import Drawn, drawn
+from .reads import any_reads
+from .stalls import EXPIRED, RESTARTED, SILENT, STALLED, Ask, stalled
+from .state import _check_one_moment
+from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
+                    number, others, restart_all, says, version_of)
+
+_SCRIPTED = {"nodes": 3, "peers": [2, 3], "config": STALLED}
+_COMPACTING = {"nodes": 3, "config": dict(BRISK, snapshot_log_bytes=20_000,
+                                          segment_bytes=8192)}
+# Shows how many versions the commands before it have taken.
+_PROBE = ("SET", "probe", b"x"), ("GETM", "probe")
+
+
+def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any], Any]:
+    return test(title, part=part, points=0, graded=False,
+                rule=f"labs/5-kv/README.md, Task {task}",
+                **{"nodes": 1, "config": ALONE, **spec})
+
+
+@_step("1a", "A", "Pipelined SETs become one entry with a timestamp",
+       hint="Encode all commands in one entry, and execute each of them.")
+async def writes_logged(c: Any) -> None:
+    """A client sends one SET, and a second later three SETs together."""
+    await leader(c)
+    await c.sleep(1000)
+    before = len(applied(c, 1))
+    await Drawn(c, 1, 0).send([("SET", key, b"value") for key in "abc"])
+    await c.settle()
+    entries = [one for one in applied(c, 1)[before:] if b"value" in one.head]
+    c.check(len(entries) == 1, expected="one entry holds the three commands",
+            observed=f"{len(entries)} entries hold them")
+    stamps = [int.from_bytes(one.head[:8], "little")
+              for one in applied(c, 1) if one.size]
+    c.check(900 <= stamps[-1] - stamps[0] <= 2000,
+            expected="the timestamps of the entries are about 1000 ms apart",
+            observed=f"they are {stamps[0]} and {stamps[-1]}",
+            hint="Pass kv_now_ms() to put_kv_head.")
+
+
+@_step("1a", "A", "await_entry returns the result of await_propose", **_SCRIPTED,
+       hint="Propose once, and return the result unchanged.")
+async def refusals_passed_on(c: Any) -> None:
+    """The leader is deposed while a SET waits to commit."""
+    async def write(_: Any, turn: int) -> List[Ask]:
+        return [Ask([("SET", "waiting", turn)], b"OK", "waiting")]
+
+    await (await stalled(c, write)).run(SILENT, is_deposed=True)
+
+
+@_step("1b", "A", "GET returns the latest value, or nil",
+       hint="Read with pair_find, and write with write_pair.")
+async def reads_in_order(c: Any) -> None:
+    """Reads are sent alone, together, and between writes. GETM is a KV_GET
+    that also shows the version."""
+    store = await drawn(c)
+    await store.send([("GET", "a")])
+    await store.send([("SET", "a", b"first"), ("GET", "a"), ("SET", "a", b"2\0"),
+                      ("GETM", "a"), ("SET", "b", b"")])
+    await store.send([("GET", key) for key in "abc"])
+
+
+@_step("2a", "A", "MGET, EXISTS and DBSIZE count every key",
+       hint="Missing and repeated keys each get their own reply in MGET.")
+async def several_keys(c: Any) -> None:
+    """The commands name existing, missing and repeated keys."""
+    store = await drawn(c)
+    await store.send([("SET", "a", b"1"), ("SET", "b", b"")])
+    for words in ("MGET", *"acba"), ("EXISTS", *"acba"), ("DBSIZE",):
+        await store.send([words])
+
+
+@_step("2b", "A", "DEL takes one version per key that it removes")
+async def deletes_take_versions(c: Any) -> None:
+    """A SET after each DEL shows the next version."""
+    store = await drawn(c)
+    await store.send([("SET", key, b"1") for key in "abc"])
+    for keys in "a", "a", "abcb":
+        await store.send([("DEL", *keys), *_PROBE])
+
+
+@_step("4a", "A", "Keys expire by the timestamps in the log",
+       hint="Call pairs_advance(stamp_ms) before an entry's commands.")
+async def time_in_the_log(c: Any) -> None:
+    """A key expires. The node then restarts with a clock that is an hour fast,
+    and replays its log."""
+    store = await drawn(c)
+    await store.send([("SET", "brief", b"1", "PX", 1000), ("SET", "stays", b"1"),
+                      ("SET", "long", b"1", "PX", 60_000)])
+    reads = [("PTTL", key) for key in ("stays", "brief", "long", "missing")]
+    for pause_ms in 300, 5000:
+        await c.sleep(pause_ms)
+        await store.send([*reads, ("GET", "brief"), *_PROBE])
+    await c.restart(1, wall_offset_ms=HOUR_MS)
+    await leader(c)
+    store.model.restarted(c.now_ms())
+    await store.send(reads)
+
+
+@_step("4b", "A", "EXPIRE changes only the expiry and version of an existing key",
+       hint="Check with pair_find before you change anything.")
+async def expiry_changed(c: Any) -> None:
+    """EXPIRE names a missing and an existing key. PERSIST is a KV_EXPIRE with
+    an expiry of 0."""
+    store = await drawn(c)
+    await store.send([("PEXPIRE", "a", 5000), ("GET", "a"), *_PROBE])
+    for life_ms in 100, 2 ** 32:
+        await store.send([("SET", "a", b"1"), ("PEXPIRE", "a", life_ms),
+                          ("GETM", "a")])
+        await store.send([("PTTL", "a")])
+    await says(c, 1, 1, "PERSIST", "a")
+    await says(c, 1, -1, "PTTL", "a")
+
+
+@_step("2c", "A", "INCRBY takes a version and keeps the expiry",
+       hint="Keep the key's expiry, and change nothing if you refuse.")
+async def sums_stored(c: Any) -> None:
+    """The key holds numbers, and strings that are almost numbers."""
+    store = await drawn(c)
+    for value in b"41", *pool.STRINGS:
+        await store.send([("SET", "a", value, "PX", HOUR_MS), ("INCRBY", "a", 1),
+                          ("GETM", "a"), ("PTTL", "a")])
+    for amount in pool.NUMBERS:
+        await store.send([("DEL", "a"), ("INCRBY", "a", amount), ("GETM", "a")])
+
+
+@_step("2d", "A", "APPEND takes a version, keeps the expiry and has a limit",
+       hint="Keep the key's expiry, and change nothing if you refuse.")
+async def values_appended(c: Any) -> None:
+    """The test appends to missing, expiring and almost full values."""
+    store = await drawn(c)
+    await store.send([("SET", "b", b"x", "PX", HOUR_MS)])
+    for key, value in ("a", b""), ("a", b"y\0z"), ("b", b"y"):
+        await store.send([("APPEND", key, value), ("GETM", key), ("PTTL", key)])
+    for size in pool.MAX_VALUE_BYTES - 1, 2, 1, 1, 0:
+        await store.send([("APPEND", "long", bytes(size)), *_PROBE])
+
+
+@_step("3a", "A", "CAS writes only if the version is right",
+       hint="A missing key has version 0. SET ... XX is a KV_CAS with "
+            "KV_ANY_VERSION.")
+async def versions_compared(c: Any) -> None:
+    """CAS names wrong and right versions of a missing and an existing key."""
+    store = await drawn(c)
+    await store.send([("CAS", "a", 1, b"x"), ("GET", "a"), ("CAS", "a", 0, b"x"),
+                      ("CAS", "a", 0, b"y")])
+    [version] = store.versions("a")
+    for error in *pool.VERSION_ERRORS, 0:
+        await store.send([("CAS", "a", version + error, b"z"), ("GETM", "a")])
+    await says(c, 1, b"OK", "SET", "a", "x", "XX")
+    await says(c, 1, None, "SET", "missing", "x", "XX")
+
+
+@_step("3b", "A", "A failed check skips exactly the commands that it guards",
+       hint="Skip `amount` commands, including checks, and run the rest.")
+async def checks_guard(c: Any) -> None:
+    """Random transactions with WATCH and MSETNX are compared with a model."""
+    store = await drawn(c)
+    for _ in range(30):
+        await store.transact()
+
+
+@_step("2e", "A", "SESSION returns the next version")
+async def numbers_issued(c: Any) -> None:
+    """Two SESSION commands precede a write."""
+    store = await drawn(c)
+    await store.send([("SESSION",), ("SESSION",), *_PROBE])
+
+
+@_step("5a", "A", "A snapshot keeps the time and the last version", nodes=3,
+       config=BRISK, start=False,
+       hint="Save and restore pairs_time_ms() and last_version.")
+async def counters_restored(c: Any) -> None:
+    """All keys are deleted, and the nodes restart from snapshots with clocks
+    that are an hour slower."""
+    def last_stamp(node: int) -> int:
+        return int.from_bytes(applied(c, node)[-1].head[:8], "little")
+
+    await c.start(wall_offset_ms=HOUR_MS)
+    node = await leader(c)
+    version = await version_of(c, node, "who leads", b"?")
+    await says(c, node, 1, "DEL", "who leads")
+    await equal_states(c)
+    before_ms = last_stamp(node)
+    await restart_all(c)
+    node = await leader(c)
+    found = await version_of(c, node, "who leads", b"?")
+    c.check(found >= version + 2, observed=f"it has version {found}",
+            expected=f"the next write has a version above {version + 1}")
+    await c.settle()
+    c.check(last_stamp(node) >= before_ms,
+            expected="the state's time continues from the snapshot",
+            observed=f"the next entry is {before_ms - last_stamp(node)} ms earlier")
+
+
+async def _send_snapshot(c: Any, node: int, *meanwhile: Any) -> None:
+    """A follower misses a command and many more, and catches up from a snapshot."""
+    await equal_states(c)
+    follower = others(c, node)[0]
+    await c.kill(follower)
+    await c.cmd(node, *meanwhile)
+    with c.story.quiet():
+        for _ in range(40):
+            await says(c, node, b"OK", "SET", "filler", bytes(4000))
+    await c.cmd(node, "DEL", "filler", "who leads")
+    await c.cmd(node, "SNAPSHOT")
+    await c.start(follower)
+    await equal_states(c)
+    await leader(c)
+    await equal_states(c)
+
+
+@_step("5b", "A", "A restored snapshot replaces all pairs", **_COMPACTING,
+       hint="Call pairs_clear at the first chunk.")
+async def state_replaced(c: Any) -> None:
+    """All keys are deleted while a follower is down."""
+    node = await leader(c)
+    await says(c, node, b"OK", "SET", "old", "x")
+    await _send_snapshot(c, node, "DEL", "old")
+
+
+@_step("5b", "A", "All pairs of a snapshot are from one moment")
+async def pairs_are_frozen(c: Any) -> None:
+    """Keys change during a 4 MB snapshot, and the node restarts from it."""
+    await _check_one_moment(c, has_session=False)
+
+
+@_step("7", "C", "A read waits for the state machine and for its tick", **_SCRIPTED,
+       hint="Wait in a loop until raft.last_applied reaches the read index. "
+            "Read only if every step returned PROPOSED_OK.")
+async def read_index_applied(c: Any) -> None:
+    """Reads wait for a tick to commit. Then the node restarts, and a read
+    arrives when the log is committed but not yet applied."""
+    async def nothing(_: Any, turn: int) -> List[Ask]:
+        return []
+
+    stalls = await stalled(c, any_reads)
+    await stalls.run(EXPIRED)
+    for value in range(30):
+        await says(c, 1, b"OK", "SET", "x", value)
+    stalls.prepare = nothing
+    await stalls.begin(RESTARTED)
+    await stalls.commit()
+    write = asyncio.ensure_future(_write_soon(c))
+    await says(c, 1, b"29", "GET", "x", rule=c.spec.rule)
+    await write
+
+
+async def _write_soon(c: Any) -> None:
+    """Causes a broadcast of raft.progress."""
+    await c.sleep(100)
+    await c.cmd(1, "SET", "y", "1")
+
+
+@_step("10a", "D", "Only a write needs an open session",
+       hint="Refuse a write in an unknown session. Execute reads and commands "
+            "with session 0 directly.")
+async def sessions_opened(c: Any) -> None:
+    """Requests name an open and an unknown session."""
+    await leader(c)
+    session = await number(c, 1, "SESSION")
+    await says(c, 1, 1, "REQ", session, 1, "INCR", "n", rule=c.spec.rule)
+    await says(c, 1, "-NOSESSION", "REQ", 999, 1, "INCR", "n", rule=c.spec.rule)
+    client = await c.client(1)
+    await client.send(encode_command("REQ", 999, 1, "GET", "n")
+                      + encode_command("INCR", "n"))
+    replies = [await client.reply(), await client.reply()]
+    c.check(replies == [b"1", 2], observed=repr(replies),
+            expected="in one entry, GET in an unknown session returns '1', and "
+                     "INCR without a session returns 2")
+
+
+@_step("10b", "D", "A session remembers only the reply to its own request")
+async def requests_pipelined(c: Any) -> None:
+    """Random new, repeated and old requests of two sessions share entries."""
+    store = await drawn(c)
+    await store.send([("SESSION",)] * 2)
+    store.given = list(store.model.sessions)
+    for _ in range(20):
+        await store.send([store.request() for _ in range(4)])
+
+
+@_step("11", "D", "A restored snapshot replaces all sessions", **_COMPACTING,
+       hint="Forget the current sessions first. Keep the order of the saved "
+            "ones, and all 64 bits of their numbers.")
+async def sessions_replaced(c: Any) -> None:
+    """A session writes while a follower is down. After the follower has caught
+    up, all nodes restart, and the request is repeated."""
+    node = await leader(c)
+    session, _, _ = [await number(c, node, "SESSION") for _ in range(3)]
+    request = "REQ", session, 2 ** 40, "INCR", "n"
+    await _send_snapshot(c, node, *request)
+    await restart_all(c)
+    await says(c, await leader(c), 1, *request, rule=c.spec.rule)
