@@ -41,7 +41,7 @@ async def writes_logged(c: Any) -> None:
     entries = [one for one in applied(c, 1)[before:] if b"value" in one.head]
     c.check(len(entries) == 1, expected="one entry holds the three commands",
             observed=f"{len(entries)} entries hold them")
-    stamps = [int.from_bytes(one.head[:8], "little")
+    stamps = [int.from_bytes(one.head[1:9], "little")
               for one in applied(c, 1) if one.size]
     c.check(900 <= stamps[-1] - stamps[0] <= 2000,
             expected="the timestamps of the entries are about 1000 ms apart",
@@ -185,7 +185,7 @@ async def counters_restored(c: Any) -> None:
     """All keys are deleted, and the nodes restart from snapshots with clocks
     that are an hour slower."""
     def last_stamp(node: int) -> int:
-        return int.from_bytes(applied(c, node)[-1].head[:8], "little")
+        return int.from_bytes(applied(c, node)[-1].head[1:9], "little")
 
     await c.start(wall_offset_ms=HOUR_MS)
     node = await leader(c)
