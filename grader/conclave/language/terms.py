@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import dataclass, replace
-from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence
+from typing import (Any, Awaitable, Callable, Dict, List, Optional, Sequence,
+                    Tuple)
 
 from ..common.failure import Failure
 from ..common.tolerance import TOLERANCE_MS
@@ -90,6 +91,7 @@ class Cases:
         self.c = c
         self.two, self.three, self.four = seats
         self.state = State(10)
+        self._message: Tuple[str, int] = ("", 0)  # of the current case
 
     async def _request_to(self, seat: Seat, method: int) -> Frame:
         """Waits for a request of the current term. The peer's log is empty."""
@@ -160,11 +162,13 @@ class Cases:
             state = replace(state, leader=NO_NODE)  # a vote may clear it
         cause = f"node 1, {before}, receives {what}"
         c.check(seen == state, node=1, observed=f"it is {seen}",
+                subject=self._message, rule=_rule(before, state, seen),
                 hint=TERM_HINT if seen.term < state.term else None,
                 expected=f"after {cause}, it is {state}")
         reply = await self.four.ask_vote(state.term, state.term, state.term)
         is_free = state.vote == NO_NODE
-        c.check(reply["granted"] == is_free, node=1,
+        c.check(reply["granted"] == is_free, node=1, subject=self._message,
+                rule="Raft paper, Figure 2, State, votedFor",
                 expected=f"after {cause}, its vote in term {state.term} "
                 + ("is free" if is_free else f"belongs to node {state.vote}"),
                 observed=f"it {'refused' if is_free else 'granted'} node 4's "
@@ -192,6 +196,9 @@ class Cases:
             if step >= 0:
                 self.state = replace(self.state, role="follower",
                                      leader=seat.id)
+        self._message = "request", kind.method
+        receiver = f"Raft paper, Figure 2, {method_name(kind.method)} RPC" \
+            if kind.method != Method.INSTALL_SNAPSHOT else "Raft paper, Figure 13"
         what = f"{kind.name} (term {term})"
         self.c.note(f"node {seat.id} sends {what}")
         reply = await seat.ask(kind.method, term=term, **{sender: seat.id},
@@ -200,7 +207,8 @@ class Cases:
         if role == "leader" and step > 0 and reply["term"] == term + 1:
             return  # it started an election before it replied
         seen = {name: reply[name] for name in wanted}
-        self.c.check(seen == wanted, node=1,
+        self.c.check(seen == wanted, node=1, subject=self._message,
+                     rule=None if seen["term"] < term else receiver,
                      hint=TERM_HINT if seen["term"] < term else None,
                      expected=f"node 1, {before}, answers {what} with "
                               + _listed(wanted), observed=_listed(seen))
@@ -208,6 +216,7 @@ class Cases:
         if kind.is_stored:
             is_stored = await kind.is_stored(self.two, term + 5, term)
             self.c.check(is_stored == (step >= 0), node=1,
+                         subject=self._message, rule=receiver,
                          expected=f"node 1, {before}, "
                          f"{'stores' if step >= 0 else 'ignores'} {what}",
                          observed=f"its log {'has' if is_stored else 'lacks'} "
@@ -227,6 +236,7 @@ class Cases:
             await self.three.append(self.state.term)
         before, term = self.state, self.state.term + step
         request = frame.msg or {}
+        self._message = "reply", kind.method
         what = f"a reply (term {term}) to its {method_name(kind.method)}"
         await self.c.sleep(SETTLE_MS)
         if any((one.type, one.to, one.call_id) == ("CANCEL", 2, frame.call_id)
@@ -242,6 +252,13 @@ class Cases:
                          or (await self.c.status(1))["term"] != before.term):
             self.state = State(term)
         await self._check(before, what, asked[1:])
+
+
+def _rule(before: State, wanted: State, seen: State) -> Optional[str]:
+    """The test's own rule, for all servers, covers only a change of term."""
+    if not before.term == wanted.term == seen.term:
+        return None
+    return f"Raft paper, Figure 2, Rules for Servers, {before.role.title()}s"
 
 
 def _listed(fields: Fields) -> str:
