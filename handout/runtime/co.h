@@ -95,7 +95,8 @@ void co_each_stack(void (*fn)(void *arg, const char *from, const char *to,
 
 /*
  * For the simulator's report of an endless loop; safe in a signal handler. Calls
- * fn once, on the stack of the first coroutine that suspends 1,000 more times.
+ * fn once, on the stack of the first coroutine that suspends 1,000 more times,
+ * or that makes the 20,000th call of co_spawn.
  */
 void co_catch_busy(void (*fn)(void));
 

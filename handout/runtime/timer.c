@@ -47,9 +47,14 @@ static void sift_down(struct timer *timer, uint32_t slot)
     place(timer, slot);
 }
 
+/* The simulator sets this to find the line of a loop that waits for no time. */
+void (*conclave_on_timer_set)(uint64_t at_us);
+
 void timer_set(struct timer *timer, uint64_t at_us, void (*ring)(void *),
                void *arg)
 {
+    if (conclave_on_timer_set != NULL)
+        conclave_on_timer_set(at_us);
     timer_stop(timer);
     timer->at_us = at_us;
     timer->order = ++orders;

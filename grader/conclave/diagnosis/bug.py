@@ -7,6 +7,7 @@ import textwrap
 from dataclasses import dataclass, field
 from typing import Dict, List, Optional, Sequence
 
+from ..common.defects import Defect
 from ..worlds import sim_end
 from .sources import Place, Sources
 
@@ -16,28 +17,45 @@ LEAK = "memory leak"
 UNINITIALIZED = "use of uninitialized memory"
 RECURSION = "recursion"
 
-# What the simulator and the sanitizer say, and what a report calls it.
+# What a sanitizer or a host prints, and what a report calls it.
 _KINDS = (
-    ("heap-use-after-free", "use after free"),
-    ("double-free", "double free"),
-    ("bad-free", "free of a pointer that malloc did not return"),
-    ("heap-buffer-overflow", "heap buffer overflow"),
-    ("global-buffer-overflow", "buffer overflow in a global variable"),
-    (r"stack-buffer-\w+flow", "buffer overflow in a local variable"),
+    ("heap-use-after-free", "use after free", Defect.USE_AFTER_FREE),
+    ("double-free", "double free", Defect.BAD_FREE),
+    ("bad-free", "free of a pointer that malloc did not return", Defect.BAD_FREE),
+    ("heap-buffer-overflow", "heap buffer overflow", Defect.HEAP_OVERFLOW),
+    ("global-buffer-overflow", "buffer overflow in a global variable",
+     Defect.ARRAY_OVERFLOW),
+    (r"stack-buffer-\w+flow", "buffer overflow in a local variable",
+     Defect.ARRAY_OVERFLOW),
     ("stack-use-after-return|the stack of a coroutine that has ended",
-     "use of a local variable after its function returned"),
-    ("stack-use-after-scope", "use of a local variable after its scope ended"),
-    (r"index -?\d+ out of bounds for type '[^']*'", r"array \g<0>"),
-    (r"(\w+)-param-overlap", r"\1 with overlapping source and destination"),
-    ("negative-size-param", "negative size passed to a memory function"),
-    ("unknown-crash", "access out of bounds"),
-    ("stack overflow", "stack overflow"),
-    ("NULL pointer dereference", "NULL pointer dereference"),
-    ("division by zero", "division by zero"),
-    ("SIGSEGV|SIGBUS", "access through an invalid pointer"),
-    ("^leak ", LEAK),
-    ("failed an assertion", "failed assertion"),
-    ("endless loop", "endless loop"),
+     "use of a local variable after its function returned", Defect.EXPIRED_LOCAL),
+    ("stack-use-after-scope", "use of a local variable after its scope ended",
+     Defect.EXPIRED_LOCAL),
+    (r"index -?\d+ out of bounds for type '[^']*'", r"array \g<0>",
+     Defect.ARRAY_OVERFLOW),
+    (r"(\w+)-param-overlap", r"\1 with overlapping source and destination",
+     Defect.NONE),
+    ("negative-size-param", "negative size passed to a memory function", Defect.NONE),
+    ("unknown-crash", "access out of bounds", Defect.ARRAY_OVERFLOW),
+    ("stack overflow", "stack overflow", Defect.STACK_OVERFLOW),
+    ("NULL pointer dereference", "NULL pointer dereference", Defect.NULL_POINTER),
+    ("division by zero", "division by zero", Defect.DIVISION_BY_ZERO),
+    ("SIGSEGV|SIGBUS", "access through an invalid pointer", Defect.BAD_POINTER),
+    ("^leak ", LEAK, Defect.LEAK),
+    ("failed an assertion", "failed assertion", Defect.ASSERTION),
+    ("endless loop", "endless loop", Defect.LOOP),
+)
+# For some defects, a pattern in the student's line allows a better hint.
+_LINE_HINTS = (
+    ((Defect.USE_AFTER_FREE,), r"\brealloc\(",
+     "realloc may move the block, which invalidates every pointer into it. "
+     "Keep an index instead, or compute the pointer again after realloc."),
+    ((Defect.HEAP_OVERFLOW, Defect.ARRAY_OVERFLOW), r"\b(strcpy|strcat|sprintf)\(",
+     "The destination must be large enough for the whole string and its "
+     "terminating zero. Use snprintf with the size of the destination."),
+    ((Defect.NULL_POINTER, Defect.BAD_POINTER), r"\b(LOG|\w*printf)\(.*%s",
+     "Check that each argument matches its conversion in the format, and that "
+     "every pointer on this line is valid. %s needs a pointer to a string."),
 )
 _RECURSION_FRAMES = 5
 _OFFSET = re.compile(r"at offset -?\d+ of a block of \d+ bytes")
@@ -55,15 +73,17 @@ class Bug:
     detail: str = ""     # "at offset 8 of a block of 8 bytes"
     test: str = ""       # in which it was found
     origin: Optional[Place] = None  # a better place to start than the stack
+    defect: Defect = Defect.NONE
 
     @classmethod
     def parse(cls, text: str, sources: Sources) -> "Bug":
         """From the simulator's description of a crash or a leak."""
         head, *lines = sim_end.lines_of(text)
-        kind = next((found.expand(name) for pattern, name in _KINDS
-                     for found in [re.search(pattern, head)] if found), "")
+        kind, defect = next(
+            ((found.expand(name), defect) for pattern, name, defect in _KINDS
+             for found in [re.search(pattern, head)] if found), ("", Defect.NONE))
         variable = _VARIABLE.search(head)
-        bug = cls(kind, [], detail=_detail(head))
+        bug = cls(kind, [], detail=_detail(head), defect=defect)
         for line in lines:
             label = line.partition("at ")[0].strip()
             if label == "declared" and variable and variable["line"]:
@@ -74,7 +94,7 @@ class Bug:
                 elif not bug.stack or place.function != bug.stack[-1].function:
                     # The optimizer splits functions; recursion repeats them.
                     bug.stack.append(place)
-        if kind == "stack overflow" and bug.stack:
+        if defect is Defect.STACK_OVERFLOW and bug.stack:
             bug._explain_overflow(sources.places(" ".join(lines)), sources)
         return bug
 
@@ -104,7 +124,13 @@ class Bug:
 
     @property
     def hint(self) -> str:
-        return sim_end.hint_for(self.kind)
+        return self.defect.hint
+
+    @property
+    def line_hint(self) -> str:
+        place = self.history.get("freed") or self.place
+        return next((hint for defects, pattern, hint in _LINE_HINTS if place
+                     and self.defect in defects and re.search(pattern, place.code)), "")
 
     def lines(self, most: int, shown: Sequence[Place] = ()) -> List[str]:
         """Its lines, in at most so many rows. Callers are dropped first, then

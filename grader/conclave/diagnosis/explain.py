@@ -7,9 +7,8 @@ import re
 import textwrap
 from typing import Dict, List, Optional, Sequence, Tuple
 
+from ..common.failure import CRASHED
 from ..course.results import TestResult
-from ..course.spec import REAL
-from ..worlds import sim_end
 from . import compiler, stacks
 from .bug import LEAK, RECURSION, UNINITIALIZED, WIDTH, Bug
 from .sources import Place, Sources
@@ -26,7 +25,8 @@ def explain(test: TestResult, sources: Sources) -> None:
     test.disk = stacks.disk_sites(test.disk, sources)
     observed = sources.places(test.observed)
     if not observed:
-        test.diagnosis = stacks.unanswered(test, sources)
+        test.diagnosis = stacks.senders(test, sources) or \
+            stacks.unanswered(test, sources)
         return
     # The log of a node that crashed ends with its backtrace.
     frames = [line for lines in test.logs.values() for line in lines
@@ -37,13 +37,14 @@ def explain(test: TestResult, sources: Sources) -> None:
             observed[0][:2] not in [place[:2] for place in bug.stack[:1]]:
         bug.stack = observed[:1]
     test.location = str(bug.stack[0])
-    looping = bug.stack if bug.kind == "endless loop" else []
+    looping = bug.stack if test.verdict.ran_away else []
     loops = stacks.loops(looping, sources)
     test.diagnosis = [*[bug.title] * recurses, *loops,
                       *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
                                  stacks.loop_heads(looping, sources))]
-    if test.world == REAL:  # the simulator has chosen its hint already
-        test.hint = bug.hint or test.hint
+    if test.status == CRASHED:  # The student chooses the text of other ends.
+        test.hint = test.verdict.defect.hint or bug.hint or test.hint
+        test.evidence.line_hint = bug.line_hint
 
 
 def blame(test: TestResult, bug: Bug) -> None:
@@ -53,6 +54,7 @@ def blame(test: TestResult, bug: Bug) -> None:
     test.location = str(bug.place)
     test.diagnosis = textwrap.wrap(bug.title, WIDTH)
     test.diagnosis += bug.lines(MAX_DIAGNOSIS_ROWS - len(test.diagnosis))
+    test.evidence.line_hint = bug.line_hint
     test.hint = bug.hint or test.hint
 
 
@@ -93,7 +95,7 @@ def _memory_warnings(bugs: Sequence[Bug], most: int) -> List[str]:
     more += [f"  ... and {len(others) - 3} more"] * (len(others) > 3)
     room = max(3, most - len(head + more))
     lines = [f"  {line}" for line in first.lines(room)]
-    hint = _wrap(sim_end.hint_for(first.kind), "  ")
+    hint = _wrap(first.hint, "  ")
     fits = len(head + lines + hint + more) <= most
     return head + lines + hint * fits + more
 

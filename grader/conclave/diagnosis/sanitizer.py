@@ -43,6 +43,6 @@ def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> List[Bug]:
         bug = Bug.parse(text, sources)
         bug.test = rerun.test_of(seed)
         # Instrumented code is slower, so it may seem to loop endlessly.
-        if bug.kind not in ("", "endless loop") and bug.place is not None:
+        if bug.kind and not bug.defect.is_runaway and bug.place is not None:
             bugs.append(bug)
     return bugs

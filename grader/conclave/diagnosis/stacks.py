@@ -1,5 +1,5 @@
 """Quotes the student's lines in call stacks that the run recorded: unanswered
-requests, endless loops, and disk changes that were lost."""
+requests, endless loops, floods, and disk changes that were lost."""
 
 from __future__ import annotations
 
@@ -43,6 +43,22 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
             lines += [line for caller in stack[1:2]
                       for line in show("called from", caller, quotes=False)]
     return lines
+
+
+def senders(test: TestResult, sources: Sources) -> List[str]:
+    """Where the node that floods its peers made its latest call."""
+    for text in test.evidence.senders:
+        stack = _calls(sources.places(text))
+        # Every call passes through lab 1, which only forwards it.
+        stack = [one for one in stack if _directory(one) == _directory(stack[-1])]
+        if stack:
+            return [*show("the latest call is at", stack[0]),
+                    *loops(stack, sources)]
+    return []
+
+
+def _directory(place: Place) -> str:
+    return place.path.rpartition("/")[0]
 
 
 def loop_heads(stack: Sequence[Place], sources: Sources) -> List[Place]:

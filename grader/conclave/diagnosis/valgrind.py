@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import List, Optional
 from xml.etree import ElementTree
 
+from ..common.defects import Defect
 from .bug import UNINITIALIZED, Bug
 from .rerun import Rerun
 from .sources import Place, Sources
@@ -74,7 +75,7 @@ def bug_of(error: ElementTree.Element, sources: Sources) -> Bug:
     stacks = [_places(stack, sources) for stack in error.findall("stack")]
     used = stacks[0] if stacks else []
     origin = stacks[1] if len(stacks) > 1 else []
-    bug = Bug(UNINITIALIZED, used)
+    bug = Bug(UNINITIALIZED, used, defect=Defect.UNINITIALIZED)
     if origin and "heap" in error.findtext("auxwhat", ""):
         bug.history["allocated"] = origin[0]
     elif origin:

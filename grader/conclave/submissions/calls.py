@@ -49,6 +49,9 @@ _ENDS = """
 void {prefix}{name}(void);
 void {prefix}{name}(void)
 {{
+    extern const char *conclave_defect;
+
+    conclave_defect = "forbidden-call";
     node_fatal("{name}() was called: {why}");
 }}
 """

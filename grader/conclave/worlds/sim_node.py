@@ -168,7 +168,8 @@ class SimNode(Node):
         """The Failure for an end that nobody asked for."""
         for place in sim_end.backtrace_of(how):
             self.log.add(LogLine(self._world.now_us / 1e6, place))
-        hint = sim_end.hint_for(how) or None  # None: the test's own
+        defect = self._end.defect(how)
+        hint = defect.hint or None  # None: the test's own
         observed = sim_end.in_words(how)
         return Failure(
             "a node runs until the test stops it" if self.serves else
@@ -177,4 +178,4 @@ class SimNode(Node):
                                   else at_its_start(observed)),
             rule=HOUSE_RULE if self.serves else START_RULE, hint=hint,
             status=self._end.status, node=self.id,
-            at_start=not self.serves, looped=self._end.is_loop)
+            at_start=not self.serves, looped=self._end.is_loop, defect=defect)

@@ -8,10 +8,11 @@ import unittest
 from unittest import mock
 from xml.etree import ElementTree
 
+from conclave.common.defects import Defect
+from conclave.course.results import TestResult as Result
 from conclave.diagnosis import compiler, explain, memory, valgrind
 from conclave.diagnosis.bug import Bug
 from conclave.diagnosis.sources import Sources
-from conclave.reports.hints import hint_of
 from conclave.submissions.build import Recipe
 from conclave.submissions.memcheck import MemcheckBuild
 from conclave.worlds import sim_end, sim_script
@@ -61,11 +62,11 @@ void make(int n)
 """})})
 
 
-def failure(observed: str, *lines: int) -> mock.Mock:
+def failure(observed: str, *lines: int) -> Result:
     """An explained failure whose backtrace has these lines of OWN_CODE."""
     frames = [f"    at labs/1-rpc/rpc.c:{line} (make)" for line in lines]
-    test = mock.Mock(observed=f"{observed} ({frames[0].strip()})",
-                     logs={"1": frames[-16:]}, hint="general", disk=[])
+    test = Result("rpc/a", "", "A", "peer", "own", 1, 1, "", status="crashed",
+                  observed=f"{observed} ({frames[0].strip()})", logs={"1": frames[-16:]})
     explain.explain(test, OWN_CODE)
     return test
 
@@ -132,16 +133,12 @@ class Parsers(unittest.TestCase):
 
 
 class Reports(unittest.TestCase):
-    def test_each_end_gets_its_own_hint(self):
-        for how, hint in (
-                ("freed a block twice, or freed a pointer", "exactly once"),
-                ("called exit(0)", "must not end the process"),
-                ("crashed: SIGSEGV: stack overflow in", "256 KiB"),
-                ("crashed: SIGSEGV: NULL pointer dereference outside of any "
-                 "coroutine", "return NULL"),
-                ("gave up: usleep() was called: it stops", "Replace this")):
-            self.assertIn(hint, sim_end.hint_for(how))
-        self.assertEqual(sim_end.hint_for("gave up: the disk crashed"), "")
+    def test_an_end_is_known_by_its_defect_and_not_by_its_sentence(self):
+        for defect in Defect:
+            how = f"the disk crashed /defect={defect.value} /    at a.c:1 (f)"
+            self.assertIs(sim_end.NodeEnd.FATAL.defect(how), defect)
+            self.assertEqual(sim_end.in_words(how), "the disk crashed (at a.c:1 (f))")
+            self.assertEqual(bool(defect.hint), defect is not Defect.NONE)
 
     def test_recursion_shows_the_call_wherever_the_stack_ends(self) -> None:
         test = failure("crashed: SIGSEGV: stack overflow", 4, *[6, 8] * 10)
@@ -150,13 +147,11 @@ class Reports(unittest.TestCase):
 
     def test_the_quoted_code_selects_a_better_hint(self) -> None:
         for observed, line, hint in (
-                ("gave up: f() was called, but no file that compiles defines "
-                 "it", 9, "spelling"),
                 ("crashed: SIGSEGV: NULL pointer dereference", 12, "format"),
-                ("crashed: SIGSEGV: NULL pointer dereference", 9, "general")):
+                ("crashed: SIGSEGV: NULL pointer dereference", 9, "return NULL")):
             test = failure(observed, line)
-            self.assertIn(hint, hint_of(test))
-            self.assertEqual(test.hint, "general")  # as the JSON has it
+            self.assertIn(hint, test.evidence.line_hint or test.hint)
+            self.assertEqual(test.hint, Defect.NULL_POINTER.hint)  # as the JSON has it
         freed = "heap-use-after-free / at 1-rpc/rpc.c:9 / freed at "
         for finding, hint in (
                 ("stack-buffer-overflow / at 1-rpc/rpc.c:10", "snprintf"),
@@ -165,7 +160,7 @@ class Reports(unittest.TestCase):
                 (freed + "1-rpc/rpc.c:9", "still points")):
             test = failure("crashed", 9)
             explain.blame(test, Bug.parse(finding, OWN_CODE))
-            self.assertIn(hint, hint_of(test))
+            self.assertIn(hint, test.evidence.line_hint or test.hint)
 
     def test_warnings_fit_and_show_both_kinds(self):
         bugs = [Bug.parse(AFTER_FREE.replace(":7 ", f":{n} "), SOURCES)

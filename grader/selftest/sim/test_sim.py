@@ -24,12 +24,12 @@ class Endings(Base):
 
     def test_exit_is_named_with_its_line(self):
         how = self.ending("EXIT", survives=True)
-        self.assertRegex(how, r"^1 wrong called exit\(3\) / +at \S*rogue/app\.c:"
+        self.assertRegex(how, r"^1 wrong called exit\(3\) /defect=exit / +at \S*rogue/app\.c:"
                               r"\d+ \(do_exit\) /")
 
     def test_abort_is_named(self):
         self.assertRegex(self.ending("ABORT", survives=True),
-                         r"^1 aborted called abort\(\) / +at \S*app\.c")
+                         r"^1 aborted called abort\(\) /defect=abort / +at \S*app\.c")
 
     def test_a_failed_assertion_is_named_with_its_text(self):
         self.assertRegex(self.ending("ASSERT", survives=True),
@@ -63,7 +63,7 @@ class Endings(Base):
         self.assertIn("(do_loop)", how)
 
     def test_a_loop_through_the_host_is_called_so(self):
-        self.assertIn("100000 upcalls within one millisecond",
+        self.assertIn("keeps waiting for 0 ms",
                       self.ending("SPIN", survives=True))
 
     def test_too_much_memory_is_refused(self):

@@ -114,7 +114,7 @@ class Survival(Base):
         self.assertIn("SIGSEGV: stack overflow", self.ending("OVERFLOW"))
 
     def test_an_exit_is_named(self):
-        self.assertRegex(self.ending("EXIT"), r"^1 wrong called exit\(3\) / "
+        self.assertRegex(self.ending("EXIT"), r"^1 wrong called exit\(3\) /defect=exit / "
                                               r"+at ")
 
     def test_an_endless_loop_is_measured_where_it_runs(self):
@@ -123,7 +123,7 @@ class Survival(Base):
         self.assertIn("(do_loop)", how)
 
     def test_a_loop_through_the_host_is_called_so(self):
-        self.assertIn("100000 upcalls within", self.ending("SPIN"))
+        self.assertIn("keeps waiting for 0 ms", self.ending("SPIN"))
 
     def test_scribbling_over_memory_harms_nobody_else(self):
         self.assertRegex(self.ending("SCRIBBLE"), "^1 crashed crashed: ")

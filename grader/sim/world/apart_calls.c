@@ -89,7 +89,11 @@ static bool obey_text(struct host *host, const struct cell_call *call,
             watch->advice(watch->arg, host->id, text);
         return true;
     case CALL_DOOM:
-        host_doom(host, call->a == END_ABORTED ? END_ABORTED : END_WRONG, text);
+        host_doom(host,
+                  call->a == END_ABORTED ? END_ABORTED
+                  : call->a == END_BUSY  ? END_BUSY
+                                         : END_WRONG,
+                  text);
         return true;
     default:
         return false;

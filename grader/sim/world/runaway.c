@@ -1,0 +1,97 @@
+/*
+ * runaway.c - see runaway.h.
+ */
+#include "runaway.h"
+
+#include <stdio.h>
+
+#include "inside.h"
+#include "report.h"
+
+/* Per upcall. */
+#define KEPT_LINES      20000
+#define MAX_LINES       1000000
+#define MAX_WRITES      100000
+#define MAX_GROWTH_MB   256
+#define FEW_ALLOCATIONS 100 /* they are no loop, however large they are */
+
+/* Upcalls at one instant. It is less than WORLD_BUSY_LIMIT, which has no line. */
+#define MAX_WAKEUPS 90000
+
+#define BLOCK_OVERHEAD_BYTES (sizeof(struct block) + 32) /* with malloc's */
+
+static struct {
+    unsigned lines;
+    unsigned writes;
+    uint64_t allocations;
+    size_t first_bytes; /* of the heap, when the upcall began */
+} upcall;
+
+static size_t heap_bytes(const struct host *host)
+{
+    return host->memory.heap_bytes +
+           host->memory.heap_blocks * BLOCK_OVERHEAD_BYTES;
+}
+
+_Noreturn static void stop(const char *verb, int limit, const char *unit)
+{
+    char what[128];
+
+    snprintf(what, sizeof(what),
+             "endless loop: it %s %d %s while no time passed,", verb, limit,
+             unit);
+    report_loop(what);
+}
+
+static void on_timer_set(uint64_t at_us)
+{
+    const struct host *host = guest_running();
+
+    if (host->wakeups >= MAX_WAKEUPS && at_us <= clock_now_us(host))
+        guest_end(END_BUSY, "zero-wait",
+                  "endless loop: it keeps waiting for 0 ms, so no time passes");
+}
+
+void runaway_begin(struct host *host)
+{
+    upcall.lines = upcall.writes = 0;
+    upcall.allocations = 0;
+    upcall.first_bytes = heap_bytes(host);
+    if (host->woken_us != host->world->now_us || host->ops == NULL) {
+        host->woken_us = host->world->now_us;
+        host->wakeups = 0;
+    }
+    if (++host->wakeups == MAX_WAKEUPS) {
+        void (**hook)(uint64_t) = image_symbol(host->image,
+                                               "conclave_on_timer_set");
+
+        if (hook != NULL)
+            *hook = on_timer_set;
+    }
+}
+
+/* The world also repeats the calls of nodes in other processes. Those have been
+ * counted there, and no node is running here. */
+void runaway_count_write(void)
+{
+    if (guest_running() != NULL && ++upcall.writes == MAX_WRITES)
+        stop("wrote to its peers", MAX_WRITES, "times");
+}
+
+bool runaway_count_line(void)
+{
+    struct host *host = guest_running();
+
+    if (host == NULL)
+        return true;
+    if (++upcall.lines == MAX_LINES)
+        stop("logged", MAX_LINES, "lines");
+    return upcall.lines <= KEPT_LINES;
+}
+
+void runaway_count_allocation(const struct host *host)
+{
+    if (++upcall.allocations > FEW_ALLOCATIONS &&
+        heap_bytes(host) > upcall.first_bytes + ((size_t)MAX_GROWTH_MB << 20))
+        stop("allocated", MAX_GROWTH_MB, "MB");
+}

@@ -1,0 +1,25 @@
+/*
+ * runaway.h - stops a node that is in an endless loop with side effects.
+ *
+ * Such a loop would fill the grader's memory before it reaches the limit on CPU
+ * time (report.h). These limits count work, so they are the same on every
+ * machine. They are checked on the node's stack, where the loop's line is known.
+ */
+#ifndef CONCLAVE_SIM_RUNAWAY_H
+#define CONCLAVE_SIM_RUNAWAY_H
+
+#include <stdbool.h>
+
+struct host;
+
+/* Call it whenever the node begins to run. */
+void runaway_begin(struct host *host);
+
+/* Each counts one action of the running node, and does not return at a limit. */
+void runaway_count_write(void);
+void runaway_count_allocation(const struct host *host);
+
+/* The same for a log line. Returns whether the line should be kept. */
+bool runaway_count_line(void);
+
+#endif
