@@ -29,7 +29,7 @@ _WORDS = {
 _WHY = {
     Reason.WRONG: "Stopped just before the first incorrect event.",
     Reason.ANSWER: "Stopped just before the event in which a node sends the "
-                   "reply\nthat the test rejected.",
+                   "last reply\nbefore the test failed.",
     Reason.LAST: "The grader cannot name one incorrect event.\nStopped "
                  "just before the last event that the test saw.",
     None: "The test passes. Stopped just before its last event.",

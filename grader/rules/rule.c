@@ -108,15 +108,18 @@ static const struct rule elections[] = {
 
 /* Judged in logs.c, commits.c, machine.c and durable.c. */
 static const struct rule logs_rules[] = {
-    {"leader-append-only", "a leader only appends to its log",
+    {"leader-append-only",
+     "a leader only appends to its log, and its requests match that log",
      "Leader Append-Only, Raft paper, Figure 3",
-     "Check the code that removes or replaces entries. Only a follower may "
-     "remove entries, and only when its log conflicts with the leader's log."},
+     "Check that a request has the entries that follow prev_log_index, without "
+     "gaps, and that prev_log_term is the term at that index. If it does, look "
+     "for code that removes or replaces a leader's entries."},
     {"log-matching",
      "if two logs have an entry with the same index and term, they are "
      "identical up to that entry",
      "Log Matching, Raft paper, Figure 3, and section 5.3",
-     "A leader must never remove an entry. A follower must check the previous "
+     "A leader must send consecutive entries of its log, and never remove one. "
+     "A follower must check the previous "
      "entry's index and term, and remove conflicting entries before it "
      "appends."},
     {"leader-completeness",

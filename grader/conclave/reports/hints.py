@@ -1,22 +1,28 @@
-"""Corrects a test's hint with what the simulated disks have recorded."""
+"""Corrects a failure's hint with what the simulated disks have recorded."""
 
 from __future__ import annotations
 
-import re
+from ..course.results import TestResult
 
-from ..course.verdicts import Evidence
-
-_ABOUT_SYNCS = re.compile(r"sync|durabl", re.IGNORECASE)
-_NOTHING_LOST = "Check that the node wrote this data before the crash."
+_UNWRITTEN = "Check that the node wrote this data before the crash."
+NOTHING_LOST = ("No crash undid a write, so any missing data was never written "
+                "or not read back.")
 BUFFERED = "A change may stay in memory until await_store_sync returns."
+_READ_BACK = "Check that it is read back at startup."
+# The rules whose own hints assume that a crash undid a write.
+_WITHOUT_LOSS = {
+    "term-kept": "Check that nothing stores a lower term afterward, and that the "
+                 "term is read back at startup.",
+    "vote-kept": "Check that the term and the vote are stored together, and are "
+                 "both read back at startup.",
+    "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK}
 
 
-def consistent(hint: str, evidence: Evidence) -> str:
-    """Replaces a hint's advice about syncs if no crash undid a write. The
-    data was then either never written, or not read back."""
-    if not (evidence.lost_nothing and _ABOUT_SYNCS.search(hint)):
+def consistent(hint: str, result: TestResult) -> str:
+    """If no crash undid a write, a sync of a file would have changed nothing."""
+    if not result.evidence.lost_nothing or result.verdict.defect:
         return hint
-    others = [one for one in re.split(r"(?<=[.?]) +", hint)
-              if not _ABOUT_SYNCS.search(one)]
-    return " ".join([_NOTHING_LOST, *[BUFFERED] * (not evidence.has_own_files),
-                     *(others or ["Check that it is read back at startup."])])
+    buffered = [BUFFERED] * (not result.evidence.has_own_files)
+    if result.broken in _WITHOUT_LOSS:
+        return " ".join([_UNWRITTEN, *buffered, _WITHOUT_LOSS[result.broken]])
+    return hint and " ".join([NOTHING_LOST, *buffered, hint])

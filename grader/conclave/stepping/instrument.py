@@ -235,9 +235,10 @@ class _Rewriter:
             name, operands = found[1], found[2].strip()
             probes = self._machine.probes(name, operands)
             # Glue has no line: after a label it inherits the one above, and a
-            # jump may have that of an enclosing statement.
+            # jump may have that of an enclosing statement. At a return, the
+            # frame is already the caller's.
             is_glue = not (is_located or probes) or at in shared \
-                or name in _JUMPS and place in seen
+                or name in _JUMPS and place in seen or name.startswith("ret")
             if place.endswith(" 0"):
                 probes = [one for one in probes
                           if one.kind not in (READ, ADDRESS)]

@@ -59,7 +59,7 @@ class Reason(str, enum.Enum):
     """Why an upcall is the one that decided a test."""
 
     WRONG = "wrong"    # It violated the rule, or its node ended.
-    ANSWER = "answer"  # It sent the reply that the test rejected.
+    ANSWER = "answer"  # It sent the last reply before the test failed.
     LAST = "last"      # It is only the last one.
 
 

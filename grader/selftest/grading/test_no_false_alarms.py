@@ -1,7 +1,8 @@
 """Correct code gets no memory warning.
 
-By default this grades the reference solution and two correct variants of labs
-1 and 2. CONCLAVE_VARIANTS=all grades every lab and variant, which is slow.
+By default this grades the reference solution of the required labs, which `make
+grade` does not check, and two correct variants of labs 1 and 2.
+CONCLAVE_VARIANTS=all grades every lab and variant, which is slow.
 """
 
 import os
@@ -14,7 +15,7 @@ from conclave.bugs import planted
 from conclave.course import discover
 from paths import ROOT
 
-SLOW = 40
+SLOW = 70
 IS_ALL = os.environ.get("CONCLAVE_VARIANTS") == "all"
 STRIDE = 20  # between the variants of a lab that are graded by default
 
@@ -39,7 +40,7 @@ class CorrectCode(unittest.TestCase):
         self.assertNotRegex(ending, "Memory warning|leaks were not checked")
 
     def test_the_reference_solution(self):
-        for lab in self.labs:
+        for lab in (one.lab for one in self.courses if IS_ALL or not one.lab.elective):
             with self.subTest(lab.name):
                 self.check(lab, ROOT / "solution")
 

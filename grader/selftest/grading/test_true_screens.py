@@ -13,7 +13,7 @@ import unittest
 from conclave.bugs import planted
 from conclave.course import discover
 from conclave.course.spec import SIM
-from conclave.reports.hints import BUFFERED
+from conclave.reports.hints import BUFFERED, NOTHING_LOST
 from paths import ROOT
 from transcripts import assert_transcript
 
@@ -81,7 +81,8 @@ class Screens(unittest.TestCase):
         fields = fields_of(screen)
         if "undid no disk operation" in fields.get("disk", ""):
             hint = " ".join(fields.get("hint", "").split())
-            self.assertNotIn("sync", hint.replace(BUFFERED, ""), screen)
+            self.assertTrue(hint.startswith(NOTHING_LOST)
+                            or "sync" not in hint.replace(BUFFERED, ""), screen)
 
     def check_against_trace(self, report, fields):
         run = re.search(r"--replay (\S+)", fields["replay"])[1]

@@ -200,7 +200,7 @@ static void ask_raft(struct host *host, const void *unused)
 static void put_raft(struct host *host, struct node *node)
 {
     raft_text[0] = '\0';
-    if (!asks_raft || !host->is_store_open || host->is_dying ||
+    if (!asks_raft || !host->is_store_open ||
         !guest_run(host, ask_raft, NULL) || strcmp(raft_text, node->raft) == 0)
         return;
     strcpy(node->raft, raft_text);

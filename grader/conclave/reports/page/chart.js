@@ -52,7 +52,8 @@ function paintGutter(ctx) {
     const state = stateAt(node, at);
     ctx.fillText(fitText(ctx, state, GUTTER - 20),
       14, barY(place) + 17);
-    if (node.is_seat)
+    if (node.is_absent) ctx.fillText("(not in use)", 14, barY(place) - 15);
+    else if (node.is_seat)
       ctx.fillText("(the test)", 14, barY(place) - 15);
     else if (hasDisks) ctx.fillText("disk", 14, diskY(place) + DISK_H / 2 + 1);
   });

@@ -207,7 +207,8 @@ function stretches(id) {
     && does !== "pause" && does !== "resume")
     .map(([time, , does]) => ({ time, does }));
   const first = lives.find((life) => life.does === "start");
-  let now = { from: 0, role: first ? "down" : "up", term: null, frame: null };
+  let now = { from: 0, role: first || NODES[PLACE.get(id)].is_absent ? "down" : "up",
+    term: null, frame: null };
   const found = [];
   const become = (time, change) => {
     const next = Object.assign({}, now, { from: time, frame: null }, change);

@@ -4,9 +4,11 @@
  */
 import { button, make } from "../timeline.js";
 import { cursor, go } from "./cursor.js";
+import { linesOfCall } from "./iterations.js";
 import { goToCaller, whenRan, whoSet } from "./questions.js";
 import { KIND, RUN, functionOf, hasKind, valuesAt } from "./run.js";
 import { byId, link } from "./text.js";
+/** @import { Shown } from "./iterations.js" */
 /** @import { File, Step, Value } from "./run.js" */
 
 const SHOWN_VALUES = 6;  /* of a line, unless the cursor is on it */
@@ -77,26 +79,32 @@ function valueElement({ kind, name, text, old, writer }, position) {
   return element;
 }
 
-/** @param {File} file @param {number} line @param {number[] | undefined} positions
+/** @param {File} file @param {number} line @param {Shown | undefined} shown
  * @param {boolean} ranElsewhere */
-function lineElement(file, line, positions, ranElsewhere) {
-  const { step, at } = cursor, text = file.lines[line];
+function lineElement(file, line, shown, ranElsewhere) {
+  const { step } = cursor, text = file.lines[line];
   const code = make("code", "", text), body = make("div", "", code);
   let number = make("span", "number", String(line));
-  if (file.ran[line] || positions || ranElsewhere) {
+  if (file.ran[line] || shown || ranElsewhere) {
     number = button(String(line), (event) =>
       whenRan(file, line, event.shiftKey ? 1 : -1, true));
-    const never = file.ran[line]?.length === 0 && !positions && !ranElsewhere;
+    const never = file.ran[line]?.length === 0 && !shown && !ranElsewhere;
     number.className = never ? "number never" : "number";
     number.title = never ? "This line never ran" : "When did this run? (Shift: next)";
     number.tabIndex = -1; /* < and > ask the same */
   }
-  const element = make("div", positions ? "line ran" : ranElsewhere ? "line elsewhere"
+  const element = make("div", shown ? "line ran" : ranElsewhere ? "line elsewhere"
     : "line", number, body);
   element.dataset.line = String(line);
   element.classList.toggle("here", line === cursor.line);
-  if (!positions) return element;
-  const position = positions.findLast((one) => one <= at) ?? positions[0];
+  if (!shown) return element;
+  const { positions, position, distance } = shown;
+  if (distance) {
+    const count = Math.abs(distance);
+    element.classList.add("other-iteration");
+    body.append(make("span", "iteration",
+      `${count} iteration${count > 1 ? "s" : ""} ${distance < 0 ? "earlier" : "later"} `));
+  }
   const values = valuesAt(step, position).map((value) => valueElement(value, position));
   const hidden = line === cursor.line ? 0 : values.length - SHOWN_VALUES;
   if (hidden > 1)
@@ -123,13 +131,11 @@ export function showSource() {
     const fn = functionOf(step, visit);
     if (position <= at || !calls.has(fn)) calls.set(fn, visit[0]);
   });
-  step.visits.forEach((visit, position) => {
-    const fn = functionOf(step, visit), line = visit[1];
-    if (fn.file !== file) return;
-    if (calls.get(fn) !== visit[0]) others.add(line);
-    else if (lines.has(line)) lines.get(line).push(position);
-    else lines.set(line, [position]);
-  });
+  for (const visit of step.visits)
+    if (functionOf(step, visit).file === file) others.add(visit[1]);
+  for (const [fn, call] of calls)
+    if (fn.file === file)
+      linesOfCall(step, call, at).forEach((shown, line) => lines.set(line, shown));
   const wasFocused = source.contains(document.activeElement);
   const scrolled = source.dataset.path === file.path ? source.scrollTop : 0;
   source.dataset.path = file.path;

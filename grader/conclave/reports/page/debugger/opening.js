@@ -7,8 +7,9 @@ import { RUN, STEP_OF, recordedStep } from "./run.js";
 import { link } from "./text.js";
 
 /** @type {Record<string, string>} */
-const EVENTS = { wrong: "the first wrong event", answer: "the answer that failed the test",
-  event: "the event that the failure is about", asked: "the time that you asked for" };
+const EVENTS = { wrong: "the first wrong event",
+  answer: "the last answer before the test failed",
+  event: "an event in the failure's history", asked: "the time that you asked for" };
 
 /** @param {string} reason */
 function describe(reason) {

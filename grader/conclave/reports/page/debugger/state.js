@@ -46,7 +46,9 @@ function showCluster(nodes) {
   const indexes = Array.from({ length: Math.min(room, last) },
     (_, at) => Math.max(0, last - room) + at + 1);
   const rows = NODES.filter((node) => !node.is_seat).map(({ id }) => {
-    const { isUp, raft } = nodes[id];
+    /* A step that crashed has recorded no state after it. */
+    const { isUp, raft } = cursor.step.crashed && id === cursor.step.node
+      ? { isUp: false, raft: null } : nodes[id];
     const who = make("span", "who", make("b", "", `${id} `), !isUp ? "down" : raft
       ? `${raft.role} · t${lastDigits(raft.term, 4)} · `
         + (raft.vote < 0 ? "no vote" : `voted for ${raft.vote}`) : "up");
