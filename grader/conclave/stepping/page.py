@@ -9,7 +9,6 @@ why.
 from __future__ import annotations
 
 import codecs
-import os
 import pathlib
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple
@@ -22,7 +21,7 @@ from ..reports import telling, timeline
 from ..reports.report import Report
 from ..submissions.build import Builder, Recipe
 from ..submissions.memcheck import MemcheckBuild, Unavailable
-from . import opening, steps
+from . import is_enabled, opening, steps
 from .dwarf import BadDwarf
 from .program import Program, Source
 from .recording import NotRecorded
@@ -30,12 +29,6 @@ from .recording import NotRecorded
 if TYPE_CHECKING:
     from ..engine.order import Order
     from ..engine.trial import Trial
-
-SWITCH = "CONCLAVE_STEPS"  # 0 in the environment turns recording off
-
-
-def is_enabled() -> bool:
-    return os.environ.get(SWITCH) != "0"
 
 
 def add(order: Order, grade: Grade, builder: Builder, trials: Sequence[Trial],

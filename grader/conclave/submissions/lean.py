@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from typing import Iterable, Mapping, Sequence, Set
 
-from ..common import c_source
+from ..common import c_source, contents
 from ..course.discover import Course
 from ..course.spec import PEER, SCENARIO, Lab
 from .build import CHECKER, Builder
@@ -31,9 +31,20 @@ def is_enough(builder: Builder, courses: Sequence[Course],
     except BadSubmission:
         return False
     # `sim check` needs the host's objects to refuse the use of their names.
-    return used.isdisjoint(
-        name for path in builder.root.glob("handout/uv/*.c")
-        for name in c_source.exported_names(path.read_text(errors="replace")))
+    return used.isdisjoint(_host_names(builder))
+
+
+def _host_names(builder: Builder) -> Set[str]:
+    """Cached by content: reading the host's source takes longer than a test."""
+    cache = str(builder.folder / "host-names.json")
+    known, table = contents.load(cache) or {}, {}
+    for path in builder.root.glob("handout/uv/*.c"):
+        digest = contents.digest(str(path))
+        table[digest] = known.get(digest) or [path.name, " ".join(
+            c_source.exported_names(path.read_text(errors="replace")))]
+    if table != known:
+        contents.save(cache, table)
+    return {name for _, names in table.values() for name in names.split()}
 
 
 def _identifiers(sources: Iterable[bytes]) -> Set[str]:

@@ -51,6 +51,12 @@ class Recording(unittest.TestCase):
                 ("raft.role = role", ("w", "raft.role", "FOLLOWER"))):
             self.assertIn(value, [one[:3] for one in values_at(text)])
 
+    def test_no_line_is_probed_after_its_frame_is_gone(self):
+        code = instrument.add_probes(
+            "\t.cfi_startproc\n\tpushq\t%rbp\n\t.loc 1 2 0\n\tcall\tf\n"
+            "\t.loc 1 3 0\n.L2:\n\tleave\n\tret\n\t.cfi_endproc\n")
+        self.assertEqual(code.count(f'.asciz "{instrument.LINE}"'), 1)
+
     def test_a_writer_survives_realloc(self):
         line = line_of(RUN, "sum += notes")
         writers = {RUN["places"][one[5]][1] if one[3] > 0
@@ -357,6 +363,16 @@ class Page(InBrowser):
 
     def click_line(self, text):
         self.browser.click(f'.line[data-line="{line_of(RUN, text)}"] .number')
+
+    def test_a_value_from_another_iteration_is_marked(self):
+        """Line 4 runs only in the third iteration of lines 2 to 5."""
+        visits = [[0, line] for line in (1, 2, 3, 5, 2, 3, 5, 2, 3, 4, 5, 2)]
+        for cursor, wanted in (0, [[2, 0], [9, 2], [3, 0]]), \
+                (5, [[5, 0], [9, 1], [6, 0]]), (9, [[8, 0], [9, 0], [10, 0]]), \
+                (11, [[8, -1], [9, -1], [10, -1]]):
+            self.assertEqual(self.browser.run(
+                f"[3, 4, 5].map((line) => linesOfCall({{visits: {visits}}}, 0, {cursor})"
+                ".get(line)).map((one) => [one.position, one.distance])"), wanted)
 
     def test_keys_step_backwards_and_forwards(self):
         steps = [one["n"] for one in RUN["steps"] if "visits" in one]
