@@ -7,7 +7,8 @@ that key, the next one when the last has been acknowledged, and follows the
 leader. What is measured is one Python process that waits for each answer: a
 lower bound of what the cluster can do. Twice a second a line of JSON says how
 it goes. After SIGTERM every key is read back: a number below the last one that
-was acknowledged is an acknowledged write that was lost.
+was acknowledged is an acknowledged write that was lost. For an eventually
+consistent lab, the load is paced, and convergence.py checks it.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from __future__ import annotations
 import asyncio
 import json
 import pathlib
+import secrets
 import signal
 import sys
 from typing import Any, Dict, List, Optional, Tuple
@@ -23,6 +25,7 @@ from ..common import ports
 from ..common.patience import within
 from ..processes import reaper
 from ..common.resp import encode_command
+from . import convergence
 from .client import Follower, NoAnswer, Whom
 from .lab import LabDemo, filled, find
 
@@ -32,6 +35,7 @@ _SESSION = encode_command("SESSION")
 _TELL_S = 0.5
 _SILENCE_S = 2.0          # then a client turns to another node
 _PAUSE_S = 0.1            # before that
+_PACED_PER_S = 100        # writes, if the nodes keep each one forever
 _READ_BACK_TRIES = 3      # of 10 s each
 
 
@@ -79,7 +83,7 @@ class Writer:
     """One client."""
 
     def __init__(self, load: "Load", number: int):
-        self.key = f"{PREFIX}{number}"
+        self.key = f"{load.prefix}{number}"
         self.acknowledged = 0     # the highest number that was
         self._load = load
         places = range(len(load.addresses))
@@ -94,6 +98,8 @@ class Writer:
                 await self._write()
             except OSError:
                 await self._silent()
+            if self._load.lab.list_writes:
+                await asyncio.sleep(len(self._load.writers) / _PACED_PER_S)
         self._leave()
 
     async def _write(self) -> None:
@@ -114,7 +120,7 @@ class Writer:
             except OSError:  # asked again: the session knows
                 await self._silent()
                 continue
-            if reply.startswith(b"+OK"):
+            if reply.startswith((b"+OK", b":")):
                 self.acknowledged = number
                 return
             value = reply.rpartition(b":")[2].strip()
@@ -183,6 +189,8 @@ class Load:
     def __init__(self, lab: LabDemo, clients: int, addresses: List[str]):
         self.lab = lab
         self.addresses = addresses
+        # An earlier load's elements must not count as this one's.
+        self.prefix = f"{secrets.token_hex(3)}:" if lab.list_writes else PREFIX
         self.is_over = False
         self.refused = 0          # answers that sent us elsewhere
         self.asking: "set[_Wire]" = set()
@@ -237,6 +245,8 @@ class Load:
                 except NoAnswer:
                     if left == 0:
                         return done, lost
+            if isinstance(value, int):
+                value = b"%d" % value
             if not isinstance(value, bytes) or not value.isdigit() or \
                     int(value) < writer.acknowledged:
                 lost.append(writer.key)
@@ -277,6 +287,11 @@ async def _main(lab: str, clients: int, addresses: List[str]) -> None:
     print("ready", flush=True)  # to be told to end
     say(clients=clients, total=0, ops=0, p50_ms=None, p99_ms=None)
     await load.run()
+    if load.lab.list_writes:
+        say(audit=await convergence.audit(addresses, load.lab.list_writes, {
+            filled(load.lab.load, key=one.key, number=count + 1)[-1].encode()
+            for one in load.writers for count in range(one.acknowledged)}))
+        return
     wanted = sum(1 for one in load.writers if one.acknowledged)
     read, lost = await load.read_back()
     say(acknowledged=sum(one.acknowledged for one in load.writers),

@@ -1,0 +1,62 @@
+"""Gossip in `make demo`: every node accepts writes, even in a partition."""
+
+from __future__ import annotations
+
+from typing import Mapping
+
+from conclave.demo.conditions import parted, printed, role
+from conclave.demo.lab import Column, LabDemo, Step, Story
+from conclave.demo.overview import NodeReport, Overview, Panel
+
+
+def _overview(reports: Mapping[int, NodeReport]) -> Overview:
+    rows = [[str(node), str(counter), " ".join(map(str, members))]
+            for node, report in sorted(reports.items())
+            for [[_, counter], members] in [report.replies]]
+    return Overview([Panel(["node", "counter", "live members"], rows)])
+
+
+_YES, _NO = printed(r"\(integer\) 1"), printed(r"\(integer\) 0")
+
+_PARTITION = Story("Both sides of a partition accept writes", [
+    Step("partition 1 2 | 3 4 5", "The network is partitioned.",
+         [parted("1 2")]),
+    Step("@1 sadd set left{unique}",
+         "Node 1 accepts a write, although it is in the minority.", [_YES]),
+    Step("@4 sadd set right{unique}", "So does node 4.", [_YES]),
+    Step("@4 sismember set left{unique}",
+         "Node 4 does not have node 1's element. Its reply is stale.", [_NO]),
+    Step("heal; @4 sismember set left{unique}",
+         "The partition has healed, and gossip has brought that element to "
+         "node 4.", [_YES], repeats=True),
+    Step("@1 sismember set right{unique}",
+         "Node 1 has the other side's element too.", [_YES], repeats=True),
+], nodes=5, is_exact=True)
+
+_FORGETS = Story("A restart forgets a write that has not spread", [
+    Step("@1 sadd set shared{unique}", "Node 1 accepts a write.", [_YES]),
+    Step("@2 sismember set shared{unique}", "It has reached node 2.", [_YES],
+         repeats=True),
+    Step("partition 1 | 2 3 4 5; @1 sadd set private{unique}",
+         "Node 1 is cut off, and accepts a second write.",
+         [parted("1"), _YES]),
+    Step("kill 1", "Node 1 has crashed. Its state was only in memory.",
+         [role("1", "down")]),
+    Step("restart 1; heal; @1 sismember set shared{unique}",
+         "Node 1 is back, and has learned the first write from its peers.",
+         [_YES], repeats=True),
+    Step("@1 sismember set private{unique}",
+         "The second write is lost, although it was acknowledged.", [_NO]),
+], nodes=5, is_exact=True)
+
+DEMO = LabDemo(
+    what="a set and a counter that spread by gossip",
+    reads={"SMEMBERS": "set", "SISMEMBER": "set ELEMENT", "SCARD": "set",
+           "GET": "counter", "ALIVE": ""},
+    writes={"SADD": "set ELEMENT", "INCR": "counter", "DECR": "counter",
+            "INCRBY": "counter N", "DECRBY": "counter N"},
+    columns=[Column("elements", is_probe=True)],
+    leader="", probe=["SCARD", "set"], sessions=False,
+    load=("SADD", "set", "{key}:{number}"), list_writes=("SMEMBERS", "set"),
+    overview_commands=[["SUMMARY"], ["ALIVE"]], overview=_overview,
+    stories=[_PARTITION, _FORGETS])

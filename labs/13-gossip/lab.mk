@@ -1,0 +1,2 @@
+gossip.below := rpc
+gossip.app := apps/gossip/*.c apps/messages/*.c

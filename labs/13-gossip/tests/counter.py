@@ -1,0 +1,73 @@
+"""Part B: the counter, and restarts."""
+
+from conclave import test
+
+from ._model import CONVERGES, Model, keep_links
+
+
+@test("Each increment counts exactly once at every node", part="B", points=3,
+      ids=[0, 3, 7, 15], rule=CONVERGES)
+async def counts_once(c):
+    """Clients add equal amounts at several nodes. Then the nodes form a chain
+    whose links duplicate and reorder messages."""
+    model = Model(c, base=100)
+    await model.increment(0)
+    await model.increment(15)
+    await model.converged()
+    await model.increment(0, 0, 7)
+    await keep_links(c, list(zip(c.ids, c.ids[1:])))
+    await c.link("*", "*", dup=0.3, reorder=(0.3, 100))
+    for node in c.ids:
+        await model.increment(node)
+    await model.stable()
+
+
+@test("Decrements count at every node", part="B", points=2,
+      needs="counts_once", rule=CONVERGES)
+async def decrements(c):
+    """A node's own sum rises, falls below zero, and rises again."""
+    model = Model(c)
+    for sign in 1, -1, 1:
+        await model.increment(1, sign=sign)
+        await model.increment(2, sign=-sign)
+        await model.converged()
+
+
+@test("A restarted node's old and new writes both count", part="B", points=4,
+      needs=("set_spreads", "decrements"), rule=CONVERGES)
+async def restarts(c):
+    """Node 1 restarts twice while it is cut off, and accepts writes before it
+    hears from any peer. Its wall clock is set back each time."""
+    model = Model(c)
+    for turn in range(3):
+        if turn:
+            await c.isolate(1)
+            await model.kill(1)
+            await c.start(1, wall_offset_ms=-60_000 * turn)
+        await model.add(1)
+        await model.increment(1)
+        await model.write(2)
+        if turn:
+            await c.heal()
+        await model.converged()
+
+
+# With real processes, it would mostly wait.
+@test("Nodes converge after random faults", part="B", points=4, nodes=6,
+      seeds=3, worlds=("sim",), needs="restarts", rule=CONVERGES)
+async def random_faults(c):
+    """Partitions, bad links and restarts overlap with writes. One node stays
+    down in the end."""
+    model = Model(c, base=4)
+    for _ in range(12):
+        order, cut = c.rng.sample(c.ids, 6), c.rng.randint(1, 5)
+        await c.partition(sorted(order[:cut]), sorted(order[cut:]))
+        await c.link("*", "*", loss=c.rng.choice([0, 0.2]), dup=0.1,
+                     reorder=(0.3, 300))
+        await model.write(order[0], order[-1])
+        await model.sleep(c.rng.randint(10, 1500))
+        if c.rng.random() < 0.4:
+            await model.restart(c.rng.choice(c.ids))
+    await model.kill(order[0])
+    await c.heal()
+    await model.stable()

@@ -1,0 +1,96 @@
+"""Part A: the set."""
+
+from conclave import test
+
+from ._model import AVAILABLE, CONVERGES, LIMIT_S, Model, keep_links
+
+
+@test("A node serves its clients without any other node", part="A", points=2,
+      clusters=[{"ids": (0,)}, {"ids": (0, 1, 2)}], rule=AVAILABLE)
+async def serves_alone(c):
+    """Node 0 is the only node, or is cut off from the others."""
+    model = Model(c, base=100_000)
+    await c.partition([0])
+    await model.add(0, b"apple")
+    await model.read(0)
+    await model.add(0, b"pear", b"apple")
+    for sign in 1, -1, 1:
+        await model.increment(0, sign=sign)
+        await model.read(0)
+        await c.sleep(400)
+
+
+@test("Nodes keep calling each other", part="A", points=0, graded=False,
+      ids=[0, 7, 15], rule="labs/13-gossip/README.md, Task 2")
+async def exchanges_messages(c):
+    """Each node gets a write while all links are cut. Then they heal."""
+    await c.partition([0])
+    for node in c.ids:
+        await c.cmd(node, "SADD", "set", f"item-{node}")
+    await c.sleep(5000)
+    await c.heal()
+    start = len(c.frames)
+    for node in c.ids:
+        await c.until(
+            lambda: any(one.type == "REPLY" and node in (one.frm, one.to)
+                        and one.msg and one.msg["outcome"] == 0
+                        for one in c.frames[start:]),
+            f"node {node} makes or serves a call that returns OK",
+            limit_s=LIMIT_S)
+
+
+@test("Elements reach every node", part="A", points=3, ids=[0, 7, 15],
+      rule=CONVERGES)
+async def set_spreads(c):
+    """There are no faults. Later elements have extreme lengths and bytes."""
+    model = Model(c)
+    for node in c.ids:
+        await model.add(node)
+    await model.converged()
+    for node, element in zip(c.ids, (b"~", b"zero\0byte \xff", b"long" * 16)):
+        await model.add(node, element)
+    await model.converged()
+
+
+@test("Each side of a partition converges, and so do both after it heals",
+      part="A", points=3, nodes=6, needs="set_spreads", rule=CONVERGES)
+async def partition_heals(c):
+    """Both sides accept writes, including the same element. No client writes
+    after the partition ends."""
+    model, order = Model(c), c.rng.sample(c.ids, 6)
+    sides = sorted(order[:2]), sorted(order[2:])
+    await c.partition(*sides)
+    for side in sides:
+        await model.add(side[0])
+        await model.add(side[1], b"shared")
+    for side in sides:
+        await model.converged(side)
+    await model.sleep(3000)
+    await c.heal()
+    await model.converged()
+
+
+@test("Nodes pass on the elements of other nodes", part="A", points=3, nodes=5,
+      needs="set_spreads", rule=CONVERGES)
+async def relays(c):
+    """Five nodes form a chain, and each reaches only its neighbors."""
+    model, chain = Model(c), c.rng.sample(c.ids, 5)
+    await keep_links(c, list(zip(chain, chain[1:])))
+    for node in chain:
+        await model.add(node)
+    await model.converged()
+
+
+# With real processes, it would mostly wait.
+@test("Elements survive lost, duplicated and reordered messages", part="A",
+      points=2, nodes=4, seeds=2, worlds=("sim",), needs="set_spreads",
+      rule=CONVERGES)
+async def lossy_links(c):
+    """Clients write for six seconds over bad links, which then heal."""
+    model = Model(c)
+    await c.link("*", "*", loss=0.2, dup=0.2, delay_ms=100, reorder=(0.3, 300))
+    for _ in range(40):
+        await model.add(c.rng.choice(c.ids))
+        await model.sleep(150)
+    await c.heal()
+    await model.converged()

@@ -1,0 +1,65 @@
+"""Part C: the list of live members. Its requirements are durations, so these
+tests run only in the simulator."""
+
+from conclave import test
+
+from ._lists import LISTS, lists_become, lists_stay
+from ._model import LIMIT_S, Model, keep_links
+
+_PART = {"part": "C", "worlds": ("sim",), "rule": LISTS}
+
+
+@test("A crashed node leaves every list, and stays off", points=3,
+      ids=[0, 3, 7, 15], **_PART)
+async def crash_noticed(c):
+    """One node crashes. No client writes."""
+    victim, *others = c.rng.sample(c.ids, 4)
+    await lists_become(c, c.ids)
+    await c.sleep(2000)
+    await c.kill(victim)
+    await lists_stay(c, others, LIMIT_S, is_exact=False)
+    await lists_stay(c, others, 10)
+
+
+@test("Nodes that gave each other up meet again", points=2, nodes=4,
+      needs="crash_noticed", **_PART)
+async def long_partition(c):
+    """A partition lasts until each side has dropped the other."""
+    model, sides = Model(c), ([1, 2], [3, 4])
+    await lists_become(c, c.ids)
+    await c.sleep(2000)
+    await c.partition(*sides)
+    for side in sides:
+        await model.add(side[0])
+        await lists_become(c, side)
+    await c.sleep(LIMIT_S * 1000)
+    await c.heal()
+    await lists_become(c, c.ids)
+    await model.converged()
+
+
+@test("A node that only some peers can reach stays on every list", points=3,
+      nodes=5, start=False, needs="crash_noticed", **_PART)
+async def partly_reachable(c):
+    """Node 5 loses its links to all but two peers. Wall clocks disagree."""
+    for node in c.ids:
+        await c.start(node, wall_offset_ms=node * 60_000)
+    await c.sleep(LIMIT_S * 1000)
+    await lists_become(c, c.ids)
+    for node in c.rng.sample(c.ids[:4], 2):
+        await c.cut(node, 5)
+    await lists_stay(c, c.ids, LIMIT_S + 5)
+
+
+@test("A restarted node returns to every list", points=2,
+      needs="partly_reachable", **_PART)
+async def rejoins(c):
+    """Node 1 reaches only node 2. It runs for a long time, crashes, and
+    restarts with its wall clock set back."""
+    await keep_links(c, [(1, 2), (2, 3)])
+    await lists_become(c, c.ids)
+    await c.sleep(2 * LIMIT_S * 1000)
+    await c.kill(1)
+    await lists_become(c, [2, 3])
+    await c.start(1, wall_offset_ms=-600_000)
+    await lists_become(c, c.ids)

@@ -1,0 +1,39 @@
+"""Failure reports: the path of a write that some node lacks."""
+
+from __future__ import annotations
+
+from typing import Dict, Optional
+
+from conclave import Frame
+from conclave.observed.failed_run import FailedRun, LabReport
+from conclave.observed.frames import method_name
+from conclave.observed.history import Event, History, Subject, history_of
+
+
+def _event(frame: Frame, what: str) -> Event:
+    return Event(frame.time_us, frame.frm,
+                 f"node {frame.frm} sends node {frame.to} a "
+                 f"{method_name(frame.method)} {frame.type.lower()}{what}"
+                 + " (lost)" * bool(frame.lost), (frame.n,))
+
+
+def _history(run: FailedRun) -> Optional[History]:
+    """It ends with the frame that the failure cites, so the debugger opens
+    there. Of the earlier frames, it has the first that reached each node."""
+    write = run.subject[0]
+    commands = [one for one in run.commands if one.text == write]
+    events = [Event(one.ended_us or one.began_us, one.node,
+                    f"node {one.node} accepts it") for one in commands]
+    elements = {one.words[2] for one in commands if one.words[0] == b"SADD"}
+    first: Dict[int, Event] = {}
+    for frame in run.frames:
+        has_it = any(element in frame.payload for element in elements)
+        if frame.n in run.proof:
+            events += [*first.values(), _event(frame, " with it" * has_it)]
+        elif has_it and frame.delivered_us and frame.to not in first:
+            first[frame.to] = _event(frame, " with it")
+    return history_of(Subject(write), events, run.faults(run.members)) \
+        if write else None
+
+
+REPORT = LabReport(_history)
