@@ -14,7 +14,8 @@ Each package imports only the packages listed before it:
     interviews/   questions about each student's own code
     bake_off/     clusters with the nodes of several students
 
-cli.py is the command. drive.py grades one submission for a hosted autograder.
+cli.py is the command. admission.py checks a download and selects its attempts.
+drive.py grades one submission for a hosted autograder.
 
 Grading one submission shares nothing with any other, so a class can be spread
 over processes or machines. Everything about the whole class is computed from

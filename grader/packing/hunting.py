@@ -25,12 +25,14 @@ _OPTIONAL = re.compile(
 
 
 def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
-        numbers: Optional[Collection[int]] = None, has_hidden: bool = False) -> Course:
-    """Puts the lab into a package of the labs with these numbers: what of it is in there.
+        numbers: Optional[Collection[int]] = None, has_hidden: bool = False
+        ) -> Course:
+    """Adds the parts that follow the labs with these numbers; returns them.
     has_hidden: also the nodes that students do not get. Trouble,
     GraderError."""
     parts = [one for one in course.tests if isinstance(one, Part)]
-    given = [one for one in parts if numbers is None or one.before - 1 in numbers]
+    given = [one for one in parts
+             if numbers is None or one.before - 1 in numbers]
     later = [f"{pack.FOLDER}/{one.name}.py" for one in parts
              if one not in given]
     files.update({name: Entry((root / name).read_bytes(),

@@ -4,6 +4,7 @@
     grader/selftest/make_class.py FOLDER            40 submissions
     grader/selftest/make_class.py FOLDER --small    8 submissions of lab 1
     grader/selftest/make_class.py FOLDER --typical  12 ordinary ones of lab 1
+    grader/selftest/make_class.py FOLDER --course   a course with 4 students on Canvas
     grader/selftest/make_class.py FOLDER --people FILE.csv
                                                     also write a roster
     grader/selftest/make_class.py FOLDER --platform moodle
@@ -34,6 +35,7 @@ sys.dont_write_bytecode = True
 
 import class_people  # noqa: E402 - the path comes first
 import downloads  # noqa: E402 - the path comes first
+import sample_course  # noqa: E402 - the path comes first
 from conclave.bugs import planted as bugs  # noqa: E402 - the path comes first
 
 STAGES = ("1-rpc", "2-election", "3-replication", "4-persistence", "5-kv")
@@ -343,6 +345,7 @@ def as_download(folder: pathlib.Path, platform: str, students: List[Student]
 def main(words: Optional[List[str]] = None) -> int:
     parser = argparse.ArgumentParser(description="Generates a sample class.")
     parser.add_argument("folder", type=pathlib.Path)
+    parser.add_argument("--course", action="store_true")
     parser.add_argument("--small", action="store_true")
     parser.add_argument("--typical", action="store_true")
     parser.add_argument("--platform", choices=tuple(downloads.PLATFORMS))
@@ -350,6 +353,10 @@ def main(words: Optional[List[str]] = None) -> int:
     options = parser.parse_args(words)
     if options.folder.exists() and any(options.folder.iterdir()):
         parser.error(f"{options.folder} is not empty: choose a new directory")
+    if options.course:
+        sample_course.write(options.folder)
+        print(f"The sample course is in {options.folder}")
+        return 0
     students = a_few() if options.small else \
         typical() if options.typical else everybody()
     names = sorted(name for name, _ in students)

@@ -18,11 +18,10 @@ from . import posting
 from .posting import Filled, Posted, Request
 
 
-def fill(roster: Roster, column: Optional[str], told: Class, request: Request,
-         posted: Posted) -> Filled:
+def fill(roster: Roster, told: Class, request: Request, posted: Posted) -> Filled:
     """Sets the grades of all who are known. Trouble."""
     assert roster.sheet is not None
-    target = find_column(roster, column)
+    target = find_column(roster, request.column)
     filled = posting.fill(roster, target, maximum(roster, target), told,
                           request, posted)
     filled.notes.insert(0, f"Canvas column: '{roster.headings()[target]}'")
@@ -47,7 +46,8 @@ def find_column(roster: Roster, wanted: Optional[str]) -> int:
     assignments = _assignments(roster)
     names = ", ".join(f"'{header[at]}'" for at in assignments) or "none"
     if wanted is None:
-        raise Trouble("--canvas needs --column with the assignment's name; "
+        raise Trouble("--canvas needs --column with the assignment's name, or the lab's "
+                      "column in the course file; "
                       f"{roster.name} has {names}")
     exact = [at for at in assignments if wanted in (
         header[at], re.sub(r" \(\d+\)\Z", "", header[at]))]

@@ -11,6 +11,7 @@ import re
 
 from adapters import shown
 
+from ..common.notice import notice
 from ..marks.marks import Mark
 from ..reports.standing import Class
 from ..results.store import Graded
@@ -40,8 +41,9 @@ def fill(roster: Roster, told: Class, request: Request, posted: Posted
             written[person.number] = list(dict.fromkeys(
                 [*written.get(person.number, ()), text]))
     if above:
-        filled.warnings.append(f"Moodle will reject grades above {most:g}: "
-                               + "; ".join(above))
+        filled.warnings.append(notice(
+            "above-maximum", "Moodle will reject grades above {:g}: {}", most,
+            "; ".join(above)))
     if sheet.comma != "," or sheet.decoded.name != "utf-8":
         filled.notes.append(
             f"{roster.name} was saved with the separator '{sheet.comma}' and "

@@ -13,7 +13,9 @@ import pathlib
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
+from ..common.notice import notice
 from ..common.trouble import Trouble
+from ..ledger.postings import Posting, Request
 from ..marks.marks import Mark
 from ..marks.overrides import EXCUSED
 from ..reports.standing import Class
@@ -26,14 +28,6 @@ from ..roster.people import CANVAS, MOODLE, UNASSIGNED, Person, Roster
 PLATFORMS = (CANVAS, MOODLE)
 
 
-@dataclass(frozen=True)
-class Request:
-    """--missing and --scale."""
-
-    missing: Optional[str] = None
-    scale: bool = False
-
-
 @dataclass
 class Filled:
     """The new file, and what the instructor should know about it."""
@@ -44,6 +38,7 @@ class Filled:
     notes: List[str] = field(default_factory=list)
     ours: List[Tuple[Person, Graded, Mark]] = field(default_factory=list)
     cells: Dict[str, str] = field(default_factory=dict)  # by student
+    posting: Posting = Posting("", None, None)
 
 
 class Posted:
@@ -133,8 +128,9 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             cells.set(person, EXCUSED)
         elif mark.excused:  # Moodle's worksheet cannot say so
             (filled.warnings if person.row.value(column) else filled.notes
-             ).append(f"{label(one)} is excused; exclude the grade in "
-                      "Moodle's gradebook")
+             ).append(notice(
+                 "excused-in-moodle", "{} is excused; exclude the grade in "
+                 "Moodle's gradebook", label(one)))
         else:
             factor = most / mark.max_score \
                 if request.scale and most and mark.max_score else 1.0
@@ -147,14 +143,23 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     strangers = [label(one) for one in found.strangers
                  if not one.meta.get("dropped")
                  and not told.mark_of(one.student).is_missing]
-    filled.warnings += found.doubts + [text for text, names in (
-        (f"not graded yet, so their cells in {platform} were not changed: "
-         + "; ".join(waiting), waiting),
-        (f"not found in {roster.name}, so their grades were not posted: "
-         + "; ".join(strangers), strangers),
-        ("these grades were entered by hand and were kept (to replace one, "
-         "empty its cell): " + "; ".join(cells.kept), cells.kept)) if names]
+    filled.warnings += found.doubts + [
+        notice(kind, template, where, "; ".join(names))
+        for kind, template, where, names in (
+            ("pending-cells", "not graded yet, so their cells in {} were not "
+             "changed: {}", platform, waiting),
+            ("not-in-gradebook", "not found in {}, so their grades were not "
+             "posted: {}", roster.name, strangers),
+            ("hand-entered", "these grades were entered by hand and were kept "
+             "(to replace one, empty its cell): {1}", platform, cells.kept))
+        if names]
     _fill_absent(cells, absent, request.missing, filled)
+    is_scaled = request.scale and any(mark.max_score != most
+                                      for mark in told.present())
+    filled.posting = Posting(
+        roster.headings()[column] * (roster.kind == CANVAS),
+        most if is_scaled else None,
+        request.missing if any(map(enrollment.is_student, absent)) else None)
     filled.cells = {student: person.row.value(column)
                     for student, person in found.people.items()}
     if cells.updated:
@@ -175,10 +180,11 @@ def entered_by_hand(roster: Roster, column: int, most: Optional[float],
         equal = (EXCUSED, UNASSIGNED) if mark.excused else \
             (mark.final, round(scaled, 2) if most else mark.final)
         if not cells.is_ours(person) and _number(there) not in equal:
-            found.append(
-                f"{person.name} has {there} in {roster.kind.title()}, but the "
-                f"term's table counts {mark.total}; to change that, set the "
-                '"total" in an override')
+            found.append(notice(
+                "hand-entered-total", "{} has {} in {}, but the term's "
+                'table counts {}; to change that, set the "total" in an '
+                "override", person.name, there, roster.kind.title(),
+                mark.total))
     return found
 
 
@@ -196,16 +202,17 @@ def _check_maximum(filled: Filled, platform: str, most: Optional[float],
             if most == worth else
             f"grades were scaled from {worth:g} to {most:g} points")
     elif most is not None and most != worth:
-        filled.warnings.append(
-            f"the assignment has {most:g} points in {platform} but {worth:g} "
-            f"here; add --scale, or change the maximum in {platform}")
+        filled.warnings.append(notice(
+            "other-maximum", "the assignment has {:g} points in {} but {:g} "
+            "here; add --scale, or change the maximum in {}", most, platform,
+            worth, platform))
     else:
         fewer = [label(one) for one in told.graded
                  for mark in [told.mark_of(one.student)]
                  if mark.final and not mark.excused and mark.max_score < worth]
-        filled.warnings += [
-            f"the maximum of {'; '.join(fewer)} is less than {worth:g} "
-            "points; add --scale"] * bool(fewer)
+        filled.warnings += [notice(
+            "smaller-maximum", "the maximum of {} is less than {:g} points; "
+            "add --scale", "; ".join(fewer), worth)] * bool(fewer)
 
 
 class _Cells:
@@ -261,10 +268,10 @@ def _fill_absent(cells: _Cells, absent: Sequence[Person],
         if missing is not None and cells.is_ours(person):
             cells.set(person, missing)
         elif cells.is_ours(person) and _number(person.row.value(cells.column)):
-            filled.warnings.append(
-                f"{person.name} has no submission, but keeps the "
-                f"{person.row.value(cells.column)} that was posted earlier; "
-                "--missing replaces it")
+            filled.warnings.append(notice(
+                "posted-without-work", "{} has no submission, but keeps the "
+                "{} that was posted earlier; --missing replaces it",
+                person.name, person.row.value(cells.column)))
     names = [one.name for one in absent if enrollment.is_student(one)]
     if names:
         what = "their cells were not changed (see --missing)" \

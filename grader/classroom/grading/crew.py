@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import fcntl
+import json
 import os
 import pathlib
 import signal
@@ -119,6 +120,7 @@ class Crew:
 
     async def _grade(self, job: Job) -> Ended:
         words = [str(path) for path in job.entry.paths]
+        words += ["--attempt", json.dumps(job.entry.attempt)]
         process = await asyncio.create_subprocess_exec(
             sys.executable, "-B", str(COMMAND), "--one", *words, "--out",
             str(self._results), "--student", job.entry.student, "--on-leash",

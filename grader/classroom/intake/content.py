@@ -82,11 +82,18 @@ def _choose(found: Found, held: Sequence[str], asked: Sequence[str], kits: Kit,
                default=len(kits.stages))
     chosen: Chosen = {}
     notes: List[str] = []
+    # Of several versions of an earlier lab, the one next to the graded work counts.
+    homes = {one.folder.parent for one in found.pieces
+             if one.stage in asked[-1:] and one.code not in kits.given and not one.is_spare}
     for stage in held:
         mine = [one for one in found.pieces if one.stage == stage]
         try:
             chosen[stage] = choose(stage, mine, kits, folder)
         except Refused as error:
+            near = [one for one in mine if one.folder.parent in homes]
+            if stage not in asked and len({one.folder for one in near}) == 1:
+                chosen[stage] = choose(stage, near, kits, folder)
+                continue
             if kits.stages.index(stage) <= last:
                 raise
             notes.append(f"{stage}/ was ignored: {error}")
@@ -127,7 +134,8 @@ def _left_out(found: Found, chosen: Chosen, kits: Kit, folder: pathlib.Path
         if one.path in taken or one.stage not in chosen or \
                 one.code in codes | kits.given:
             continue
-        whose = {mine.name: mine for mine in chosen[one.stage]}[one.name]
+        whose = {mine.name: mine for mine in chosen[one.stage]}.get(
+            one.name, chosen[one.stage][0])
         if whose.folder != one.folder:
             notes.setdefault(
                 f"{shown(one.folder, folder)} was ignored: "

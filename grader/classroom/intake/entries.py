@@ -11,6 +11,7 @@ graded is for unpack.py to say, in a sentence that the student reads.
 
 from __future__ import annotations
 
+import datetime
 import pathlib
 import re
 import unicodedata
@@ -18,7 +19,8 @@ from dataclasses import dataclass, replace
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..common.trouble import Trouble
-from .platforms import METADATA, ROSTER, Said, numbered_by, said_by_name
+from .attempt import Attempt
+from .platforms import METADATA, ROSTER, Said, is_scores, numbered_by, said_by_name
 
 ENDS = (".tar.gz", ".tar.xz", ".tar.bz2", ".tgz", ".txz", ".tbz2", ".tbz",
         ".tar", ".zip")
@@ -41,6 +43,8 @@ class Entry:
     when: str = ""                   # handed in at, if the platform says so
     partners: Tuple[str, ...] = ()   # who share it, named like student
     people: Tuple[Said, ...] = ()    # the student and partners, as named there
+    offered: Tuple[Attempt, ...] = ()  # that the download has, newest first
+    attempt: Optional[Attempt] = None  # to grade in place of the paths
 
     @property
     def shown(self) -> str:
@@ -55,7 +59,9 @@ class Entry:
             "paths": [printable(path.name) for path in self.paths],
             "id": self.id, "name": own.name, "ids": list(own.ids),
             "platform": numbered_by(self.shown) * bool(self.people),
-            "late": self.late, "when": self.when,
+            "late": self.attempt.is_late if self.attempt else self.late, "when": self.when,
+            "offered": [list(one) for one in self.offered],
+            "attempt": self.attempt and list(self.attempt),
             "partners": list(self.partners), "partner_ids": {
                 plain(one.student): {"name": one.name, "id": one.id,
                                      "ids": list(one.ids)} for one in others}}
@@ -72,7 +78,8 @@ def entry_of(*paths: pathlib.Path) -> Entry:
                  late=any(one.late for one in told),
                  when=max((one.when for one in told), default=""),
                  partners=tuple(plain(one.student) for one in others),
-                 people=(first, *others) if first else ())
+                 people=(first, *others) if first else (),
+                 offered=first.offered if first else ())
 
 
 def with_others(path: pathlib.Path) -> Entry:
@@ -142,7 +149,7 @@ def find(folder: pathlib.Path) -> Tuple[List[Entry], List[str]]:
         said = said_by_name(path)
         if said is None and _NOT_OURS.match(path.name):
             if not path.name.startswith(".") and \
-                    path.name not in (METADATA, ROSTER):
+                    path.name not in (METADATA, ROSTER) and not is_scores(path):
                 refused.append(f"{shown} was ignored: it is not a submission")
         elif path.is_symlink():
             refused.append(f"{shown} was ignored: it is a symbolic link; "
@@ -153,8 +160,7 @@ def find(folder: pathlib.Path) -> Tuple[List[Entry], List[str]]:
         else:
             groups.setdefault(_whose(path, said), []).append(path)
     taken: Set[str] = set()
-    return [_apart(entry_of(*_latest(paths, refused)), taken)
-            for paths in groups.values()], refused
+    return [_apart(_latest(paths), taken) for paths in groups.values()], refused
 
 
 def _whose(path: pathlib.Path, said: Optional[Said]) -> str:
@@ -165,17 +171,23 @@ def _whose(path: pathlib.Path, said: Optional[Said]) -> str:
     return f"own/{unicodedata.normalize('NFC', _stem(path)).lower()}"
 
 
-def _latest(paths: Sequence[pathlib.Path], refused: List[str]
-            ) -> List[pathlib.Path]:
-    """Of several attempts, which a platform tells apart by their times, the
-    last."""
-    whens = {path: (said_by_name(path) or Said("")).when for path in paths}
-    last = max(whens.values())
-    for path in paths:
-        if whens[path] != last:
-            refused.append(f"{printable(path.name)} was ignored: the student "
-                           "submitted again later")
-    found = [path for path in paths if whens[path] == last]
+def _latest(paths: Sequence[pathlib.Path]) -> Entry:
+    """The last of the attempts that a platform tells apart by their times."""
+    return entry_of(*_submitted_at(paths, max(map(_when, paths))))
+
+
+def paths_at(entry: Entry, when: Optional[str]) -> List[pathlib.Path]:
+    """The files of an earlier attempt in the same download."""
+    return _submitted_at([path for path in sorted(entry.paths[0].parent.iterdir())
+                          if (said_by_name(path) or Said("")).id == entry.id], when)
+
+
+def _when(path: pathlib.Path) -> str:
+    return (said_by_name(path) or Said("")).when
+
+
+def _submitted_at(paths: Sequence[pathlib.Path], when: Optional[str]) -> List[pathlib.Path]:
+    found = [path for path in paths if _when(path) == when]
     return [path for path in found if not _is_receipt(path)] or found
 
 
@@ -193,3 +205,14 @@ def _apart(entry: Entry, taken: Set[str]) -> Entry:
         name = f"{entry.student}-{number}"
     taken.add(name.lower())
     return replace(entry, student=name)
+
+
+def newest_time(paths: Sequence[pathlib.Path]) -> str:
+    """The newest of a submission's times, as a hint when it was handed in."""
+    newest = 0.0
+    for path in paths:
+        newest = max(newest, path.lstat().st_mtime) if path.is_file() else \
+            max([newest] + [one.lstat().st_mtime for one in path.rglob("*")
+                            if one.is_file() and not one.is_symlink()])
+    return datetime.datetime.fromtimestamp(
+        newest, datetime.timezone.utc).isoformat(timespec="seconds")

@@ -9,6 +9,7 @@ file. Nothing is ever written through a link, for none is ever made.
 from __future__ import annotations
 
 import hashlib
+import io
 import os
 import pathlib
 import re
@@ -19,9 +20,10 @@ from typing import IO, List, Optional, Sequence
 from conclave.submissions.stage_files import decoded, is_source
 
 from ..common.trouble import Trouble
-from . import archives
+from . import archives, clones
 from .archives import LINK, Broken
-from .entries import ENDS, Entry, is_stream, own_name, portable
+from .attempt import COMMIT, FILES, TAG
+from .entries import ENDS, Entry, is_stream, own_name, paths_at, portable
 
 MAX_ARCHIVE_BYTES = 64 << 20   # as it was handed in
 MAX_BYTES = 64 << 20           # of all files kept
@@ -194,14 +196,18 @@ def unpack(entry: Entry, folder: pathlib.Path) -> List[str]:
     Refused."""
     folder.mkdir(parents=True)
     into = _Into(folder)
-    for path in entry.paths:
+    attempt = entry.attempt
+    paths = paths_at(entry, attempt.when) if attempt and attempt.kind == FILES else entry.paths
+    for path in paths:
         try:
-            if path.is_dir():
-                _copy_folder(path, into, len(entry.paths) > 1)
+            if attempt and attempt.kind in (COMMIT, TAG) and attempt.id:
+                _copy_commit(path, attempt.id, into)
+            elif path.is_dir():
+                _copy_folder(path, into, len(paths) > 1)
             else:
-                _take_file(path, into, len(entry.paths) > 1)
+                _take_file(path, into, len(paths) > 1)
         except Broken as error:
-            if len(entry.paths) == 1:
+            if len(paths) == 1:
                 raise Refused(str(error)) from None
             into.give_up(str(error))
     if into.broken and not any(map(is_source, _names(folder))):
@@ -230,6 +236,21 @@ def fingerprint(entry: Entry) -> str:
 
 def _names(folder: pathlib.Path) -> List[str]:
     return [name for _, _, names in os.walk(folder) for name in names]
+
+
+def _copy_commit(clone: pathlib.Path, commit: str, into: _Into) -> None:
+    wanted = []
+    for one in clones.files(clone, commit):
+        into.look_at()
+        if not into.place(one.name):
+            continue
+        if one.blob:
+            into.gauge(one.size)
+            wanted.append(one)
+        else:
+            into.tell(f"{ascii(one.name[:80])} was ignored: it is {LINK}")
+    for one, content in zip(wanted, clones.contents(clone, wanted)):
+        into.put(into.place(one.name), io.BytesIO(content))
 
 
 def _copy_folder(top: pathlib.Path, into: _Into, apart: bool) -> None:

@@ -1,6 +1,7 @@
 """The ledger of one results directory.
 
-    reported.json   each student's latest rows, as commands have shown them
+    reported.json   each student's latest rows, as commands have shown them,
+                    and how the accepted grades are posted
     accepted.csv    each student's row at the last --accept
 
 Grades are compared with the accepted rows, or without those with the last
@@ -13,11 +14,12 @@ from __future__ import annotations
 import pathlib
 from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-from ..common import sheet
+from ..common import cells, sheet
 from ..common.trouble import Trouble
 from ..reports.standing import Class
 from ..results import store
 from . import falls, rows
+from .postings import Posting, Postings, Request
 from .rows import DROPPED, REMOVED, Row
 
 MAX_HISTORY = 20  # rows per student
@@ -52,7 +54,7 @@ def start(results: pathlib.Path) -> None:
     with store.locked(results, "ledger"):
         if not (results / store.REPORTED).exists():
             store.write_json(results / store.REPORTED, {
-                "students": list(_read_reported(results)[0].values())})
+                "students": list(_read_reported(results).history.values())})
 
 
 class Ledger:
@@ -62,30 +64,62 @@ class Ledger:
         self._results = results = grades.inputs.results
         self._requests = grades.sources.requests()
         self._rows = rows.of_class(grades)
-        self._history, self._needs_accepting = _read_reported(results)
+        self._history, self._was_accepted, was_strict, self._postings = \
+            _read_reported(results)
+        plan = grades.inputs.plan
+        self._is_strict = plan.require_accept if plan.path else was_strict
         self._accepted = _read_accepted(results / store.ACCEPTED)
-        self._needs_accepting |= self._accepted is not None
+        self._was_accepted |= self._accepted is not None
         self._reported = _paired(
             self._rows, [history[-1] for history in self._history.values()])
         self.unseen = [one for one in self._reported if _is_news(one)]
         self._unaccepted = [
             one for one in _paired(self._rows, self._accepted or ())
             if _is_news(one) and one.after["grade"] != DROPPED]
-        self._is_accepting = self._is_refused = False
-        self.posted: Dict[str, str] = {}  # gradebook cells, by student
+        self._is_accepting = False
+        self._objection = ""  # to this command's acceptance or posting
+        self._proposed: Dict[str, Posting] = {}
+        self._reposted: List[str] = []  # how those differ from the accepted
+        self._posted: Dict[str, str] = {}  # gradebook cells, by student
 
     @property
     def is_withheld(self) -> bool:
         """Whether uploads must wait for --accept."""
-        return self._is_refused or self._needs_accepting and \
-            bool(self._unaccepted) and not self._is_accepting
+        return not self._is_accepting and bool(
+            self._objection or self._reposted
+            or (self._was_accepted or self._is_strict) and self._unaccepted)
 
-    def accept(self) -> None:
-        """Accepts the grades, unless no report has shown one of them yet."""
-        self._is_refused = bool(
-            {one.after["student"] for one in self.unseen}
-            & {one.after["student"] for one in self._unaccepted})
-        self._is_accepting = not self._is_refused
+    def propose(self, platform: str, posting: Posting, request: Request,
+                values: Dict[str, str]) -> None:
+        """Adds a gradebook file that this command would write."""
+        self._proposed[platform] = posting
+        self._posted.update(values)
+        if self._accepted is None:
+            return
+        self._reposted += self._postings.differences(
+            platform, posting, request, self._is_strict)
+        if not self._postings.platforms:  # Kit 1.6 recorded only the values.
+            self._reposted += [
+                f"{row['name']} had {row['posted']} and would get {new}"
+                for row in self._accepted if row["posted"]
+                for new in [values.get(row["student"])]
+                if new and cells.number(new) != cells.number(row["posted"])]
+
+    def decide(self, accept: bool, request: Request, has_warnings: bool
+               ) -> None:
+        """Accepts the grades and the proposed files, if that was asked for and
+        is allowed."""
+        is_first = bool(set(self._proposed) - set(self._postings.platforms))
+        if accept and {one.after["student"] for one in self.unseen} & {
+                one.after["student"] for one in self._unaccepted}:
+            self._objection = ("nothing was accepted, because no earlier "
+                               "report has shown these grades")
+        elif self._is_strict and has_warnings and (accept or is_first):
+            self._objection = (
+                f"nothing was {'accepted' if accept else 'posted'}, because "
+                "warnings are open; resolve or review each")
+        elif accept:
+            self._is_accepting, self._postings.request = True, request
 
     def changes(self) -> List[Change]:
         """What to list. A drop is listed once, and needs no acceptance."""
@@ -107,22 +141,28 @@ class Ledger:
         if found:
             found.insert(0, f"{self._results}: {self.heading()}")
         if self._is_accepting:
+            found += [f"Posting: {text}" for text in self._reposted]
             found.append(f"Accepted grades: {self._results / store.ACCEPTED}")
         return found
 
     def warnings(self) -> List[str]:
+        found = [] if self._was_accepted else self._about_falls()
         if not self.is_withheld:
-            return self._about_drops() + (
-                [] if self._needs_accepting else self._about_falls())
-        if self._is_refused:
-            why = ("nothing was accepted, because no earlier report has "
-                   "shown these grades")
+            return self._about_drops() + found
+        if self._objection:
+            why = self._objection
+        elif not self._was_accepted:
+            why = "the grades have not been accepted yet"
         elif self._accepted is None:
             why = f"{store.ACCEPTED} is missing"
         else:
-            why = "some grades differ from the accepted ones"
-        return [f"{why}. The lab's uploads and the term's table are withheld "
-                f"until you run --report {self._results} --accept"]
+            why = "; ".join(["some grades differ from the accepted ones"]
+                            * bool(self._unaccepted) + self._reposted)
+        return found + [
+            f"{why}. The lab's uploads and the term's table are withheld "
+            + ("until you repeat this command with --accept"
+               if self._reposted or self._is_strict and self._proposed else
+               f"until you run --report {self._results} --accept")]
 
     def _about_falls(self) -> List[str]:
         # A Moodle group's row is replaced by the rows of its members.
@@ -145,14 +185,19 @@ class Ledger:
                 "different students"] * bool(left and joined)
 
     def record(self) -> None:
+        if self.is_withheld:
+            self._posted = {}
+        elif self._is_accepting or self._accepted:
+            for platform, posting in self._proposed.items():
+                self._postings.update(platform, posting)
         histories = []
         for before, after in self._reported:
             history = self._history.get(before.get("student", ""), [])
-            after["posted"] = self.posted.get(after["student"],
-                                              before.get("posted", ""))
+            after["posted"] = self._posted.get(after["student"], before.get(
+                "posted", "") * (before.get("grade") == after["grade"]))
             kept = history if rows.is_changed(before, after) else history[:-1]
             histories.append([*kept, after][-MAX_HISTORY:])
-        if self._is_accepting or self._accepted and self.posted:
+        if self._is_accepting or self._accepted and self._posted:
             accepted = [
                 before if after["grade"] == DROPPED else after
                 for before, after in _paired(self._rows, self._accepted or ())
@@ -161,7 +206,8 @@ class Ledger:
                 rows.COLUMNS, *([row[name] for name in rows.COLUMNS]
                                 for row in accepted if row)]))
         store.write_json(self._results / store.REPORTED, {
-            "is_accepted": self._needs_accepting or self._is_accepting,
+            "is_accepted": self._was_accepted or self._is_accepting,
+            "is_strict": self._is_strict, "postings": self._postings.as_json(),
             "students": histories})
 
 
@@ -183,15 +229,22 @@ def _is_news(change: Change) -> bool:
         (before.get("grade"), after["grade"]) != (DROPPED, REMOVED)
 
 
-def _read_reported(results: pathlib.Path) -> Tuple[Dict[str, List[Row]], bool]:
-    """Each student's history, and whether the lab was ever accepted."""
+class _Reported(NamedTuple):
+    history: Dict[str, List[Row]]  # by student
+    was_accepted: bool             # ever
+    is_strict: bool                # require_accept, when it last applied
+    postings: Postings
+
+
+def _read_reported(results: pathlib.Path) -> _Reported:
     data = store.read_json(results / store.REPORTED) or {
         "students": [[row] for row in rows.of_older_kit(results)]}
     try:
-        return ({history[-1]["student"]: history
-                 for history in data["students"]},
-                bool(data.get("is_accepted")))
-    except (LookupError, TypeError):
+        return _Reported(
+            {history[-1]["student"]: history for history in data["students"]},
+            bool(data.get("is_accepted")), bool(data.get("is_strict")),
+            Postings(data.get("postings", {})))
+    except (LookupError, TypeError, AttributeError):
         raise Trouble(f"{results / store.REPORTED} is damaged; restore or "
                       "delete it") from None
 

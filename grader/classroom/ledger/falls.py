@@ -7,12 +7,11 @@ value to return: that is what an overwritten file or an old command looks like.
 
 from __future__ import annotations
 
-import collections
-from typing import Counter, Dict, Sequence, Set, Tuple
+from typing import Dict, Sequence, Set
 
 from ..results.sources import LATE, MANUAL, OVERRIDES, ROSTER, Requests
 from . import rows
-from .rows import Row
+from .rows import Points, Row
 
 # The kinds of input file that can change a column. Only grading changes the
 # tests and the options.
@@ -32,7 +31,8 @@ def is_unrequested(history: Sequence[Row], after: Row, requests: Requests
         return False
     if after["grade"] == rows.REMOVED:
         return not requests.withdrawn
-    causes = rows.causes(graded[-1], after)
+    causes = [name for name in rows.causes(graded[-1], after)
+              if name != "deadline" or not _is_extended(graded[-1], after)]
     return not causes or not all(
         _is_requested(name, causes, graded, after, requests)
         for name in causes if name in _KINDS)
@@ -41,38 +41,35 @@ def is_unrequested(history: Sequence[Row], after: Row, requests: Requests
 def _has_fallen(before: Row, after: Row) -> bool:
     if after["grade"] in (rows.PENDING, rows.EXCUSED, rows.DROPPED):
         return False
-    (old, old_maximum), (new, maximum) = _points(before), _points(after)
-    return before["grade"] == rows.EXCUSED or new < old or \
-        0 < new == old and maximum > old_maximum
+    old, new = (rows.points(row) or Points() for row in (before, after))
+    return before["grade"] == rows.EXCUSED or new.score < old.score or \
+        0 < new.score == old.score and new.maximum > old.maximum
 
 
-def _points(row: Row) -> Tuple[float, float]:
-    points, _, maximum = row["grade"].partition(" of ")
-    return (float(points), float(maximum)) if maximum else (0.0, 0.0)
+def _is_extended(before: Row, after: Row) -> bool:
+    """A later deadline explains no fall."""
+    old, new = (rows.moment(row, "deadline") for row in (before, after))
+    return bool(old and new and new > old)
 
 
 def _is_requested(name: str, causes: Sequence[str], history: Sequence[Row],
                   after: Row, requests: Requests) -> bool:
-    old, new, kinds = history[-1][name], after[name], _KINDS[name]
+    before, new, kinds = history[-1], rows.value(after, name), _KINDS[name]
     if name == "lateness" and {"submitted", "deadline"} & set(causes) or \
             name in ("work", "submitted", "deadline") and "partner" in causes:
         return True  # The other column decides.
-    if name == "deadline" and new > old:  # the first one, or an extension
+    if name == "deadline" and not before[name]:  # the first one
         return True
     if kinds & requests.edited:
         return False
     if kinds & requests.withdrawn:
         return True
     has_vanished = not new or name in ("points", "decisions") and \
-        bool(_subjects(old) - _subjects(new))
-    if has_vanished or any(row.get(name) == new for row in history):
+        bool(rows.subjects(before, name) - rows.subjects(after, name))
+    if has_vanished or any(rows.value(row, name) == new
+                           for row in history if name in row):
         return False
-    if name == "submitted" and not history[-1]["deadline"]:
+    if name == "submitted" and not before["deadline"]:
         return True
     return bool(kinds & requests.given) or "work" in causes and \
         name in ("work", "submitted", "calculation")
-
-
-def _subjects(entries: str) -> Counter[str]:
-    return collections.Counter(entry.partition(": ")[0] for entry
-                               in entries.split(rows.SEPARATOR) if entry)

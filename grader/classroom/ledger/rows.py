@@ -1,14 +1,21 @@
 """A ledger row: one student's grade and the facts that it follows from.
 
-Every value is text, so the cause of a change is the columns that differ. A row
-from an older kit lacks the columns that the kit did not record.
+A row is stored as text, in a format that released kits share. Compare its
+columns through value(), points(), moment() and subjects(), never as text. The
+cause of a change is the columns that differ. A row from an older kit lacks the
+columns that the kit did not record.
 """
 
 from __future__ import annotations
 
 import collections
+import datetime
 import pathlib
-from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
+import re
+from typing import (Any, Counter, Dict, Iterable, List, Mapping, NamedTuple,
+                    Optional, Sequence, Tuple)
+
+from conclave.common import times
 
 from ..common import sheet
 from ..marks import lateness
@@ -26,6 +33,42 @@ CONTEXT = ("options", "submitted", "deadline")  # These only explain a change.
 COLUMNS = ("student", "name", "ids", "grade", *FACTS, *CONTEXT, "posted")
 PENDING, EXCUSED, DROPPED, REMOVED = "pending", "excused", "dropped", "removed"
 SEPARATOR = " | "  # between the entries of a column, each "what: value"
+
+
+class Points(NamedTuple):
+    score: float = 0.0
+    maximum: float = 0.0
+
+
+def points(row: Row, name: str = "grade") -> Optional[Points]:
+    """None if the column has no points, as for a pending student."""
+    found = re.fullmatch(r"(\d+\.?\d*) of (\d+\.?\d*)", row[name])
+    return Points(float(found[1]), float(found[2])) if found else None
+
+
+def moment(row: Row, name: str) -> Optional[datetime.datetime]:
+    """A time without a zone is in the zone of the row's deadline."""
+    try:
+        due = times.latest(times.read(row.get("deadline", "")),
+                           datetime.timezone.utc)
+        return times.earliest(times.read(row[name]), due.tzinfo)
+    except times.BadTime:  # The column is empty.
+        return None
+
+
+def subjects(row: Row, name: str) -> Counter[str]:
+    """What the points or the decisions are about. The heading of a column of
+    points may contain a colon, and so may the reason for a decision."""
+    split = str.rpartition if name == "points" else str.partition
+    return collections.Counter(
+        split(entry, ": ")[0] for entry in row[name].split(SEPARATOR) if entry)
+
+
+def value(row: Row, name: str) -> object:
+    """A column's meaning: equal points and equal moments are equal."""
+    if name in ("submitted", "deadline"):
+        return moment(row, name) or row[name]
+    return points(row, name) or row[name]
 
 
 def cell(text: object) -> str:
@@ -116,7 +159,7 @@ def _decision(over: Override) -> Tuple[str, str]:
 def differing(before: Row, after: Row, columns: Sequence[str]) -> List[str]:
     """Those of the columns that both rows have, with different values."""
     return [name for name in columns if name in before and name in after
-            and before[name] != after[name]]
+            and value(before, name) != value(after, name)]
 
 
 def is_changed(before: Row, after: Row) -> bool:

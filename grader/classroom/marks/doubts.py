@@ -6,11 +6,12 @@ import contextlib
 import datetime
 import itertools
 import re
-from typing import Dict, Iterable, Iterator, List, Tuple
+from typing import Collection, Dict, Iterable, Iterator, List, Tuple
 
 from conclave.common import times
 from conclave.course.course_file import CourseFile
 
+from ..common.notice import about, notice
 from ..common.trouble import Trouble
 from ..results.store import Graded
 from ..roster import identity, people
@@ -24,18 +25,20 @@ _FIXED_ZONE = re.compile(r"EST|MST|GMT|Greenwich|Etc/GMT[+-](?!12\b)[1-9]\d?")
 
 def about_policy(late: Late) -> List[str]:
     where = late.where.partition(": [lab ")[0]  # all labs share most settings
-    return [f"{where}: {text}"
-            for text in (*_about_times(late), *_about_numbers(late))]
+    return about(where, (*_about_times(late), *_about_numbers(late)))
 
 
 def _about_times(late: Late) -> Iterator[str]:
     name = getattr(late.zone, "key", "") * late.has_zone
     if _FIXED_ZONE.fullmatch(name):
-        yield (f"the zone {name} is UTC{late.due:%z} all year, without summer "
-               "time; name a place instead, such as America/New_York")
+        yield notice(
+            "fixed-zone", "the zone {} is UTC{:%z} all year, without summer "
+            "time; name a place instead, such as America/New_York", name,
+            late.due)
     if late.due.time() == datetime.time():
-        yield (f"a deadline is 00:00, the start of {late.due:%d %B}; for the "
-               "end of that day, write the date without a time")
+        yield notice(
+            "midnight", "a deadline is 00:00, the start of {:%d %B}; for "
+            "the end of that day, write the date without a time", late.due)
     year = late.due.year
     offsets = {datetime.datetime(year, month, 15, tzinfo=late.zone).utcoffset()
                for month in (1, 7)} - {datetime.timedelta()}
@@ -43,30 +46,39 @@ def _about_times(late: Late) -> Iterator[str]:
         if isinstance(when, datetime.datetime) \
                 and when.utcoffset() in offsets \
                 and when.utcoffset() != when.astimezone(late.zone).utcoffset():
-            yield (f"{when:%Y-%m-%d %H:%M %z} is "
-                   f"{when.astimezone(late.zone):%H:%M} in {name}, whose "
-                   "clocks have changed by then; remove the offset")
+            yield notice(
+                "wrong-offset", "{:%Y-%m-%d %H:%M %z} is {:%H:%M} in {}, "
+                "whose clocks have changed by then; remove the offset", when,
+                when.astimezone(late.zone), name)
 
 
 def _about_numbers(late: Late) -> Iterator[str]:
     for key in ("percent_a_day", "most_percent"):
         value = getattr(late, key)
         if 0 < value < 1:
-            yield (f"{key} is {value:g} percent; for {100 * value:g} percent, "
-                   f"write {100 * value:g}")
+            yield notice(
+                "fraction", "{} is {:g} percent; for {:g} percent, write "
+                "{:g}", key, value, 100 * value, 100 * value)
     if late.most_percent < late.percent_a_day:
-        yield ("most_percent limits the whole penalty to "
-               f"{late.most_percent:g} percent, which is less than "
-               "percent_a_day")
+        yield notice(
+            "low-limit", "most_percent limits the whole penalty to {:g} "
+            "percent, which is less than percent_a_day", late.most_percent)
     if not late.percent_a_day and (late.free_days or late.most_percent < 100):
-        yield "late days cost nothing, because percent_a_day is not set"
+        yield notice(
+            "no-penalty", "late days cost nothing, because percent_a_day is "
+            "not set")
     if late.closed_after_days < late.free_days:
-        yield (f"submissions score 0 after {late.closed_after_days:g} days, "
-               f"even with {late.free_days:g} free_days left")
+        yield notice(
+            "closes-early", "submissions score 0 after {:g} days, even with "
+            "{:g} free_days left", late.closed_after_days, late.free_days)
     if late.grace_minutes >= 24 * 60:
-        yield f"grace_minutes is {late.grace_minutes / 60:g} hours"
+        yield notice(
+            "long-grace", "grace_minutes is {:g} hours",
+            late.grace_minutes / 60)
     if late.earlier and not late.free_days:
-        yield '"earlier" has no effect, because free_days is not set'
+        yield notice(
+            "no-free-days", '"earlier" has no effect, because free_days is '
+            "not set")
 
 
 def _policies(plan: CourseFile) -> Dict[str, Late]:
@@ -79,20 +91,44 @@ def _policies(plan: CourseFile) -> Dict[str, Late]:
     return found
 
 
-def about_labs(plan: CourseFile) -> List[str]:
-    """How the labs of a course file fit together."""
-    found = [f"{_where(plan, name)}: the late policy does not apply, because "
-             "the lab has no due date" for name, lab in plan.labs.items()
-             if plan.late and not lab.due]
-    policies = list(_policies(plan).values())
-    found += [f"{late.where} is due before the lab above it, but slip days "
-              "are used in the order of the sections"
-              for before, late in zip(policies, policies[1:])
-              if late.free_days and late.due < before.due]
+def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
+                         ) -> Iterator[str]:
+    """Other labs' extensions for students who are late in `lab`, if the date
+    suits this lab better."""
+    policies, directory = _policies(plan), identity.Directory(late_rows)
+    own = policies.pop(lab, None)
+    for other in policies.values():
+        for name, when in other.extensions.items():
+            until = times.latest(when, other.zone)
+            if own and own.due < until and not own.due <= other.due <= until:
+                with contextlib.suppress(Trouble):  # This student is not late.
+                    yield notice(
+                        "misplaced-extension", "{} is late, but has an "
+                        "extension to {} under {}; if it is for {}, move it",
+                        identity.label(directory.row(
+                            directory.find(name, ""))), when, other.where, lab)
+
+
+def about_labs(plan: CourseFile, labs: Collection[str]) -> List[str]:
+    """How these labs of a course file fit together with the others."""
+    chosen = {name: lab for name, lab in plan.labs.items() if name in labs}
+    found: List[str] = [
+        notice(
+            "no-due-date", "{}: the late policy does not apply, because the "
+            "lab has no due date", _where(plan, name))
+        for name, lab in chosen.items() if plan.late and not lab.due]
+    policies = list(_policies(plan).items())
+    found += [notice(
+        "section-order", "{} is due before the lab above it, but slip days "
+        "are used in the order of the sections", late.where)
+        for (_, before), (name, late) in zip(policies, policies[1:])
+        if name in labs and late.free_days and late.due < before.due]
     directories = [lab.results.resolve() for lab in plan.labs.values()]
     return found + [
-        f"{_where(plan, name)}: another lab has the same results directory, "
-        "so grading one replaces the other" for name, lab in plan.labs.items()
+        notice(
+            "shared-results", "{}: another lab has the same results "
+            "directory, so grading one replaces the other", _where(plan, name))
+        for name, lab in chosen.items()
         if directories.count(lab.results.resolve()) > 1]
 
 
@@ -100,7 +136,7 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
                  former: Iterable[people.Person] = ()) -> List[str]:
     """Everything that can be checked before there are results. table_format
     is --encoding and --dates, and former are the students who dropped."""
-    found = about_labs(plan)
+    found = about_labs(plan, plan.labs)
     directory = None
     if plan.roster and plan.roster.is_file():
         try:

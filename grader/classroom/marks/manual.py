@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Dict, List, Sequence, Tuple
 
 from ..common import sheet
+from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
@@ -87,11 +88,13 @@ def not_imported(results: pathlib.Path, kept: Sequence[Column]) -> List[str]:
         try:
             entered = points(read(path)[0])
         except Trouble as error:
-            warnings.append(f"{error} (the file was not imported)")
+            warnings.append(notice(
+                "unreadable-points", "{} (the file was not imported)", error))
             continue
         if entered and entered != points(imported):
-            warnings.append(f"{path} has points that were not imported; run "
-                            f"--report {results} --manual {path}")
+            warnings.append(notice(
+                "points-not-imported", "{} has points that were not "
+                "imported; run --report {} --manual {}", path, results, path))
     return warnings
 
 
@@ -128,7 +131,8 @@ def resolved(columns: Sequence[Column], directory: Directory
                         f"{column.source}, line {row['line']}")
                 if not (other.is_old and column.is_old):
                     raise Trouble(f"{text}; {CONFLICT}")
-                warnings.append(f"{text}; the second was used")
+                warnings.append(notice(
+                    "second-used", "{}; the second was used", text))
             manual.points[student] = (row["points"], row["comment"] or comment)
     for column, _ in entered:  # Gradescope's rows without a submission
         points = found[first[column.name.lower()].name].points
@@ -138,9 +142,9 @@ def resolved(columns: Sequence[Column], directory: Directory
                     or student in points):
                 missing[student], points[student] = label(whose), (0.0, "")
     if missing:
-        warnings.append(f"Gradescope has no submission from "
-                        f"{'; '.join(missing.values())}, who got 0 manual "
-                        "points")
+        warnings.append(notice(
+            "no-manual-submission", "Gradescope has no submission from {}, "
+            "who got 0 manual points", "; ".join(missing.values())))
     return found, warnings
 
 
@@ -176,6 +180,8 @@ def _separate_totals(entered: Sequence[Tuple[Column, Dict[str, Any]]]
         return []
     for one, _ in totals:
         one.name = f"{ONLY_TOTAL} ({pathlib.Path(one.source).name})"
-    return [f"the totals in {' and '.join(one.source for one, _ in totals)} "
-            "were added up. If that is right, give each column its own name, "
-            "such as 'Style (10)'; if not, remove a file with --withdraw"]
+    return [notice(
+        "totals-added", "the totals in {} were added up. If that is right, "
+        "give each column its own name, such as 'Style (10)'; if not, "
+        "remove a file with --withdraw",
+        " and ".join((one.source for one, _ in totals)))]

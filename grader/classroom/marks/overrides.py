@@ -28,6 +28,7 @@ from typing import (Any, Dict, Iterator, List, Mapping, Optional, Sequence,
 from conclave.course import scoring
 from conclave.course.course_file import suggest
 
+from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
 from ..results import store
 from ..results.store import Graded
@@ -223,10 +224,12 @@ def _doubled(overrides: Sequence[Override]) -> Iterator[str]:
             over.reason.lower()), over)
         if other.file != over.file and (over.score.is_relative
                                         or other.score.is_relative):
-            yield (f"{other.where} and {over.where} both adjust "
-                   f"{over.name or 'the total'} of {over.student} for "
-                   f"'{over.reason}', and both were applied; if one file "
-                   "replaces the other, remove the old one with --withdraw")
+            yield notice(
+                "doubled-override", "{} and {} both adjust {} of {} for "
+                "'{}', and both were applied; if one file replaces the "
+                "other, remove the old one with --withdraw", other.where,
+                over.where, over.name or "the total", over.student,
+                over.reason)
 
 
 def combined(overrides: Sequence[Override]
@@ -240,9 +243,12 @@ def combined(overrides: Sequence[Override]
         same = first.setdefault(
             dataclasses.replace(over, where="", by="", file=""), over)
         if same is not over:
-            warnings.append(f"{over.where} repeats {same.where}, and " + (
-                "both were applied" if same.file == over.file else
-                "was applied once; remove one of them"))
+            outcome = notice("twice", "both were applied") \
+                if same.file == over.file else \
+                notice("once", "was applied once; remove one of them")
+            warnings.append(notice(
+                "repeated-override", "{} repeats {}, and {}", over.where,
+                same.where, outcome))
         if same.file == over.file:
             unique.append(over)
     setters: Dict[Tuple[str, str], List[Override]] = {}  # by what they set

@@ -5,13 +5,14 @@ from __future__ import annotations
 import glob
 import os
 import pathlib
-from typing import List, Sequence
+from typing import List, Sequence, Set
 
 from conclave.course.course_file import CourseFile
 
+from ..common.notice import notice
 from ..common.trouble import Trouble
-from ..results import owner, store
-from ..results.sources import INDEX, MANUAL, Source, Sources
+from ..results import owner, pending, store
+from ..results.sources import INDEX, MANUAL, ROSTER, Source, Sources
 
 
 def related(results: pathlib.Path, plan: CourseFile) -> List[pathlib.Path]:
@@ -24,9 +25,34 @@ def related(results: pathlib.Path, plan: CourseFile) -> List[pathlib.Path]:
         if one != home]
 
 
+def with_other_deadline(results: pathlib.Path, plan: CourseFile,
+                        labs: Sequence[str]) -> List[pathlib.Path]:
+    """The results of the labs that cannot share an assignment with these."""
+    dues = {plan.labs[name].due for name in labs if name in plan.labs}
+    return [lab.results for lab in plan.labs.values()
+            if dues and lab.due not in dues and lab.results.is_dir()
+            and lab.results.resolve() != results.resolve()]
+
+
+def same_download(results: pathlib.Path, plan: CourseFile, labs: Sequence[str]
+                  ) -> List[str]:
+    """A warning if all submissions are those of another lab. Files with a
+    platform's ids are refused before they are graded."""
+    def uploads(place: pathlib.Path) -> Set[object]:
+        return {(facts["upload"], str(facts["attempt"])) for facts
+                in pending.listed(place).get("expected", {}).values()
+                if "upload" in facts}
+
+    own = uploads(results)
+    return [notice("same-download", "all submissions are the very files that "
+                   "{} has; check that this is the right download", other.name)
+            for other in with_other_deadline(results, plan, labs)
+            if own and own == uploads(other)]
+
+
 def find(sources: Sources, plan: CourseFile) -> List[Sources]:
     """The inputs of the labs that may use a file which this command names."""
-    named = _named(sources)
+    named = _named(sources, plan.require_accept)
     if not named:
         return []
     home = sources.results.resolve()
@@ -53,9 +79,9 @@ def find(sources: Sources, plan: CourseFile) -> List[Sources]:
     return found
 
 
-def _named(sources: Sources) -> List[Source]:
-    return [one for one in sources.files
-            if one.is_named and one.path and not one.options.get("course")]
+def _named(sources: Sources, or_earlier: bool = False) -> List[Source]:
+    return [one for one in sources.files if (one.is_named or or_earlier)
+            and one.path and not one.options.get("course")]
 
 
 def release(sources: Sources, others: Sequence[Sources]) -> List[str]:
@@ -76,20 +102,25 @@ def release(sources: Sources, others: Sequence[Sources]) -> List[str]:
     return warnings
 
 
-def used_twice(sources: Sources, others: Sequence[Sources]) -> List[str]:
-    """A warning for a table of points, or a Canvas column, that this command
-    names and that a different lab uses too."""
+def used_twice(sources: Sources, others: Sequence[Sources], plan: CourseFile
+               ) -> List[str]:
+    """A warning for a table of points or times, or a Canvas column, that this
+    command names and that a different lab uses too. If warnings block
+    --accept, it stays open in later commands."""
     warnings = []
-    for one in _named(sources):
+    for one in _named(sources, plan.require_accept):
         column = one.options.get("column")
         for other in others:
             if any(column and column == theirs.options.get("column")
                    or one.kind == MANUAL and one.path == theirs.path
+                   or one.kind == ROSTER and one.digest == theirs.digest
+                   and not one.options.get("shared")
                    for theirs in other.files) and \
                     owner.labs_of(other.results) != \
                     owner.labs_of(sources.results):
-                what = f"the Canvas column '{column}'" if column else one.name
-                warnings.append(f"{what} is also used by {other.results}, "
-                                "which is another lab; check which lab it is "
-                                "for")
+                what = notice("column", "the Canvas column '{}'", column) \
+                    if column else one.name
+                warnings.append(notice(
+                    "used-twice", "{} is also used by {}, which is another "
+                    "lab; check which lab it is for", what, other.results))
     return warnings

@@ -11,8 +11,9 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from conclave.course.course_file import CourseFile
 
+from ..common.notice import notice
 from ..common.trouble import Trouble
-from ..marks import doubts, lateness, manual, marks, overrides
+from ..marks import attempts, doubts, lateness, manual, marks, overrides
 from ..results import pending, store, summary
 from ..results.store import Graded
 from ..roster import identity
@@ -46,6 +47,7 @@ class Term:
         rows, warnings = everyone(results, own, inputs, labs)
         directory = identity.Directory(rows)
         late = self.policy(results, inputs, rows, labs, warnings)
+        attempts.Attempts(results, rows, late).hold_back(inputs.sources)
         points, more = manual.resolved(inputs.columns, directory)
         # Until a result exists, test names cannot be checked.
         waits = not labs and any(one.meta.get("pending") for one in rows)
@@ -131,6 +133,15 @@ class Term:
         return late
 
 
+def attempts_of(inputs: Inputs, own: Sequence[Graded], labs: Sequence[str]
+                ) -> attempts.Attempts:
+    """For submissions that need not be graded yet. Trouble."""
+    rows, _ = everyone(inputs.results, own, inputs, labs)
+    late = _late(inputs.results, inputs, labs, [])
+    return attempts.Attempts(inputs.results, rows, late and lateness.resolved(
+        late, rows, False, {})[0])
+
+
 def _locate(inputs: Inputs, name: str) -> pathlib.Path:
     """An earlier lab's results. Kits up to 1.5 stored absolute paths."""
     home = inputs.results.resolve()
@@ -150,16 +161,17 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
     if plan.path is not None and labs:
         policies = list(filter(None, map(plan.late_policy, labs)))
         if course and not policies:
-            warnings.append(f"{plan.path.name} no longer has a deadline for "
-                            f"{labs[0]}, so its late penalties were removed")
+            warnings.append(notice(
+                "deadline-removed", "{} no longer has a deadline for {}, so "
+                "its late penalties were removed", plan.path.name, labs[0]))
         course = inputs.course_late = policies[0] \
             if policies and len(labs) == 1 else {}
         where = f"{plan.path.name}: [lab {labs[0]}]"
         if policies and not course and not inputs.late:
-            warnings.append(
-                "no late penalty was applied, because these results have "
-                f"several labs and {plan.path.name} has a deadline per lab; "
-                "grade one --lab at a time")
+            warnings.append(notice(
+                "several-deadlines", "no late penalty was applied, because "
+                "these results have several labs and {} has a deadline per "
+                "lab; grade one --lab at a time", plan.path.name))
     if course and course.get("earlier"):  # so that the term can be moved
         course["earlier"] = [os.path.relpath(
             os.path.realpath(name) if course is inputs.course_late
@@ -168,9 +180,10 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
         inputs.course_late = course
     whole = [name for name, data in inputs.late if "due" in data]
     if whole and course and plan.path is not None:
-        warnings.append(f"the late policy and extensions in {plan.path.name} "
-                        f"were ignored, because {whole[0]} has its own "
-                        'deadline; to use both files, remove its "due"')
+        warnings.append(notice(
+            "own-deadline", "the late policy and extensions in {} were "
+            "ignored, because {} has its own deadline; to use both files, "
+            'remove its "due"', plan.path.name, whole[0]))
     files = [*[(where, course)] * bool(course and not whole), *inputs.late]
     return lateness.combined(files, plan.zone) \
         if whole or course or files and labs else None

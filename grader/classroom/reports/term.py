@@ -20,6 +20,7 @@ from conclave.common.calendars import plain
 from conclave.course.course_file import CourseFile
 
 from ..common import sheet
+from ..common.notice import notice
 from ..common.trouble import Trouble
 from ..marks.overrides import EXCUSED
 from ..results import store
@@ -63,14 +64,16 @@ def table(labs: Sequence[Lab], classes: Sequence[Class], drop: int
         runs = frozenset(one.meta["request"] for one in told.rows
                          if "request" in one.meta)
         if runs and seen.setdefault(runs, results) != results:
-            warnings.append(f"{results} has the same lab and submissions as "
-                            f"{seen[runs]}, so they count twice")
+            warnings.append(notice(
+                "lab-twice", "{} has the same lab and submissions as {}, so "
+                "they count twice", results, seen[runs]))
     rows.sort(key=lambda row: plain(identity.real_name(row.who)))
     for at, (results, _) in enumerate(labs):
         names = [identity.label(row.who) for row in rows
                  if at not in row.shares]
-        warnings += [f"{results.name} has no row for {'; '.join(names)}, who "
-                     "got 0 for that lab"] * bool(names)
+        warnings += [notice(
+            "no-row", "{} has no row for {}, who got 0 for that lab",
+            results.name, "; ".join(names))] * bool(names)
     return (sheet.table(_table(labs, rows, drop), classes[0].comma), len(rows),
             warnings)
 
@@ -133,8 +136,9 @@ def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
     left = [name for name, one in plan.labs.items() if one not in done]
     labs = [(one.results.resolve(), one.weight or 1.0) for one in done
             if one.weight != 0]
-    return labs, [f"the table leaves out {', '.join(left)}, which "
-                  f"{'has' if len(left) == 1 else 'have'} no results yet"
+    return labs, [notice(
+        "labs-left-out", "the table leaves out {}, which {} no results yet",
+        ", ".join(left), "has" if len(left) == 1 else "have")
                   ] * bool(left)
 
 

@@ -90,6 +90,9 @@ def _contradictions(results: pathlib.Path, plan: CourseFile,
     if used[0] != options[0] and not set(own) <= set(labs):
         yield (f"belongs to {', '.join(own)}, but this command grades "
                f"{', '.join(labs) or 'all labs'}")
+    if _setting(options, "only") and not _setting(used, "only"):
+        yield ("has whole grades, which --only would replace with those of a "
+               "few tests (--report with --rerun STUDENT TEST keeps the rest)")
     course = pending.listed(results).get("course")
     if plan.path is None and _setting(used, "course file"):
         yield "was graded with a course file, but this command found none"

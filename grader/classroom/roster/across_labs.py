@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Dict, List, Sequence, Set, Tuple
 
+from ..common.notice import notice
 from ..results.store import Graded
 from .identity import (Index, id_key, ids_of, label, names_of, number_of,
                        platform_of)
@@ -88,10 +89,11 @@ def pair(these: Sequence[Graded], those: Sequence[Graded], where: str
         if len(found) == 1 and claims[min(found)] == 1:
             same[one.student] = those[min(found)]
         elif found:
-            doubts.append(
-                f"cannot tell whether {label(one)} is "
-                f"{' or '.join(label(those[at]) for at in sorted(found))} in "
-                f"{where}; give both labs a --roster with ids")
+            doubts.append(notice(
+                "namesakes", "cannot tell whether {} is {} in {}; give both "
+                "labs a --roster with ids", label(one),
+                " or ".join((label(those[at]) for at in sorted(found))),
+                where))
     return same, doubts
 
 

@@ -13,6 +13,7 @@ from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 from conclave.common import times
 from conclave.common.calendars import plain
 
+from ..common.notice import notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 
@@ -147,20 +148,23 @@ def _check_times(sheet: Sheet, headings: Sequence[str], roles: Sequence[str],
 def _warning(sheet: Sheet, heading: str, roles: Sequence[str], role: str,
              cells: Sequence[str]) -> str:
     """For a column that could change a grade if it was misunderstood."""
-    start = f"{sheet.path.name}: column '{heading}'"
+    start = notice("column", "{}: column '{}'", sheet.path.name, heading)
     if role == SUBMITTED and letters(heading) in _VAGUE and cells and \
             roles.count(SUBMITTED) == 1:
-        return (f"{start} was used as the submission time. Confirm that with "
-                f"--roster-column '{heading}=submitted', or use "
-                f"'{heading}=ignore'")
+        return notice(
+            "vague-time", "{} was used as the submission time. Confirm that "
+            "with --roster-column '{}=submitted', or use '{}=ignore'", start,
+            heading, heading)
     if not role and cells and re.search(r"exten|deadline|\bdue", heading,
                                         re.IGNORECASE):
-        return (f"{start} was ignored. If it has the dates of extensions, add "
-                f"--roster-column '{heading}=extension'; if not, use "
-                f"'{heading}=ignore'")
+        return notice(
+            "ignored-extensions", "{} was ignored. If it has the dates of "
+            "extensions, add --roster-column '{}=extension'; if not, use "
+            "'{}=ignore'", start, heading, heading)
     if not role and SUBMITTED not in roles and any(
             re.search(r"\d[-/.]\d+[-/.]\d|\d:\d\d", one) for one in cells):
-        return (f"{start} has dates and was ignored. If they are submission "
-                f"times, add --roster-column '{heading}=submitted'; if not, "
-                f"use '{heading}=ignore'")
+        return notice(
+            "ignored-dates", "{} has dates and was ignored. If they are "
+            "submission times, add --roster-column '{}=submitted'; if not, "
+            "use '{}=ignore'", start, heading, heading)
     return ""

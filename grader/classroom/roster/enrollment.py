@@ -14,6 +14,7 @@ import dataclasses
 import pathlib
 from typing import Any, Dict, List, Sequence, Set, Tuple
 
+from ..common.notice import notice
 from ..common.trouble import CONFLICT, Trouble
 from ..intake import entries
 from ..results import store
@@ -151,8 +152,9 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
                 and not (has_only_times and platform_of(one) == CANVAS)]
     if rosters and unlisted:
         names = [one.name for one in rosters if one.name != FORMER]
-        warnings.append(
-            f"not listed in {' or '.join(names)}: {'; '.join(unlisted)}")
+        warnings.append(notice(
+            "not-listed", "not listed in {}: {}", " or ".join(names),
+            "; ".join(unlisted)))
     return sorted(rows, key=lambda one: one.student), warnings
 
 
@@ -175,10 +177,10 @@ def _mixed_up(rows: Sequence[Graded],
                  and not all(word in "".join(words_of(name))
                              for word in words_of(person.name))]
         if other:
-            warnings.append(
-                f"{roster.name}: a row has the name {person.name} but the id "
-                f"of {other[0]}, and was used for {one.student}; correct the "
-                "name or the id")
+            warnings.append(notice(
+                "mixed-up", "{}: a row has the name {} but the id of {}, "
+                "and was used for {}; correct the name or the id", roster.name,
+                person.name, other[0], one.student))
     return warnings
 
 
@@ -237,8 +239,10 @@ def _take_times(one: Graded, person: Person, roster: Roster, deadline: str
                         f"{source} but {time} in {roster.name}")
                 if not meta["has_old_times"]:
                     raise Trouble(f"{text}; {CONFLICT}")
-                warnings.append(f"{text}; the second was used")
-            meta.update({name: time, f"{name}_from": roster.name})
+                warnings.append(notice(
+                    "second-used", "{}; the second was used", text))
+            meta.update({name: time, f"{name}_from": roster.name,
+                         f"{name}_kind": roster.kind})
     return warnings
 
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Dict, List, Sequence, Set, Tuple
 
+from ..common.notice import notice
 from ..results.store import Graded
 from .identity import (Index, bare_name, id_key, ids_of, label, name_keys,
                        names_of, number_of, platform_of, words_of)
@@ -49,10 +50,11 @@ def match(roster: Roster, graded: Sequence[Graded]) -> Matched:
         elif people:
             names = " or ".join(_place(roster.people[at])
                                 for at in sorted(people))
-            found.doubts.append(
-                f"{label(one)} may be {names} in {roster.name}, so none of "
-                f"those rows was used. Put '{one.student}' in an id column of "
-                "the right row, in a file for --roster")
+            found.doubts.append(notice(
+                "several-rows", "{} may be {} in {}, so none of those rows "
+                "was used. Put '{}' in an id column of the right row, in a "
+                "file for --roster", label(one), names, roster.name,
+                one.student))
         else:
             found.strangers.append(one)
     for at, mine in claims.items():
@@ -62,14 +64,32 @@ def match(roster: Roster, graded: Sequence[Graded]) -> Matched:
             found.people[sure[0].student] = roster.people[at]
             found.strangers += [one for _, one in mine if one is not sure[0]]
         else:
-            found.doubts.append(
-                f"{' and '.join(one.student for _, one in mine)} all match "
-                f"{_place(roster.people[at])} in {roster.name}, so that row "
+            found.doubts.append(notice(
+                "several-submissions", "{} all match {} in {}, so that row "
                 "was not used. Remove the extra results directory, or give "
-                "each student a row with an id")
+                "each student a row with an id",
+                " and ".join((one.student for _, one in mine)),
+                _place(roster.people[at]), roster.name))
     found.absent = [one for at, one in enumerate(roster.people)
                     if at not in present]
     return found
+
+
+def other_assignment(roster: Roster, graded: Sequence[Graded]) -> List[str]:
+    """A message if a Moodle worksheet is not that of these submissions. Moodle
+    numbers the participants again for each assignment."""
+    if roster.kind != MOODLE:
+        return []
+    people = match(roster, graded).people
+    pairs = [(one, people[one.student].number) for one in graded
+             if one.student in people and platform_of(one) == MOODLE
+             and number_of(one) and one.meta.get("submission")]
+    if not pairs or any(number_of(one) == number for one, number in pairs):
+        return []
+    return [notice(
+        "other-assignment", "{} and the submissions are from different Moodle "
+        "assignments: {} is participant {} in the worksheet; download both "
+        "from one assignment", roster.name, label(pairs[0][0]), pairs[0][1])]
 
 
 def may_be_canvas_group(one: Graded) -> bool:

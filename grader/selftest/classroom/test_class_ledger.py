@@ -7,7 +7,9 @@ import shutil
 import zipfile
 from unittest import mock
 
+from classroom.common.notice import notice
 from classroom.grading import cache
+from classroom.results import store
 from instant_class import InstantClass
 from paths import ROOT
 from transcripts import assert_transcript
@@ -137,6 +139,119 @@ class Ledger(Course):
         self.write("lab1/birchbob_92_7_a.c", "6")
         self.assertRegex(self.do("lab1 --lab rpc"),
                          "0 new, 1 changed.*\n  Bob.*: 0 of 10 -> 6 of 10")
+
+
+class Falls(Course):
+    def test_a_raised_maximum_is_a_fall(self):
+        points = "id,Questions ({})\nann,5\nbob,5\n".format
+        self.write("points.csv", points(20))
+        self.do("lab1 --lab rpc --manual points.csv")
+        self.write("points.csv", points(10))
+        self.do(REPORT)
+        self.write("points.csv", points(30))
+        self.assertIn("the grade fell for Ann", self.do(REPORT, 1))
+
+    def test_deadlines_are_compared_as_moments(self):
+        policy = {"due": "2026-10-01 23:59", "percent_a_day": 10, "submitted":
+                  dict.fromkeys(("ann", "bob"), "2026-10-02 22:30 UTC")}
+        self.write("late.json", policy)
+        self.do("lab1 --lab rpc --late late.json")
+        for edit in ({"zone": "Europe/Berlin"},
+                     {"due": "2026-10-02 9:00", "percent_a_day": 90}):
+            self.write("late.json", {**policy, **edit})
+            self.assertIn("the grade fell", self.do(REPORT, 1))
+
+    def test_a_vanished_question_is_a_fall_despite_a_colon(self):
+        self.write("q.csv", "id,Q: a (5),Q: b (5)\nann,4,5\nbob,1,2\n")
+        self.do("lab1 --lab rpc --manual q.csv")
+        self.write("q.csv", "id,Q: a (5),Q: c (5)\nann,4,1\nbob,1,2\n")
+        self.assertIn("fell for Ann", self.do(f"{REPORT} --manual q.csv", 1))
+
+
+class Posting(Course):
+    """Canvas's maximum is 100, and Cem submits nothing."""
+
+    def setUp(self):
+        super().setUp()
+        self.write("export.csv", EXPORT.format("", "").replace(
+            "10,10", "100,100") + "Cem,93,cem,A,,\n")
+
+    def require_accept(self, keys="scale = on\nmissing = 0"):
+        self.write("course.ini", COURSE.replace(
+            "[lab rpc]", f"require_accept = on\n{keys}\n[lab rpc]\n"
+            "column = Lab 1"))
+        self.do("lab1 --lab rpc --canvas export.csv", 1)
+        return f"{REPORT} --canvas export.csv"
+
+    def cells(self):
+        return [row["Lab 1 (51)"] for row in self.table(
+            "rpc-results/canvas.csv", "ID").values()][1:]
+
+    def test_nothing_is_uploaded_before_it_is_accepted(self):
+        post = self.require_accept()
+        self.do(TERM, 1)
+        with mock.patch.dict(os.environ, CONCLAVE_COURSE=""):
+            self.do(f"{POST} --scale", 1)
+        self.assertEqual(self.uploads(), [])
+        self.do(f"{REPORT} --accept")
+        self.assertIn("--missing was not", self.do(f"{post} --missing 5", 1))
+        self.do(post)
+        self.assertEqual(self.cells(), ["90", "60", "0"])
+
+    def test_nothing_is_accepted_or_first_posted_with_open_warnings(self):
+        post = self.require_accept("")
+        self.assertIn("nothing was accepted", self.do(f"{post} --accept", 1))
+        self.do(f"{REPORT} --accept")
+        self.assertIn("nothing was posted", self.do(post, 1))
+        self.assertEqual(self.uploads(), [])
+        self.review(post)
+        self.do(f"{post} --missing 0", 1)
+
+    def test_a_pending_student_does_not_hold_up_the_class(self):
+        post = self.require_accept()
+        self.write("q.csv", "id,Q (10)\nann,1\n")
+        self.do(f"{REPORT} --manual q.csv", 1)
+        self.review(f"{post} --accept")
+        self.assertEqual(self.cells(), ["50", "", "0"])
+
+    def test_acceptance_covers_the_posted_value(self):
+        self.do("lab1 --lab rpc --roster export.csv")
+        self.do(f"{POST} --scale --accept")
+        for more in "--missing 0", "", "--missing 0.0":
+            self.do(f"{POST} --scale {more}")
+        for more in "", "--scale --missing 5", "--scale --column Lab_2":
+            self.assertIn("withheld", self.do(f"{POST} {more}", 1))
+            self.assertEqual(self.uploads(), [])
+        self.do(f"{POST} --scale --missing 5 --accept", 1)  # Lab 1 again
+        self.assertEqual(self.cells(), ["90", "60", "5"])
+        path = pathlib.Path("rpc-results/reported.json")  # as in kit 1.6
+        store.write_json(path, {**store.read_json(path), "postings": {}})
+        self.assertIn("had 90 and would get 9", self.do(POST, 1))
+        self.do(f"{POST} --scale")
+
+    def test_a_review_outlasts_rewording_but_not_other_facts(self):
+        self.do("lab1 --lab rpc")
+        self.do("--term --out term.csv --reviewed a081d6")  # kit 1.6's code
+        with mock.patch("classroom.reports.term.notice", lambda kind, _, *rest:
+                        notice(kind, "reworded: {}", *rest)):
+            self.do("--term --out term.csv")
+            self.write("course.ini", COURSE + "[lab kv]")
+            self.assertIn("reworded", self.do("--term --out term.csv", 1))
+
+    def test_a_hand_edit_of_the_table_is_kept_until_it_is_deleted(self):
+        self.do("lab1 --lab rpc")
+        table = pathlib.Path("rpc-results/marks.csv")
+        for is_older_kit in False, True:
+            edited = table.read_bytes().replace(b",6,10,", b",8,10,")
+            table.write_bytes(edited)
+            if is_older_kit:
+                table.with_name(".marks-digest").unlink()
+            for line in "lab1 --lab rpc", REPORT, TERM:
+                self.assertIn("edited by hand", self.do(line, 1))
+            saved, = table.parent.glob("marks-edited-*")
+            self.assertEqual(saved.read_bytes(), edited)
+            saved.unlink()
+            self.do(REPORT)
 
 
 class Directory(Course):

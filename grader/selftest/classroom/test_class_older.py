@@ -1,4 +1,4 @@
-"""Checks that results directories written by kits 1.1 to 1.5 still open, with
+"""Checks that results directories written by kits 1.1 to 1.6 still open, with
 the same grades, and that their command sequences give the same grades today.
 Each kit is taken from git and grades a class itself."""
 
@@ -173,6 +173,9 @@ class Older(Results):
 
     def test_kit_1_5(self):
         self.check_term("354719f2")
+
+    def test_kit_1_6(self):
+        self.check_term("0bcb6f6b")
 
     def test_kit_1_1(self):
         self.check("f68a14c")

@@ -31,4 +31,5 @@ class Terms(InstantClass):
             print(dict(counts))
         else:
             self.assertEqual(set(counts),
-                             {"wrong grades", "unrequested falls"})
+                             {"wrong grades", "unrequested falls",
+                              "earlier attempts"})

@@ -78,7 +78,8 @@ class Downloads(unittest.TestCase):
         self.assertEqual(len({one.id for one in found} - {""}), len(CLASS))
         self.assertRegex(" ".join(one.student for one in found).lower(),
                          "jane_?doe")
-        self.assertEqual(bool(left), platform == "blackboard", left)
+        self.assertEqual(left, [])
+        self.assertEqual(any(one.offered for one in found), platform == "blackboard")
         return found
 
     def test_every_platform_gives_the_whole_class(self):

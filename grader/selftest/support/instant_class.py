@@ -11,6 +11,7 @@ from class_results import Results, one_lab, one_test
 from classroom import cli
 from classroom.grading import cache, grading
 from classroom.reports import similarity
+from classroom.results import history
 from conclave.course import kit
 
 
@@ -38,7 +39,9 @@ class InstantClass(Results):
 
     def _grade_all(self, options, chosen, entries, bench):
         for entry in entries:
-            text = entry.paths[0].read_bytes()
+            text = (history.files_of(options.out, entry.student,
+                                     entry.attempt.id) / "a.c"
+                    if entry.attempt else entry.paths[0]).read_bytes()
             score, work = int(text.split()[0]), hashlib.sha1(text).hexdigest()
             students, facts = options.out / "students", bench.facts(entry)
             shutil.rmtree(students / entry.student, True)
@@ -47,4 +50,5 @@ class InstantClass(Results):
                 for lab in bench.labs], students, **facts, score=score,
                 sha256=work, work=work, options=chosen.told(),
                 kit=bench.version, grader=bench.kit)
+            (students / entry.student / "submission/a.c").write_bytes(text)
         return []

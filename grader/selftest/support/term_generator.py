@@ -5,8 +5,10 @@ The model has no order, so agreement with it shows that the order of actions
 does not matter. Fairness is checked on the model after every action.
 """
 
+import collections
 import copy
 import datetime
+import math
 import os
 import random
 import re
@@ -42,6 +44,8 @@ class Term:
         self.in_force = {name: set() for name in self.facts.labs}
         self.texts, self.log, self.posted_ex = {}, [], set()
         self.downloads, self.dropped = {}, set()
+        self.uploads, self.counts = 0, collections.Counter()
+        self.is_from_canvas = seed % 2 == 1  # File names have attempts' ids.
         self.write("secret", "the secret of this term")
         for name in self.facts.labs:
             for student in rng.sample(self.facts.students, 2):
@@ -57,7 +61,7 @@ class Term:
                 *[self.submit] * 5, self.regrade, self.extend, self.extend,
                 self.pair, self.enter_points, self.enter_points,
                 self.override, self.override, self.excuse, self.withdraw,
-                self.drop, self.relocate))
+                self.drop, self.relocate, self.submit_after_closing))
             self.log.append(f"{action.__name__} {name} {student}")
             before = copy.deepcopy(facts)
             action(name, student)
@@ -77,7 +81,15 @@ class Term:
         rng = self.rng
         score = rng.choice((0, 3, 8, 10, 10))
         hours = hours or rng.choice((-5, -5, 1, 25, 49, 71, 90, 130, 200))
+        if self.is_from_canvas:  # No two uploads have the same time.
+            self.uploads += 1
+            hours = math.floor(hours) + self.uploads / 60
         self.facts.labs[name].work[student] = score, hours
+
+    def submit_after_closing(self, name, student):
+        if student in self.facts.labs[name].work:
+            self.report(name)
+        self.submit(name, student, self.rng.choice((130, 200)))
 
     def regrade(self, name, student):
         work = self.facts.labs[name].work
@@ -211,14 +223,27 @@ class Term:
 
     def grade_or_report(self, name):
         """The start of a command. New work comes in a new download."""
-        work, results = self.facts.labs[name].work, f"{name}-results"
-        if self.downloads.get(name) == work:
+        facts, results = self.facts, f"{name}-results"
+        lab = facts.labs[name]
+        counting = {who: model.attempt_of(facts, lab, who) for who in lab.work
+                    if model.author_of(facts, lab, who) == who}
+        if self.downloads.get(name) == (lab.work, counting):
             return "--report", results
-        self.downloads[name] = dict(work)
+        self.downloads[name] = dict(lab.work), counting
         download = f"{name}/download-{len(self.log)}"
-        for student, (score, hours) in work.items():
-            self.write(f"{download}/{student}.c", f"{score} {hours} {student}")
+        for student, work in lab.work.items():
+            self.upload(download, name, student, *work)
+            if counting.get(student) == work:
+                lab.graded.setdefault(student, []).insert(0, work)
+            elif student in counting:
+                self.counts["earlier attempts"] += 1
         return download, "--lab", name, "--out", results
+
+    def upload(self, download, name, student, score, hours):
+        number = re.sub(r"\D", "", time(name, hours))
+        ids = f"_{'LATE_' * (hours > 0)}{NAMES.index(student) + 1}_{number}_a"
+        self.write(f"{download}/{student}{ids * self.is_from_canvas}.c",
+                   f"{score} {hours} {student} {name}")
 
     def report(self, name):
         """Edits the files of all labs, and names only what is new to one."""
@@ -304,6 +329,9 @@ class Term:
         lab, test = facts.labs[name], self.test
         is_first = action == "submit" and student not in lab.work and \
             student not in facts.team and not lab.points and not lab.overrides
+        if action == "extend" and model.attempt_of(facts, lab, student) != \
+                model.attempt_of(self.facts, self.facts.labs[name], student):
+            return  # A later attempt counts now, and it may be worse.
         for key, old in before.items():
             if action in ("submit", "regrade", "extend", "override", "excuse"
                           ) and key[1] != student and not (
@@ -350,6 +378,16 @@ class Term:
             if is_number and shown["labs"]:
                 test.assertEqual(shown["score"], grade[0])
             if grade != PENDING:
-                with zipfile.ZipFile(results / "feedback-others.zip") as sent:
-                    test.assertEqual(sent.read(
-                        f"{row['student']}/grade.txt").decode(), text)
+                test.assertIn(text, self.feedback(name))
+
+    def feedback(self, name):
+        """The text of all the lab's feedback archives."""
+        text = ""
+        for path in self.top.glob(f"{name}-results/feedback-*.zip"):
+            with zipfile.ZipFile(path) as sent:
+                for file in sent.namelist():
+                    content = sent.read(file).decode()
+                    if not file.endswith("/report.txt"):
+                        self.test.assertEqual(content[:3], file[:3])  # its own
+                        text += content
+        return text

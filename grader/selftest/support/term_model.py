@@ -14,6 +14,7 @@ TESTS, MANUAL = 10, {"Questions": 20, "Interview": 10}  # their maxima
 @dataclass
 class Lab:
     work: dict = field(default_factory=dict)  # student: (score, hours late)
+    graded: dict = field(default_factory=dict)  # student: work, newest first
     extensions: dict = field(default_factory=dict)  # student: (days, file)
     points: dict = field(default_factory=dict)  # file: {student: points}
     overrides: dict = field(default_factory=dict)  # (student, kind): (x, file)
@@ -46,11 +47,28 @@ def grades(facts):
     return found
 
 
+def author_of(facts, lab, student):
+    team = facts.team if student in facts.team else (student,)
+    return next((one for one in team if one in lab.work), None)
+
+
+def attempt_of(facts, lab, author):
+    """The work that counts. Work after closing erases no graded work."""
+    def is_open(work):
+        days = math.ceil(work[1] / 24) - lab.extensions.get(author, (0,))[0]
+        return days <= facts.closed_after_days and 100 > min(
+            facts.most_percent, facts.percent_a_day * (days - facts.free_days))
+
+    last = lab.work.get(author, (0, 0))
+    return last if is_open(last) else max(
+        filter(is_open, lab.graded.get(author, ())),
+        key=lambda work: work[1], default=last)
+
+
 def _grade(facts, lab, student, left):
     """The grade, and the slip days that it uses."""
-    team = facts.team if student in facts.team else (student,)
-    author = next((one for one in team if one in lab.work), None)
-    score, hours = lab.work.get(author, (0, 0))
+    author = author_of(facts, lab, student)
+    score, hours = attempt_of(facts, lab, author)
     own = {kind: value for (who, kind), (value, _) in lab.overrides.items()
            if who == student}
     if own.get("total") == EXCUSED or student in lab.canvas_ex:

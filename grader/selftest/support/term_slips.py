@@ -8,7 +8,6 @@ marks.csv, the uploads and its output; nothing here reads the ledger.
 import pathlib
 import re
 import shutil
-import zipfile
 
 import term_model as model
 from term_generator import Term
@@ -43,7 +42,7 @@ class SlipperyTerm(Term):
         self.counts = counts
         self.commands, self.counted = [], set()
         self.marks, self.accepted, self.named = {}, {}, {}
-        self.is_slipping = False
+        self.is_slipping, self.slips = False, 0
 
     def run(self):
         super().run()
@@ -53,12 +52,15 @@ class SlipperyTerm(Term):
             self.accept(name)
         self.is_slipping, self.named = True, {}
         for _ in range(rng.randint(1, 4)):
+            self.slips += 1
             slip = rng.choice((
                 self.move_file, self.copy_file, self.overwrite_file,
                 self.overwrite_file, self.forget_file, self.lose_line,
                 self.lose_line, self.mistype, self.mistype, self.move_results,
                 self.lose_student, self.repeat_old, self.repeat_old,
-                self.wrong_lab, self.forget_course, self.relocate))
+                self.wrong_lab, self.forget_course, self.relocate,
+                self.wrong_download, self.wrong_times, self.forget_time,
+                self.regrade_one_test, self.edit_marks))
             self.log.append(f"slip: {slip.__name__} {name}")
             slip(name)
             if rng.random() < 0.3:
@@ -162,7 +164,8 @@ class SlipperyTerm(Term):
 
     def lose_student(self, name):
         student = self.rng.choice(self.facts.students)
-        shutil.rmtree(f"{name}-results/students/{student}", True)
+        for path in self.top.glob(f"{name}-results/students/{student}*"):
+            shutil.rmtree(path)
 
     def old_command(self, name, word=""):
         return self.rng.choice([
@@ -177,6 +180,47 @@ class SlipperyTerm(Term):
         other = self.other_lab(name)
         self.checked(*self.old_command(other, "--lab"), "--out",
                      f"{name}-results", statuses=[2])
+
+    def wrong_download(self, name):
+        """Last week's download. It is refused if it has a platform's ids."""
+        download = [words[0] for other in [self.other_lab(name)]
+                    for words in self.commands if words[2] == other][-1]
+        is_known = self.is_from_canvas and \
+            pathlib.Path("course.ini").read_text() == self.texts["course.ini"]
+        self.checked(download, "--lab", name, "--out", f"{name}-results",
+                     statuses=[2] if is_known else [0, 1, 2])
+
+    def wrong_times(self, name):
+        other = self.other_lab(name)
+        self.post(name, "--withdraw", f"{name}/times.csv",
+                  "--roster", f"{other}/times.csv")
+
+    def forget_time(self, name):
+        """A better resubmission is graded, but the table keeps its time."""
+        lab, download = self.facts.labs[name], f"again-{len(self.log)}"
+        student = self.rng.choice(sorted(lab.work))
+        for who, work in {**lab.work, student: (9, 60)}.items():
+            self.upload(download, name, who, *work)
+        self.command(download, "--lab", name, "--out", f"{name}-results")
+        after = self.marks[name].get(student, {})
+        if self.is_from_canvas and self.slips == 1 and \
+                (student, "total") not in lab.overrides:
+            self.test.assertNotEqual(after.get("graded"), "9")
+
+    def regrade_one_test(self, name):
+        if any(self.top.glob(f"{name}-results/students/*/result.json")):
+            self.checked(*self.old_command(name, "--lab"), "--only", "a",
+                         statuses=[2])
+
+    def edit_marks(self, name):
+        path = pathlib.Path(f"{name}-results/marks.csv")
+        edited = path.read_bytes().replace(b"\n", b"\n\n", 1)
+        path.write_bytes(edited)
+        status, said = self.post(name)
+        if status != 2:
+            self.test.assertIn("marks.csv was edited", said)
+            self.test.assertIn(edited, [
+                one.read_bytes() for one in path.parent.glob("marks-*")])
 
     def forget_course(self, name):
         words = self.old_command(name)
@@ -273,10 +317,8 @@ class SlipperyTerm(Term):
                 if cell not in ("", "EX"):
                     test.assertEqual(cell, rows[student]["final"])
                     self.check_accepted(lab, student)
-        for path in self.top.glob(f"{lab}-results/feedback-*.zip"):
-            with zipfile.ZipFile(path) as sent:
-                for student, row in rows.items():
-                    self.check_accepted(lab, student)
-                    if row["status"] != model.PENDING:
-                        test.assertIn(f": {grade_of(row)}", sent.read(
-                            f"{row['student']}/grade.txt").decode())
+        sent = self.feedback(lab)
+        for student, row in rows.items() if sent else ():
+            self.check_accepted(lab, student)
+            if row["status"] != model.PENDING:
+                test.assertRegex(sent, f"(?m)^{student}.*: {grade_of(row)}")

@@ -1,0 +1,123 @@
+"""Checks a download before it is graded, and selects each student's attempt.
+
+    check(entries, inputs, labs)             changes nothing
+    entries = select(entries, inputs, labs)
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import pathlib
+import tempfile
+from typing import Dict, List, Sequence, Set
+
+from .common.trouble import Trouble
+from .intake.attempt import COMMIT
+from .intake.entries import Entry, newest_time
+from .intake.unpack import Refused, fingerprint, unpack
+from .marks import lateness
+from .reports import marks_table, other_labs, penalties
+from .reports.inputs import Inputs
+from .results import history, pending, store
+from .results.store import Graded
+from .roster import matching
+
+
+def check(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
+          ) -> None:
+    """Raises Trouble if these are the attempts of another assignment."""
+    results = inputs.results
+    new = [entry for entry in entries
+           if entry.id and not any(one.kind == COMMIT for one in entry.offered)
+           and _stored(results, entry.student).meta.get("submission")
+           != entry.shown]
+    for other in other_labs.with_other_deadline(results, inputs.plan, labs):
+        records = history.read(other)
+        for entry in new:
+            if _was_graded(entry, _stored(other, entry.student),
+                           records.get(entry.student, ())):
+                raise Trouble(
+                    f"{entry.shown} was submitted for another lab: {other} "
+                    "has that very attempt. Nothing was changed. Name the "
+                    f"download of {', '.join(labs)}, or add --reassign")
+    rows = [Graded(entry.student, results, entry.facts()) for entry in entries]
+    for roster, _ in inputs.exports:
+        for text in matching.other_assignment(roster, rows):
+            raise Trouble(f"{text}, or add --reassign. Nothing was changed")
+
+
+def _stored(results: pathlib.Path, student: str) -> Graded:
+    folder = results / store.STUDENTS / student
+    return Graded(student, folder, store.read_json(folder / store.META) or {})
+
+
+def _was_graded(entry: Entry, one: Graded, records: Sequence[history.Record]
+                ) -> bool:
+    """Whether a result or a record has the same file names and content."""
+    uploads = {old.upload for old in records if old.submission == entry.shown}
+    if one.meta.get("submission") == entry.shown:
+        if "upload" not in one.meta:
+            return _has_sources(entry, one)
+        uploads.add(one.meta["upload"])
+    return bool(uploads) and fingerprint(entry) in uploads
+
+
+def _has_sources(entry: Entry, one: Graded) -> bool:
+    """Kits up to 1.6 kept no digest of the download, only its files."""
+    def sources(top: pathlib.Path) -> Set[bytes]:
+        return {path.read_bytes() for path in top.rglob("*.c")
+                if path.is_file()}
+
+    with tempfile.TemporaryDirectory(prefix="cv-class-") as name:
+        with contextlib.suppress(Refused):
+            unpack(entry, pathlib.Path(name, "files"))
+        found = sources(pathlib.Path(name))
+    return bool(found) and found == sources(one.folder / store.SUBMISSION)
+
+
+def select(entries: Sequence[Entry], inputs: Inputs, labs: Sequence[str]
+           ) -> List[Entry]:
+    """Saves the work that these entries replace, and gives each entry the
+    attempt that counts."""
+    results = inputs.results
+    rows = {one.student: one for one in pending.with_pending(results, [
+        _stored(results, path.parent.name)
+        for path in results.glob(f"{store.STUDENTS}/*/{store.META}")])}
+    for entry in entries:
+        rows[entry.student] = Graded(
+            entry.student, results / store.STUDENTS / entry.student,
+            {**entry.facts(), "upload": fingerprint(entry),
+             "handed_in": newest_time(entry.paths)})
+    _save_replaced(results, entries, rows)
+    try:
+        attempts = penalties.attempts_of(inputs, list(rows.values()), labs)
+        return [dataclasses.replace(
+            entry, attempt=attempts.counting(entry.student))
+            for entry in entries]
+    except Trouble:  # The report gives the error, and checks the attempts.
+        return list(entries)
+
+
+def _save_replaced(results: pathlib.Path, entries: Sequence[Entry],
+                   rows: Dict[str, Graded]) -> None:
+    with store.locked(results, "attempts"):
+        records = history.read(results)
+        for entry in entries:
+            old = _stored(results, entry.student)
+            if not old.meta or lateness.earlier_attempt(old):
+                continue
+            if "upload" in old.meta:
+                is_same = old.meta["upload"] == \
+                    rows[entry.student].meta["upload"]
+            else:
+                is_same = _was_graded(entry, old, ())
+            if is_same:
+                continue
+            history.save_files(results, old)
+            record = history.record_of(records, old)
+            if not record.times and "upload" not in old.meta:
+                record.times = [marks_table.time_of(old)]
+            elif not record.times and old.meta["when"]:  # never reported
+                record.times = [old.meta["when"]]
+        history.write(results, records)

@@ -1,0 +1,97 @@
+"""Reads commits from a student's git clone, without changing it.
+
+Only plumbing commands run, and they may not fetch, so nothing in the clone's
+configuration or attributes can start a program.
+"""
+
+from __future__ import annotations
+
+import datetime
+import os
+import pathlib
+import re
+import subprocess
+from typing import Iterator, List, NamedTuple, Sequence, Tuple
+
+from .archives import Broken
+from .attempt import COMMIT, TAG, Attempt
+
+MAX_COMMITS = 1000
+_LIMIT_S = 600
+_TAGGED_COMMIT = re.compile(r"submit/\d{4}.*-([0-9a-f]{7,40})")
+
+
+class File(NamedTuple):
+    name: str
+    blob: str  # "" for a link or a submodule
+    size: int
+
+
+def _git(clone: pathlib.Path, *args: str, lines: Sequence[str] = ()) -> bytes:
+    """Raises Broken."""
+    try:
+        return subprocess.run(
+            ["git", f"--git-dir={clone / '.git'}", "--no-replace-objects",
+             "-c", "core.fsmonitor=", *args],
+            input="".join(f"{line}\n" for line in lines).encode(),
+            env={"PATH": os.environ.get("PATH", os.defpath),
+                 "GIT_ALLOW_PROTOCOL": "", "GIT_NO_LAZY_FETCH": "1"},
+            capture_output=True, check=True, timeout=_LIMIT_S).stdout
+    except (OSError, subprocess.SubprocessError) as error:
+        raise Broken(f"git {args[0]} failed in {clone.name}; clone it again"
+                     ) from error
+
+
+def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
+    """The history of the checked-out branch, newest first."""
+    if not any(clone.glob(".git/objects/*/*")):
+        return ()
+    try:
+        listed = _git(clone, "rev-list", "--first-parent", "--timestamp",
+                      f"--max-count={MAX_COMMITS}", "HEAD", "--").decode()
+        return tuple(
+            Attempt(COMMIT, commit, datetime.datetime.fromtimestamp(
+                int(seconds), datetime.timezone.utc).isoformat())
+            for seconds, commit in map(str.split, listed.splitlines()))
+    except (Broken, ValueError, OverflowError, OSError):
+        return (Attempt(COMMIT, "", ""),)
+
+
+def tagged(clone: pathlib.Path, tags: Sequence[Tuple[str, str]]
+           ) -> Tuple[Attempt, ...]:
+    """The attempts for pairs of a time and a tag. A student can move a tag, so
+    a commit id in the tag's name comes first."""
+    names = [named[1] if named else f"refs/tags/{''.join(tag.split())}"
+             for _, tag in tags for named in [_TAGGED_COMMIT.fullmatch(tag)]]
+    try:
+        found = _git(clone, "cat-file", "--batch-check=%(objectname)", lines=[
+            f"{name}^{{commit}}" for name in names]).decode().splitlines()
+    except Broken:
+        found = [""] * len(tags)
+    return tuple(Attempt(TAG, commit * commit.isalnum(), when)
+                 for (when, _), commit in zip(tags, found))
+
+
+def files(clone: pathlib.Path, commit: str) -> Iterator[File]:
+    """Raises Broken."""
+    listed = _git(clone, "ls-tree", "-rlz", "--full-tree", commit)
+    for line in os.fsdecode(listed).split("\0")[:-1]:
+        head, _, name = line.partition("\t")
+        mode, _, blob, size = head.split()
+        if not mode.startswith("100"):
+            yield File(name, "", 0)
+        elif size.isdigit():
+            yield File(name, blob, int(size))
+        else:
+            raise Broken(f"{clone.name} lacks some objects; clone it again")
+
+
+def contents(clone: pathlib.Path, wanted: List[File]) -> Iterator[bytes]:
+    """Raises Broken."""
+    data = _git(clone, "cat-file", "--batch",
+                lines=[one.blob for one in wanted])
+    end = -1
+    for one in wanted:
+        start = data.index(b"\n", end + 1) + 1
+        end = start + one.size
+        yield data[start:end]

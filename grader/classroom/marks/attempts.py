@@ -1,0 +1,172 @@
+"""Decides which of a student's attempts counts.
+
+It is the last attempt that was made before the lab closed for the student, or
+else the last of all. Grading asks which attempt to grade. Each report asks
+again, because times and extensions change; a student whose result is for
+another attempt is pending.
+"""
+
+from __future__ import annotations
+
+import datetime
+import pathlib
+from typing import Dict, List, Optional, Sequence
+
+from conclave.common import times
+from conclave.common.times import Time
+
+from ..intake.attempt import COMMIT, SAVED, TAG, Attempt, graded_in
+from ..results import history, store
+from ..results.sources import Sources
+from ..results.store import Graded
+from ..roster import identity, people
+from . import lateness
+from .lateness import Late
+
+
+class Attempts:
+    """The attempts of one lab. `rows` have the times of the input files."""
+
+    def __init__(self, results: pathlib.Path, rows: Sequence[Graded],
+                 late: Optional[Late]):
+        self._results, self._late = results, late
+        self._history = history.read(results)
+        self._teams: Dict[str, List[Graded]] = {}  # the submitter first
+        for one in sorted(rows, key=lambda one: bool(one.meta.get("with"))):
+            self._teams.setdefault(one.meta.get("with") or one.student,
+                                   []).append(one)
+
+    def counting(self, student: str) -> Optional[Attempt]:
+        """None if the student's files in the last download count."""
+        if student not in self._teams:  # A partner's work counts.
+            return None
+        one, late = self._teams[student][0], self._late
+        offered = [Attempt(*each) for each in one.meta.get("offered", ())]
+        time = lateness.last_submitted(one, late)
+        if time and late and lateness.is_closed(one, time, late):
+            earlier = self._last_open(one, late, [
+                *(each for each in offered if each.kind != COMMIT),
+                *self._saved(student, one, time)])
+            if earlier:
+                return earlier
+        if offered and offered[0].kind == TAG:
+            return offered[0]._replace(when=None)
+        if offered and offered[0].kind == COMMIT and time:
+            return _commit_at(offered, time, late.zone if late else None)
+        return None
+
+    def _saved(self, student: str, one: Graded, time: Time) -> List[Attempt]:
+        """The attempts of earlier downloads, newest first. A table may have
+        had the last attempt's time before that attempt was downloaded."""
+        return [
+            Attempt(SAVED, old.work, own[-1], old.is_late)
+            for old in reversed(self._history.get(student, ()))
+            for own in [[at for at in old.times if at != time.isoformat()]]
+            if own and (old.upload != one.meta.get("upload")
+                        or one.meta.get("offered"))
+            and history.files_of(self._results, student, old.work).is_dir()]
+
+    @staticmethod
+    def _last_open(one: Graded, late: Late, attempts: Sequence[Attempt]
+                   ) -> Optional[Attempt]:
+        def moment(attempt: Attempt) -> datetime.datetime:
+            return times.earliest(times.from_iso(attempt.when), late.zone) \
+                if attempt.when else late.due
+
+        found = [each for each in attempts
+                 if not lateness.is_closed(one, moment(each), late)]
+        return max(found, key=moment) if found else None
+
+    def hold_back(self, sources: Sources) -> None:
+        """Makes students pending whose code and time do not belong together.
+        Results of kits up to 1.6 do not say which attempt they are for."""
+        for student, team in self._teams.items():
+            if "upload" in team[0].meta and not team[0].meta.get("pending"):
+                why = self._other_attempt(student, team[0]) or \
+                    self._other_time(student, team[0], sources)
+                for one in team if why else ():
+                    one.meta["pending"] = why
+
+    def _other_attempt(self, student: str, one: Graded) -> str:
+        wanted = self.counting(student)
+        if wanted and wanted.kind in (COMMIT, TAG) and not wanted.id:
+            return ("git finds no commit for the submission time; correct "
+                    "the time, or fetch the clone's whole history and tags, "
+                    "and grade again")
+        return "" if wanted == graded_in(one.meta) else (
+            "with these times and deadlines, another attempt or commit "
+            "counts; run the grading command again")
+
+    def _other_time(self, student: str, one: Graded, sources: Sources) -> str:
+        """Whether a platform's work has another attempt's time."""
+        time = lateness.listed_time(one, self._late)
+        if not time or not is_checked(one):
+            return ""
+        when, work, why = time.isoformat(), one.meta["sha256"], ""
+        records = [old for old in self._history.get(student, ()) if old.times]
+        own = [old for old in records if old.work == work]
+        if own and own[-1].times[-1] == when:
+            return ""
+        if any(old.times[-1] == when and old.times[0] for old in records):
+            why = (f"the submission has changed, but it still has the time "
+                   f"{time}; give the new time, or grade the right download")
+        elif own and own[-1].is_timed_by_moodle and \
+                self._is_timed_by_moodle(one):
+            why = (f"Moodle now has the time {time}, but the graded files "
+                   f"are from {times.from_iso(own[-1].times[-1])}; download "
+                   "the submissions and the worksheet again")
+        return why and "".join(sources.unless_reviewed(
+            why, f"{one.student}: the time {time}", work))
+
+    def _is_timed_by_moodle(self, one: Graded) -> bool:
+        return one.meta.get("when_kind") == people.MOODLE and not (
+            self._late and one.student in self._late.listed)
+
+    def record(self) -> None:
+        """Stores the time that a report has used for each download."""
+        for student, (one, *_) in self._teams.items():
+            if one.meta.get("pending") or not one.meta.get("sha256") or \
+                    lateness.earlier_attempt(one):
+                continue
+            own = store.read_json(one.folder.with_name(student) / store.META)
+            time = lateness.last_submitted(one, self._late)
+            when = time.isoformat() if time else ""
+            record = history.record_of(self._history,
+                                       Graded(student, one.folder, own))
+            # Canvas's unflagged work was on time, whatever a table says later.
+            is_on_time = identity.platform_of(one) == people.CANVAS and \
+                not record.is_late
+            record.times = [*(old for old in record.times
+                              if old != when and (old or is_on_time)), when]
+            record.is_timed_by_moodle = self._is_timed_by_moodle(one)
+        history.write(self._results, self._history)
+
+
+def is_checked(one: Graded) -> bool:
+    """Whether hold_back() compares a row's time with the other attempts. The
+    staff fill a plain directory, so its changes need not be new attempts."""
+    return "upload" in one.meta and bool(one.meta.get("id"))
+
+
+def _commit_at(commits: Sequence[Attempt], time: Time,
+               zone: Optional[datetime.tzinfo]) -> Optional[Attempt]:
+    """None for the newest commit, whose files are checked out."""
+    limit = times.latest(time, zone or datetime.timezone.utc)
+    limit = limit.replace(second=limit.second or 59)  # Tables omit seconds.
+    found = next((one for one in commits if one.when
+                  and datetime.datetime.fromisoformat(one.when) <= limit),
+                 Attempt(COMMIT, "", None))
+    return None if found == commits[0] else found._replace(when=None)
+
+
+def explanation(one: Graded) -> str:
+    """For the student, if not simply the last download was graded."""
+    attempt = graded_in(one.meta)
+    if attempt is None:
+        return ""
+    if attempt.when is None:
+        return (f"commit {attempt.id[:10]} was graded, because later commits "
+                "came after the submission time") * (attempt.kind == COMMIT)
+    which = f"the submission of {times.from_iso(attempt.when)}" \
+        if attempt.when else "an earlier submission"
+    return f"{which} was graded, because the last came after the lab closed"

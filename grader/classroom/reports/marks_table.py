@@ -1,0 +1,71 @@
+"""Guards RESULTS/marks.csv, which each report replaces.
+
+People edit that table in the belief that it sets the grades. An edited version
+is saved as marks-edited-HASH.csv, and is a warning for as long as it exists.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import pathlib
+from typing import Dict, List
+
+from conclave.common import times
+
+from ..common import cells
+from ..common.notice import notice
+from ..common.sheet import Sheet
+from ..common.trouble import Trouble
+from ..results import store
+from ..results.store import Graded
+
+_NAME, _DIGEST = "marks.csv", ".marks-digest"
+
+
+def write(results: pathlib.Path, text: str) -> None:
+    store.write_text(results / _NAME, text)
+    store.write_text(results / _DIGEST, _digest(text.encode()))
+
+
+def _digest(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()[:8]
+
+
+def _rows(results: pathlib.Path) -> Dict[str, Dict[str, str]]:
+    with contextlib.suppress(Trouble):  # It is missing or no table.
+        header, *lines = (row.values for row in Sheet(results / _NAME).rows)
+        return {line[0]: dict(zip(header, line)) for line in lines if line}
+    return {}
+
+
+def time_of(one: Graded) -> str:
+    """The submission time in the last report, or ""."""
+    when = _rows(one.folder.parents[1]).get(one.student, {}).get("handed in")
+    with contextlib.suppress(times.BadTime):
+        return times.read(when or one.meta.get("when") or "").isoformat()
+    return ""
+
+
+def _is_edited(results: pathlib.Path, digest: str) -> bool:
+    if (results / _DIGEST).exists():
+        return (results / _DIGEST).read_text() != digest
+    # Kits up to 1.6 kept no digest.
+    return any(
+        grade and cells.number(row.get("final", "")) != grade.get("final")
+        for student, row in _rows(results).items() for grade in [
+            store.read_json(results / store.STUDENTS / student / store.GRADE)])
+
+
+def save_edits(results: pathlib.Path) -> List[str]:
+    """Call this before grades change. Returns a warning per saved version."""
+    if (results / _NAME).is_file():
+        data = (results / _NAME).read_bytes()
+        if _is_edited(results, _digest(data)):
+            (results / f"marks-edited-{_digest(data)}.csv").write_bytes(data)
+        store.write_text(results / _DIGEST, _digest(data))
+    return [notice(
+        "edited-marks", "marks.csv was edited by hand, which changes no "
+        "grade. Your version is {}; enter its changes with --overrides, and "
+        "delete it", path)
+        for path in sorted(results.resolve().glob("marks-edited-*.csv"))]

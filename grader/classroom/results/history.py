@@ -1,0 +1,75 @@
+"""RESULTS/attempts.json: a record of each download of a student's work.
+
+A record ties content to its time, so that a later download or table cannot
+separate them. When other work replaces it, its files move to
+RESULTS/replaced/, from where they can be graded again.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import shutil
+from dataclasses import dataclass, field
+from typing import Dict, List
+
+from ..common.trouble import Trouble
+from . import store
+from .store import Graded
+
+_NAME = "attempts.json"
+
+
+@dataclass
+class Record:
+    work: str        # the hash of the graded content
+    upload: str      # a digest of the download's file names and bytes
+    submission: str  # those file names, which have the platform's ids
+    is_late: bool    # Canvas's flag
+    # Each time that was given for it, the newest last. "" stands for none.
+    times: List[str] = field(default_factory=list)
+    is_timed_by_moodle: bool = False
+
+
+History = Dict[str, List[Record]]  # by student, the last graded one last
+
+
+def read(results: pathlib.Path) -> History:
+    """Raises Trouble."""
+    try:
+        return {student: [Record(**one) for one in records] for student,
+                records in (store.read_json(results / _NAME) or {}).items()}
+    except (TypeError, AttributeError):
+        raise Trouble(f"{results / _NAME} is damaged; restore or delete it"
+                      ) from None
+
+
+def write(results: pathlib.Path, history: History) -> None:
+    store.write_json(results / _NAME, {
+        student: list(map(vars, records))
+        for student, records in history.items()})
+
+
+def record_of(history: History, one: Graded) -> Record:
+    """The record of a result. It becomes the student's newest."""
+    records = history.setdefault(one.student, [])
+    key = one.meta["sha256"], one.meta.get("submission", "")
+    found = next((old for old in records if (old.work, old.submission) == key),
+                 Record(key[0], "", key[1], bool(one.meta.get("late"))))
+    found.upload = one.meta.get("upload", "")
+    records[:] = [*(old for old in records if old is not found), found]
+    return found
+
+
+def files_of(results: pathlib.Path, student: str, work: str) -> pathlib.Path:
+    return results / store.REPLACED / student / work[:8]
+
+
+def save_files(results: pathlib.Path, one: Graded) -> None:
+    """Call this before other work replaces a result."""
+    place = files_of(results, one.student, one.meta["sha256"])
+    if (one.folder / store.SUBMISSION).is_dir() and not place.exists():
+        place.parents[1].mkdir(mode=0o700, exist_ok=True)
+        partial = place.with_suffix(".part")
+        shutil.copytree(one.folder / store.SUBMISSION, partial,
+                        dirs_exist_ok=True)
+        partial.replace(place)

@@ -1,0 +1,247 @@
+"""The code of an attempt is graded with that attempt's time, and its lab.
+
+Submissions pass through the real intake. Only the grader is a stand-in.
+"""
+
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+import unittest
+from unittest import mock
+
+from class_results import one_lab, one_test
+from classroom.common.trouble import Trouble
+from classroom.grading import grading, one
+from classroom.intake import entries, platforms
+from classroom.reports import similarity
+from classroom.results import store
+from instant_class import InstantClass
+from paths import ROOT
+
+COURSE = ("[course]\nname = C\nzone = UTC\n[late]\npercent_a_day = 10\n"
+          "closed_after_days = 3\n[lab election]\ndue = 2026-10-15\n"
+          "[lab rpc]\ndue = 2026-10-01\n")
+SCORES = ("username,first_name,last_name,email,section,score,max_score,"
+          "datetime,submission_tag,submitted_by,review_url,late,override\n")
+FIND_TWINS = similarity.find
+
+
+def run_grader(command, _scratch, output, *_):
+    """A lab with "int score = 7;" gets 7 of 10 points."""
+    lab, args = command[3], dict(zip(command, command[1:]))
+    text = "".join(path.read_text() for path in
+                   pathlib.Path(args["--submission"]).glob(f"*-{lab}/*.c"))
+    score = int(re.search(r"score = (\d+)", text)[1])
+    output.touch()
+    store.write_json(pathlib.Path(args["--json"]), {
+        "score": score, "max_score": 10, "finished": True, "seconds": 1,
+        "labs": [one_lab(lab, [one_test(f"{lab}/a", score, 10)])]})
+    return grading.Ended(0, False, "", 0.0)
+
+
+class WithIntake(InstantClass):
+    def setUp(self):
+        super().setUp()
+        os.environ["CONCLAVE_COURSE"] = str(self.write("course.ini", COURSE))
+        patch = mock.patch.multiple(grading, run=run_grader,
+                                    copy_build=lambda _: None)
+        patch.start()
+        self.addCleanup(patch.stop)
+
+    def _grade_all(self, options, chosen, found, bench):
+        return [one.grade_one(bench, entry) for entry in found]
+
+    def code(self, name, score):
+        pathlib.Path(name).parent.mkdir(parents=True, exist_ok=True)
+        self.write(name, f"int score = {score};\n")
+
+    def do(self, line, status=0):
+        for function in vars(platforms).values():  # as in a new process
+            getattr(function, "cache_clear", int)()
+        return self.command(*line.split(), status=status)
+
+    def finals(self, lab="rpc"):
+        return [row["final"] for row in
+                self.table(f"{lab}-results/marks.csv", "student").values()]
+
+    # Each of these writes a download, and returns its command.
+
+    def gradescope(self, day, score):
+        self.code(f"d{day}/submission_{day}/a.c", score)
+        self.write(f"d{day}/submission_metadata.yml",
+                   f"submission_{day}:\n  :submitters:\n  - :name: bob\n"
+                   f"    :sid: '7'\n  :created_at: 2026-10-0{day} 9:00 Z\n")
+        return f"d{day} --lab rpc"
+
+    def blackboard(self, day, score):
+        self.code(f"d/Lab_bob_attempt_2026-10-0{day}-09-00-00_a.c", score)
+        return "d --lab rpc"
+
+    def canvas(self, day, score):
+        self.code(f"d{day}/bob_{'LATE_' * (day > 1)}7_5{day}_a.c", score)
+        self.write("t.csv", f"id,submitted\n7,2026-10-0{day} 9:00\n")
+        return f"d{day} --lab rpc" + " --roster t.csv" * (day > 1)
+
+    def moodle(self, day, score):
+        self.code(f"d{day}/bob_7_assignsubmission_file/a.c", score)
+        self.worksheet(day)
+        return f"d{day} --lab rpc --moodle w.csv"
+
+    def worksheet(self, day, number=7):
+        self.write("w.csv", "Identifier,Full name,Status,Grade,Maximum grade,"
+                   "Last modified (submission),Last modified (grade)\n"
+                   f"Participant {number},bob,Submitted,,10,"
+                   f"2026-10-0{day} 9:00,-\n")
+
+    def each_platform(self):
+        top = pathlib.Path.cwd()
+        for submit in (self.gradescope, self.blackboard, self.canvas,
+                       self.moodle):
+            (top / submit.__name__).mkdir()
+            os.chdir(top / submit.__name__)
+            os.environ["CONCLAVE_COURSE"] = str(
+                self.write("course.ini", COURSE))
+            yield submit
+
+    def as_kit_1_6(self):
+        """Removes the records of attempts, which that kit did not keep."""
+        os.remove("rpc-results/attempts.json")
+        for path in self.folder.glob("rpc-results/students/*/meta.json"):
+            store.write_json(path, {
+                key: value for key, value in store.read_json(path).items()
+                if key not in ("upload", "attempt", "offered")})
+
+
+class Downloads(WithIntake):
+    def test_the_last_attempt_before_closing_counts(self):
+        for submit in self.each_platform():
+            for day, score, final in (1, 4, "4"), (8, 9, "4"), (9, 10, "4"):
+                line = submit(day, score)
+                said = self.do(line)
+                self.assertEqual(self.finals(), [final], said)
+            self.assertIn("after the lab closed", self.do(f"{line} --fresh"))
+            self.assertEqual(self.finals(), ["4"])
+            self.write("course.ini", COURSE + "extensions = bob: 2026-10-08")
+            self.assertIn("another attempt",
+                          self.do("--report rpc-results", 1))
+            self.do(line)
+            self.assertEqual(self.finals(), ["9"])
+
+    def test_an_older_kits_attempt_keeps_its_time_and_its_lab(self):
+        for submit in self.each_platform():
+            line = submit(2, 5)
+            self.do(line)
+            self.as_kit_1_6()
+            self.do(line.replace("rpc", "election"), 2)
+            self.do(submit(9, 10))
+            self.assertEqual(self.finals(), ["4.5"])
+
+    def test_another_labs_download_is_refused(self):
+        for submit in self.each_platform():
+            line = submit(1, 4)
+            self.do(line)
+            line = line.replace("rpc", "election")
+            self.assertIn("for another lab", self.do(line, 2))
+            self.assertFalse(os.path.exists("election-results/students"))
+            self.assertIn("very files", self.do(f"{line} --reassign", 1))
+
+    def test_code_never_gets_the_time_of_another_attempt(self):
+        self.do(self.moodle(1, 4))
+        line = self.moodle(3, 10)
+        self.assertIn("Moodle now has", self.do("--report rpc-results", 1))
+        self.assertEqual(self.finals(), [""])
+        self.worksheet(1)
+        self.assertIn("still has the time", self.do(line, 1))
+        self.assertEqual(self.finals(), [""])
+        self.worksheet(3, number=70)
+        for command in line, "--report rpc-results --moodle w.csv":
+            self.assertIn("different Moodle assignments", self.do(command, 2))
+        self.worksheet(3)
+        self.do("--report rpc-results")
+        self.assertEqual(self.finals(), ["8"])
+
+    def test_the_staff_may_repair_a_submission(self):
+        self.do(self.moodle(1, 4))
+        code = re.search(r"--reviewed \w+", self.do(self.moodle(1, 6), 1))[0]
+        self.do(f"--report rpc-results {code}")
+        self.assertEqual(self.finals(), ["6"])
+
+    def test_an_extension_under_another_lab_is_a_warning(self):
+        line = self.gradescope(3, 10)
+        for day, status in (20, 0), (3, 1):
+            self.write("course.ini", COURSE.replace(
+                "-15", f"-15\nextensions = bob: 2026-10-{day}"))
+            self.do(line, status)
+
+    def test_an_earlier_lab_comes_from_next_to_the_graded_one(self):
+        self.write("course.ini", "[lab election]")
+        for name, score in (("labs/1-rpc/a", 9), ("labs/2-election/a", 8),
+                            ("old/1-rpc/a", 2), ("old/1-rpc/gone", 3)):
+            self.code(f"d/bob/{name}.c", score)
+        self.do("d --lab election")
+        self.assertEqual(self.finals("election"), ["8"])
+
+    def test_the_solution_is_noted_only_in_the_graded_lab(self):
+        self.write("course.ini", "[lab rpc]\n[lab election]")
+        for name in "ann", "bob":
+            for lab in "1-rpc", "2-election":
+                self.code(f"d/{name}/{lab}/a.c", 5)
+            shutil.copy(ROOT / "solution/1-rpc/rpc.c", f"d/{name}/1-rpc")
+        with mock.patch.object(similarity, "find", FIND_TWINS):
+            self.do("d --lab election")
+            shutil.rmtree("d/ann")
+            self.assertIn("bob submitted the reference solution's 1-rpc/rpc.c",
+                          self.do("d --lab rpc", 1))
+
+
+@unittest.skipUnless(shutil.which("git"), "needs git")
+class Clones(WithIntake):
+    def commit(self, clone, day, score):
+        self.code(f"d/{clone}/1-rpc/a.c", score)
+        self.write(f"d/{clone}/.gitattributes", "* export-ignore\n")
+        return subprocess.check_output(
+            "git init -q; git add -A; git -c user.name=s -c user.email=s "
+            "commit -qm work; git rev-parse --short HEAD", shell=True,
+            cwd=f"d/{clone}", text=True, env={
+                "PATH": os.environ["PATH"],
+                "GIT_COMMITTER_DATE": f"2026-10-0{day}T09:00:30Z"}).strip()
+
+    def test_the_commit_of_the_submission_time_is_graded(self):
+        for day, score in (1, 4), (2, 6), (3, 10):
+            self.commit("bob", day, score)
+        self.do("d --lab rpc", 1)
+        for time, final in (("1 8:59", ""), ("1 9:00", "4"), ("2 9:00", "5.4"),
+                            ("3 9:00", "8")):
+            self.write("t.csv", f"id,submitted\nbob,2026-10-0{time}\n")
+            self.do("--report rpc-results --roster t.csv", 1)
+            self.assertEqual(self.finals(), [""])
+            self.do("d --lab rpc", None)
+            self.assertEqual(self.finals(), [final])
+
+    def test_classroom_50_gives_commits_times_and_partners(self):
+        rows = []
+        for day, score in (1, 4), (2, 6), (9, 10):
+            tag = f"submit/2026-10-0{day}T10-00-00Z-" + \
+                self.commit("ds-rpc-b-b", day, score)
+            rows[:0] = [f"{who},,,,,1,1,2026-10-0{day}T10:00:00Z,{tag},,,,\n"
+                        for who in ("b-b", "ann")]
+        text = SCORES + "".join(rows) + "cem" + "," * 12
+        self.write("d/scores.csv", text)
+        self.do("d --lab rpc")
+        self.assertEqual(self.finals(), ["5.4", "5.4"])
+        self.write("d/scores.csv", re.sub(r"Z-\w+", "Z-0000000", text))
+        self.assertIn("fetch", self.do("d --lab rpc", 1))
+        rng = random.Random(1)
+        for _ in range(40):  # A damaged list is read or refused.
+            at = rng.randrange(len(text))
+            self.write("d/scores.csv", text[:at] + rng.choice(',"\n\0 ')
+                       + text[at + rng.randrange(9):])
+            platforms._scores.cache_clear()
+            platforms._github.cache_clear()
+            try:
+                self.assertEqual(len(entries.find(pathlib.Path("d"))[0]), 1)
+            except Trouble as error:
+                self.assertIn("scores.csv", str(error))
