@@ -1,6 +1,7 @@
 """Proves that a lab is a folder: one that the kit has never seen (made_lab/) is
 built, listed, graded in both worlds, packed for students and shown by the demo,
-by adding its folders and nothing else."""
+by adding its folders and nothing else. `make check-lab` tells a new lab from
+faulty ones."""
 
 import json
 import os
@@ -32,7 +33,7 @@ class NewLab(unittest.TestCase):
             if pathlib.Path(path) in (ROOT, SELFTEST / "course") else ["__pycache__"]))
         shutil.copytree(SELFTEST / "course" / "made_lab", cls.kit, dirs_exist_ok=True)
         share_objects(cls.kit)
-        cls.run_it("make", "skeletons")
+        cls.run_it("make", "new-lab", "NAME=bids")
 
     @classmethod
     def run_it(cls, *words, typed="", fine=(0,)):
@@ -61,6 +62,30 @@ class NewLab(unittest.TestCase):
         self.assertEqual(self.grade("--submission", "labs", "--world", "sim"),
                          {"made/doubles": "failed",
                           "made/doubles_for_others": "failed"})
+
+    def test_the_template_passes_its_check_and_faulty_labs_do_not(self):
+        check = "make", "-s", "check-lab", "LAB=bids"
+        self.assertEqual(self.run_it(*check).splitlines()[:5], [
+            "files     are consistent",
+            "solution  gets all 10 public and 2 hidden points",
+            "skeleton  gets no points",
+            "bugs      1 of 1 caught",
+            "variants  1 of 1 passed"])
+        tests = self.kit / "labs/50-bids/tests.py"
+        variant, = self.kit.glob("solution/right/50-bids/*")
+        for path, old, new, wanted in (
+                (tests, "c.kill", "c.kil", r"solution  FAILED.*tests\.py:36"),
+                (tests, "await check_highest(c, 1, 8)", "pass",
+                 r"skeleton  FAILED.*tests\.py:16"),
+                (tests, "3, 8, 5", "3, 8", "bugs      FAILED.*keeps-last-bid"),
+                (variant, ">=", "<", "variants  FAILED.*replaces-equal-bid")):
+            text = path.read_text()
+            path.write_text(text.replace(old, new))
+            try:
+                self.assertRegex(self.run_it(*check, "ARGS=--world sim", fine=(2,)),
+                                 f"(?s){wanted}")
+            finally:
+                path.write_text(text)
 
     def test_students_get_it(self):
         for words in (["init", "-q"], ["add", "-A"], [

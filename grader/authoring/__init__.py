@@ -1,0 +1,1 @@
+"""`make new-lab` and `make check-lab`; see docs/writing-labs.md."""

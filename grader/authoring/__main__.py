@@ -1,0 +1,36 @@
+"""Usage: python3 -m authoring new NAME | check LAB [GRADING OPTIONS]"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import sys
+from typing import Sequence
+
+from conclave.common.failure import GraderError
+from conclave.course import course_file
+from skeleton import SkeletonError
+
+from . import check_lab, new_lab
+
+_ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def main(args: Sequence[str]) -> int:
+    os.environ[course_file.VARIABLE] = ""  # A course may omit or change tests.
+    try:
+        if len(args) == 2 and args[0] == "new":
+            print(new_lab.create(_ROOT, args[1]))
+            return 0
+        if len(args) >= 2 and args[0] == "check":
+            return 0 if check_lab.check(_ROOT, args[1], args[2:]) else 1
+        print(__doc__, file=sys.stderr)
+    except (GraderError, SkeletonError, OSError) as error:
+        print(error, file=sys.stderr)
+    except KeyboardInterrupt:
+        return 130
+    return 2
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,154 @@
+"""Checks one lab: its files, and then what grader/grade says about its
+solution, its skeleton, its seeded bugs and its correct variants."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import textwrap
+from typing import Any, Dict, List, Sequence, Tuple
+
+from conclave.bugs import planted
+from conclave.command import names
+from conclave.common.failure import PASSED, GraderError
+from conclave.course import discover
+from skeleton import Skeletons
+
+from . import consistency
+
+_Outcome = Tuple[str, List[str]]  # what holds, unless there are problems
+
+
+def check(root: pathlib.Path, name: str, options: Sequence[str]) -> bool:
+    """Prints a line per check, and stops at the first that fails."""
+    folder = _folder(root, name)
+    for changed in Skeletons(root).write(force=False):
+        print(f"Regenerated labs/{changed}")
+    with tempfile.TemporaryDirectory(prefix="cv-lab-") as directory:
+        lab = _Lab(root, folder, options, pathlib.Path(directory))
+        for step in (lab.files, lab.solution, lab.skeleton, lab.bugs,
+                     lab.variants):
+            print(f"{step.__name__:<10}", end="", flush=True)
+            try:
+                summary, problems = step()
+            except GraderError as error:
+                problems = [str(error)]
+            if problems:
+                print("FAILED\n" + textwrap.indent("\n".join(problems), "  "))
+                return False
+            print(summary, flush=True)
+    untracked = _untracked(root, folder)
+    if untracked:
+        print("Packages contain only files that git tracks. Before make "
+              f"handout, run:\n  git add {' '.join(untracked)}")
+    return True
+
+
+def _folder(root: pathlib.Path, name: str) -> str:
+    folders = sorted(path.name for path in root.glob("labs/*-*"))
+    folder, rest = names.split(name, folders)
+    if folder is None or rest:
+        raise GraderError(f"there is no lab '{name}'; the labs are "
+                          + ", ".join(folders))
+    return folder
+
+
+def _untracked(root: pathlib.Path, folder: str) -> List[str]:
+    if not shutil.which("git"):
+        return []
+    return subprocess.run(
+        ["git", "ls-files", "--others", "--exclude-standard", "--directory",
+         "--no-empty-directory", "handout/apps", *(f"{top}/{folder}" for top in (
+             "labs", "solution", "solution/bugs", "solution/right",
+             "solution/hidden"))],
+        cwd=root, text=True, capture_output=True).stdout.splitlines()
+
+
+class _Lab:
+    def __init__(self, root: pathlib.Path, folder: str, options: Sequence[str],
+                 scratch: pathlib.Path):
+        self._root, self._folder = root, folder
+        self._options, self._scratch = options, scratch
+        self._hidden = root / "solution" / "hidden"
+        courses = discover.load_all(root / "labs")
+        found = [one for one in courses if one.lab.folder == folder]
+        if not found:
+            raise GraderError(f"labs/{folder} has neither tests.py nor "
+                              "tests/__init__.py, so it cannot be checked")
+        self._course, lab = found[0], found[0].lab
+        whole, = discover.with_more_tests(self._hidden, found, hidden=True)
+        self._tests = {discover.test_id(lab, test): test
+                       for test in lab.with_checks(whole.tests)}
+        self._courses = courses
+        self._patches: List[planted.Planted] = []
+
+    def _run(self, *args: str) -> Tuple[int, str]:
+        done = subprocess.run(
+            [sys.executable, "grader/grade", *args, *self._options],
+            cwd=self._root, text=True, stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return done.returncode, done.stdout.rstrip()
+
+    def _grade(self, *args: str, accepted: Sequence[int]
+               ) -> List[Dict[str, Any]]:
+        """Runs every test, including hidden ones and those without points.
+        Raises GraderError with the report, unless its status is accepted."""
+        path = self._scratch / "results.json"
+        status, report = self._run(
+            *self._tests, *args, "--hidden", str(self._hidden),
+            "--no-memory-checks", "--json", str(path))
+        if status not in accepted:
+            raise GraderError(report)
+        return list(json.loads(path.read_text())["labs"][0]["tests"])
+
+    def files(self) -> _Outcome:
+        problems = consistency.problems(self._root, self._course)
+        try:
+            self._patches = [
+                one for one in planted.load_all(self._root / "solution",
+                                                self._courses)
+                if one.stage == self._course.lab.name and one.changes]
+            for patch in self._patches:
+                planted.plant(patch, self._root, self._scratch / patch.name)
+        except planted.BadBug as error:
+            problems.append(str(error))
+        return "are consistent", problems
+
+    def solution(self) -> _Outcome:
+        tests = self._grade("--solution", "--world", "both", accepted=[0])
+        points = sum(test["score"] for test in tests)
+        hidden = sum(test["score"] for test in tests if test["hidden"])
+        return (f"gets all {points - hidden} public and {hidden} hidden "
+                "points"), []
+
+    def skeleton(self) -> _Outcome:
+        copy = self._scratch / "skeleton" / self._folder
+        copy.mkdir(parents=True)
+        for path in (self._root / "labs" / self._folder).glob("*.c"):
+            # The grader runs only one test of an unchanged skeleton.
+            (copy / path.name).write_text(
+                path.read_text() + "typedef int skeleton_was_edited;\n")
+        tests = self._grade("--submission", str(copy.parent),
+                            accepted=[0, 1])
+        return "gets no points", [
+            f"{discover.defined_at(self._tests[test['name']])}: the skeleton "
+            f"passes {test['name']}; a test must require something that "
+            "students write" for test in tests if test["status"] == PASSED]
+
+    def bugs(self) -> _Outcome:
+        return self._planted(planted.Bug, "bugs", "caught")
+
+    def variants(self) -> _Outcome:
+        return self._planted(planted.Design, "right", "passed")
+
+    def _planted(self, kind: type, directory: str, verb: str) -> _Outcome:
+        chosen = [one.name for one in self._patches if isinstance(one, kind)]
+        if not chosen:
+            return f"none in solution/{directory}/{self._folder}", []
+        status, report = self._run("--bug", ",".join(chosen))
+        return (f"{len(chosen)} of {len(chosen)} {verb}",
+                [report] if status else [])

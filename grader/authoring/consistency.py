@@ -1,0 +1,162 @@
+"""Finds the places where a lab's files contradict each other. It builds
+nothing. Each problem starts with a file, and a line if there is one."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Iterator, List, Tuple
+
+from conclave.common import c_source
+from conclave.common.tracebacks import place
+from conclave.course import contracts, discover, tasks
+from conclave.course.discover import Course
+from conclave.demo import lab as demo
+
+
+def _text(path: pathlib.Path) -> str:
+    return path.read_text(errors="replace") if path.is_file() else ""
+
+
+def _matches(path: pathlib.Path, pattern: str
+             ) -> Iterator[Tuple[str, re.Match[str]]]:
+    text = _text(path)
+    for found in re.finditer(pattern, text, re.MULTILINE):
+        yield place(path, text.count("\n", 0, found.start()) + 1), found
+
+
+def problems(root: pathlib.Path, course: Course) -> List[str]:
+    """Raises GraderError for a file that cannot be loaded at all."""
+    lab = course.lab
+    directory = root / "labs" / lab.folder
+    solution = root / "solution" / lab.folder
+    missing = [f"{path.relative_to(root)} is missing" for path in (
+        directory / "README.md", directory / "lab.mk", solution)
+        if not path.exists()]
+    if missing:
+        return missing
+    if (directory / demo.FILE).exists():
+        demo.find(directory.parent, lab.name)
+    return [*_names(root, directory), *_build_rules(root, directory, lab.name),
+            *_labels(directory), *_tasks(root, directory, course),
+            *_unassigned(directory, solution), *_points(directory, course),
+            *_questions(directory, solution)]
+
+
+def _names(root: pathlib.Path, directory: pathlib.Path) -> Iterator[str]:
+    number, _, name = directory.name.partition("-")
+    for other in sorted({*root.glob(f"labs/{number}-*/lab.mk"),
+                         *root.glob(f"labs/*-{name}/lab.mk")}):
+        if other.parent != directory and not (
+                number == "13" and other.parent.name.startswith("13-")):
+            yield (f"labs/{directory.name}: labs/{other.parent.name} has the "
+                   "same number or name; see docs/writing-labs.md#numbers")
+    for header in sorted(directory.glob("*.h")):
+        for other in contracts.headers(root, header.name):
+            if other != header:
+                yield (f"{header.relative_to(root)}: rename this header, "
+                       f"because {other.relative_to(root)} has the same name")
+
+
+def _build_rules(root: pathlib.Path, directory: pathlib.Path, name: str
+                 ) -> Iterator[str]:
+    keys = [f"{name}.{key}" for key in ("below", "app", "flags")]
+    rules = list(_matches(directory / "lab.mk",
+                          r"^(\w+\.\w+) *([:+?]?=)((?:\\\n|[^#\n])*)"))
+    for where, rule in rules:
+        if rule[1] not in keys:
+            yield f"{where}: unknown variable {rule[1]}; use {', '.join(keys)}"
+        elif rule[1] == keys[0] and rule[2] != ":=":
+            yield f"{where}: write {rule[1]} := LAB"
+        elif rule[1] == keys[1] and "$" not in rule[3]:
+            for pattern in rule[3].replace("\\", "").split():
+                if not any(root.glob(f"handout/{pattern}")):
+                    yield f"{where}: no file matches handout/{pattern}"
+    if all(rule[1] != keys[1] for _, rule in rules):
+        yield f"{place(directory / 'lab.mk', 1)}: {keys[1]} is not set"
+
+
+def _labels(directory: pathlib.Path) -> Iterator[str]:
+    readme, every = directory / "README.md", tasks.of_lab(directory)
+    labels = [task.label for task in every]
+    sections = list(_matches(directory / tasks.TABLE, r"^\[(.*)\]"))
+    for where, found in (*sections,
+                         *_matches(directory / tasks.HINTS, r"^## Task (.*)")):
+        if found[1] not in labels:
+            yield f"{where}: README.md has no **Task {found[1]}: Title.**"
+    lines = _text(readme).split("\n")
+    for task, end in zip(every, [*(one.line for one in every[1:]), None]):
+        where = place(readme, task.line)
+        check = f"Check: `grader/grade {task.id}`"
+        if labels.count(task.label) > 1:
+            yield f"{where}: two tasks have the number {task.label}"
+        if all(found[1] != task.label for _, found in sections):
+            yield f"{where}: {tasks.TABLE} has no section [{task.label}]"
+        if not task.optional and check not in lines[task.line:end]:
+            yield f"{where}: this task must end with the line: {check}"
+
+
+def _tasks(root: pathlib.Path, directory: pathlib.Path, course: Course
+           ) -> Iterator[str]:
+    tests = course.lab.with_checks(course.tests)
+    every = tasks.of_lab(directory)
+    step_of = {test.name: step for step, task in enumerate(every)
+               for test in tasks.tests_of(directory, task, tests)}
+    for step, task in enumerate(every):
+        defined = {(file, name) for file, _, name
+                   in tasks.locations(task, directory)}
+        wrong = [(name, f"the lab has no test {name}")
+                 for name, _ in task.tests if name not in step_of]
+        wrong += [(name, f"{name} is also in the check of task "
+                   f"{every[step_of[name]].label}")
+                  for name, label in task.tests
+                  if name in step_of and every[step_of[name]].label != label]
+        wrong += [(name, f"the skeleton's {file} does not define {name}")
+                  for file, name in task.code if (file, name) not in defined]
+        wrong += [(name, f"no header declares {name}") for name in task.uses
+                  if not contracts.find(root, directory.name, name)]
+        if not (wrong or task.optional or step in step_of.values()):
+            wrong = [("", f"task {task.label} has no test; list one, or write "
+                      "optional = yes")]
+        for word, text in wrong:
+            yield f"{tasks.listed_at(directory, task.label, word)}: {text}"
+    for test in tests:
+        for name in test.needs:
+            if step_of.get(name, 0) > step_of.get(test.name, 0):
+                yield (f"{discover.defined_at(test)}: {test.name} needs "
+                       f"{name}, which belongs to a later task")
+
+
+def _unassigned(directory: pathlib.Path, solution: pathlib.Path
+                ) -> Iterator[str]:
+    every = tasks.of_lab(directory)
+    listed = {code for task in every for code in task.code}
+    for path in sorted(solution.glob("*.c")) if every else ():
+        given = c_source.functions_in(_text(directory / path.name))
+        for name, function in c_source.functions_in(_text(path)).items():
+            if name in given and (path.name, name) not in listed and \
+                    c_source.origin(name, function, given) == c_source.WRITTEN:
+                yield (f"{place(path, function.first)}: students write "
+                       f"{name}, but no task in {tasks.TABLE} lists it")
+
+
+def _points(directory: pathlib.Path, course: Course) -> Iterator[str]:
+    for where, found in _matches(directory / "README.md",
+                                 r"^## Part (\w+):.*\((\d+) points?\)$"):
+        points = course.points().get(found[1], 0)
+        if int(found[2]) != points:
+            yield (f"{where}: the public tests of part {found[1]} are worth "
+                   f"{points} points, not {found[2]}")
+
+
+def _questions(directory: pathlib.Path, solution: pathlib.Path
+               ) -> Iterator[str]:
+    for where, section in _matches(directory / "README.md",
+                                   r"^## Questions\n((?:(?!## ).*\n?)*)"):
+        asked = re.findall(r"^(\d+)\. ", section[1], re.MULTILINE)
+        for path in directory / "answers.md", solution / "answers.md":
+            headings = [found[1] for _, found
+                        in _matches(path, r"^## Question (\d+)")]
+            if headings != asked:
+                yield (f"{place(path, 1)}: write one heading '## Question N' "
+                       f"for each of the {len(asked)} questions at {where}")

@@ -1,0 +1,104 @@
+"""Each slip in a new lab's files is reported with its file and line."""
+
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+from authoring import consistency, new_lab
+from conclave.bugs import planted
+from conclave.command import names
+from conclave.common.failure import GraderError
+from conclave.course import discover, tasks
+from paths import ROOT
+from skeleton import SkeletonError, Skeletons
+
+LAB = "labs/50-bids/"
+# The file, a text in it, its faulty replacement, and a part of the message.
+SLIPS = (
+    (LAB + "tasks.ini", "= fetches", "= fetch", "no test fetch"),
+    (LAB + "tasks.ini", "tests = fetches", "test = fetches", "unknown key"),
+    (LAB + "tasks.ini", "= keeps_highest", "= fetches", "also in the check"),
+    (LAB + "tasks.ini", "bid_place", "bid_put", "does not define bid_put"),
+    (LAB + "tasks.ini", "get_u64", "get_u63", "no header declares"),
+    (LAB + "tasks.ini", "[2]", "[3]", "has no **Task 3"),
+    (LAB + "hints.md", "Task 2", "Task 4", "has no **Task 4"),
+    (LAB + "README.md", "**Task 2", "**Task 5", "no section [5]"),
+    (LAB + "README.md", "**Task 2", "**Task 1", "two tasks"),
+    (LAB + "README.md", "(10 points)", "(11 points)", "worth 10 points"),
+    (LAB + "README.md", "## Questions", "## Questions\n0. Why?", "2 quest"),
+    (LAB + "lab.mk", ":= rpc", ":= rcp", "depends on rcp"),
+    (LAB + "lab.mk", ":= rpc", ":= bids", "builds on itself"),
+    (LAB + "lab.mk", ":= rpc", "= rpc", "write bids.below :="),
+    (LAB + "lab.mk", "bids.app", "bid.app", "unknown variable"),
+    (LAB + "lab.mk", "apps/bids", "apps/bid", "no file matches"),
+    (LAB + "tests.py", "3, 8, 5:", "3, 8, 5", "SyntaxError"),
+    (LAB + "tests.py", "points=4", "point=4", "TypeError"),
+    (LAB + "tests.py", "nodes=1", "nodes=16", "ids=range(16)"),
+    (LAB + "tests.py", '"A", points=6', '"B", points=6', "no part B"),
+    (LAB + "tests.py", "5000", "1", "already used by RequestVote"),
+    (LAB + "tests.py", '"u64"', '"int"', "unknown type"),
+    (LAB + "demo.py", "Column(", "Colum(", "NameError"),
+    ("solution/50-bids/bids.c", "SOLUTION: return 0", "SOLUTION 0", "marker"),
+    ("solution/50-bids/bids.c", "void bid_place", "void bid_put", "no task"),
+    ("solution/bugs/50-bids/bids-keeps-last-bid.patch", "/keeps_", "/keep_",
+     "has no test"),
+)
+
+
+class NewLab(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.root = pathlib.Path(directory.name)
+        for name in "labs/1-rpc", "handout/runtime":
+            shutil.copytree(ROOT / name, self.root / name)
+        new_lab.create(self.root, "bids")
+
+    def problems(self):
+        tasks.sections.cache_clear()
+        try:
+            Skeletons(self.root).write(force=False)
+            course = discover.load(self.root / LAB / "tests.py")
+            planted.load_all(self.root / "solution", [course])
+            return consistency.problems(self.root, course)
+        except (GraderError, SkeletonError) as error:
+            return [str(error)]
+
+    def test_each_slip_is_located(self):
+        self.assertEqual(self.problems(), [])
+        for name, old, new, message in SLIPS:
+            path = self.root / name
+            text = path.read_text()
+            line = text.count("\n", 0, text.index(old)) + 1
+            path.write_text(text.replace(old, new, 1))
+            found = self.problems()
+            with self.subTest(new, found=found):
+                self.assertRegex(
+                    "\n".join(one for one in found if message in one),
+                    rf"{name}:{line}\b")
+            path.write_text(text)
+
+    def test_a_bad_or_taken_name_creates_nothing(self):
+        before = sorted(self.root.rglob("*"))
+        for name in "bids", "rpc", "pn-counter", "../x", "Bids", "2pc", "":
+            with self.assertRaisesRegex(GraderError, "exists|lowercase"):
+                new_lab.create(self.root, name)
+        self.assertEqual(sorted(self.root.rglob("*")), before)
+
+    def test_a_second_lab_gets_its_own_numbers(self):
+        new_lab.create(self.root, "more")
+        course = discover.load(self.root / "labs/51-more/tests.py")
+        self.assertEqual(course.lab.messages, [5100])
+        self.assertEqual(consistency.problems(self.root, course), [])
+
+
+class KitLabs(unittest.TestCase):
+    def test_their_files_are_consistent(self):
+        self.assertEqual([one for course in discover.load_all(ROOT / "labs")
+                          for one in consistency.problems(ROOT, course)], [])
+
+    def test_a_course_keeps_its_own_lab_13(self):
+        self.assertEqual([names.split(name, ["13-gossip", "13-paxos"])[0]
+                          for name in ("13", "gossip")],
+                         ["13-paxos", "13-gossip"])
