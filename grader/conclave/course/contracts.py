@@ -74,8 +74,9 @@ def wrapped(declaration: str, width: int) -> str:
 
 def items(section: str) -> List[Tuple[Tuple[str, ...], str]]:
     """The names and the text of each item of a header's section."""
+    section = re.sub(r"\n +", " ", section)
     return [(tuple(re.findall(r"`([^`]+)`", names)), text) for names, text in
-            re.findall(r"^- (.*?`): (.*)", re.sub(r"\n +", " ", section), re.M)]
+            re.findall(r"^- (.*?`): (.*)", section, re.M)]
 
 
 @functools.lru_cache(maxsize=None)

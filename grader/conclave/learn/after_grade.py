@@ -30,7 +30,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 incomplete.add(task.id)
     # A grade of a lab or a part has no test of a task whose check gives no
     # points. Such a task counts as passed if the task after it does.
-    for before, after in reversed(list(zip(progress.steps, progress.steps[1:]))):
+    for before, after in zip(progress.steps[-2::-1], progress.steps[::-1]):
         if before.lab == after.lab and after.id in seen - incomplete and \
                 before.id not in incomplete:
             seen.add(before.id)

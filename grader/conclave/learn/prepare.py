@@ -27,7 +27,7 @@ _NICENESS = 10  # The student's editor comes first.
 
 def build(root: pathlib.Path, directory: pathlib.Path, name: str,
           on_step: Callable[[str], None]) -> None:
-    """The whole simulator, the lab's node, and their memory-checking builds."""
+    """The simulator, the lab's node, and their memory-checking builds."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     os.nice(_NICENESS)
     labs = {one.lab.name: one.lab

@@ -1,7 +1,7 @@
 """Runs a session's checks in the background.
 
 One check at a time works toward a verdict. The current task's check continues
-after its verdict, to add the diagnosis. A spare worker waits for the next save,
+after its verdict, to add the diagnosis. A spare worker awaits the next save,
 and idle time goes to building the kit.
 """
 
@@ -58,7 +58,8 @@ class Scheduler:
         if wanted and wanted not in self._running.values():
             if not has_verdict:
                 self._columns = columns
-            check, self._spare = self._spare or Check(self._progress.root), None
+            check = self._spare or Check(self._progress.root)
+            self._spare = None
             self._running[check] = wanted
             check.start(self._progress.submission, wanted.args, columns)
         if has_verdict and not self._spare:

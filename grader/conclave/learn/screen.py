@@ -60,7 +60,8 @@ def tour(progress: Progress, step: Step
 def places(progress: Progress, step: Step) -> List[Tuple[str, int, str]]:
     """The path, line and name of each function that the task asks for."""
     directory = progress.submission / step.folder
-    task = replace(step.task, code=(*outdated(progress, step), *step.task.code))
+    task = replace(step.task,
+                   code=(*outdated(progress, step), *step.task.code))
     lines = {(file, name): line
              for file, line, name in tasks.locations(task, directory)}
     return [(short_path(directory / file), lines.get((file, name), 1),

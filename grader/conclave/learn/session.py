@@ -1,9 +1,9 @@
 """The state of `make learn`: the current task, and which check runs next.
 
 After a save, the current task is checked first, with the full diagnosis. Then
-come its lab's earlier tasks, the student's own tests, and the other tasks whose
-code has changed, one lab at a time. This module starts no process and draws
-nothing.
+come its lab's earlier tasks, the student's own tests, and the other tasks
+whose code has changed, one lab at a time. This module starts no process and
+draws nothing.
 """
 
 from __future__ import annotations
@@ -155,9 +155,14 @@ class Session:
         if self.shows_failure and not self.is_done:
             last = progress.of_lab(self.step)[-1]
             count = min(count, progress.steps.index(last) + 1)
+        # A later task that never passed is tried once, when this one is done.
+        later = [one for one in progress.of_lab(self.step)[
+            progress.position(self.step):] for known in [progress.verdict(one)]
+            if not (known.has_ever_passed
+                    or self.is_done and known.passed is None)]
         return sorted((
             one for one in progress.steps[:count]
-            if not progress.is_checked(one)
+            if one not in later and not progress.is_checked(one)
             and (one.lab == self.step.lab or one.id not in progress.skipped)
             and (progress.code(one.folder).is_started
                  or progress.verdict(one).passed)),

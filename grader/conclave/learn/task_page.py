@@ -78,7 +78,8 @@ def _links(progress: Progress, step: Step) -> Iterator[Line]:
     is_first = [one for one in progress.of_lab(step)
                 if one.task.number][:1] == [step]
     page = tasks.newest(progress.root / screen.readme(step))
-    yield Line(f"Assignment: {page.relative_to(progress.root)}:{step.task.line}"
+    yield Line(f"Assignment: {page.relative_to(progress.root)}:"
+               f"{step.task.line}"
                + " (it begins with this lab's background)" * is_first,
                BOLD if is_first else DIM)
     tour = screen.tour(progress, step)

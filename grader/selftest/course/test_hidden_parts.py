@@ -21,7 +21,8 @@ def last_task_of(course, part):
     directory = ROOT / "labs" / course.lab.folder
     every = [one for one in tasks.of_lab(directory) if not one.optional]
     last = max((tasks.checked_by(directory, one.name, one.part)
-                for one in course.tests if not one.hidden and one.part <= part),
+                for one in course.tests
+                if not one.hidden and one.part <= part),
                key=every.index)
     return None if last is every[-1] else last.label
 

@@ -58,7 +58,8 @@ class Tables(unittest.TestCase):
                 if one.name in listed or not one.graded])
             for at, task in enumerate(found):
                 self.assertLessEqual({label for _, label in task.tests},
-                                     {one.label for one in found[at:]}, task.id)
+                                     {one.label for one in found[at:]},
+                                     task.id)
 
     def test_the_first_task_that_lists_a_stub_names_it(self):
         for _, directory in LABS:
@@ -80,7 +81,8 @@ class Tables(unittest.TestCase):
 
     def test_a_task_without_code_says_so(self):
         for _, task in TASKS:
-            self.assertEqual("needs no new code" in " ".join(task.text.split()),
+            text = " ".join(task.text.split())
+            self.assertEqual("needs no new code" in text,
                              not task.code, task.id)
 
     def test_each_task_fits_on_a_screen(self):

@@ -61,7 +61,8 @@ class Verdicts(WithLabs):
         for _ in range(80):
             written = rng.randint(1, 8)
             bugs = rng.sample(ids[:8], rng.randint(0, 2))
-            self.save(LAB, cuts.after(cuts.labels[written - 1]), f"// {bugs}\n")
+            self.save(LAB, cuts.after(cuts.labels[written - 1]),
+                      f"// {bugs}\n")
             passing = set(ids[:written]) - set(bugs)
             first_failing = next(one for one in ids if one not in passing)
             for path in self.top.glob("build/learn/*") \
@@ -79,7 +80,8 @@ class Verdicts(WithLabs):
                 if session.step.id in passing and not is_done:
                     held_back += 1
                     self.assertEqual(session.following().id, first_failing)
-                    self.assertIn(first_failing, screen.status(session)[0].text)
+                    self.assertIn(first_failing,
+                                  screen.status(session)[0].text)
             self.assertLessEqual(
                 {one.id for one in session.progress.steps
                  if session.progress.verdict(one).passed}, passing)
@@ -88,7 +90,8 @@ class Verdicts(WithLabs):
     def test_each_step_is_invited_with_and_without_the_cache(self):
         for path in ROOT.glob("labs/*/tasks.ini"):
             folder, passing = path.parent.name, set()
-            cuts, running = Tasks(ROOT / "solution" / folder), self.start(folder)
+            cuts = Tasks(ROOT / "solution" / folder)
+            running = self.start(folder)
             for step in running.progress.of_lab(running.step):
                 shutil.rmtree(self.top / "build", ignore_errors=True)
                 for session in (running, self.start(folder)) * bool(
@@ -96,7 +99,8 @@ class Verdicts(WithLabs):
                     settle(session, passing)
                     self.assertEqual(session.step.id, step.id)
                     self.assertFalse(session.shows_failure, step.id)
-                page = "".join(one.text for one in task_page.lines(running, 100))
+                page = "".join(one.text for one
+                               in task_page.lines(running, 100))
                 for name in step.task.uses:
                     self.assertRegex(page, rf"\b{name}(\(| \{{)", step.id)
                 passing.add(step.id)

@@ -104,7 +104,8 @@ class Learn(unittest.TestCase):
         screen.wait_for("Step 4 of", IDLE)
         self.work.solve(LAB, "4a", begin_with(
             "is_up_to_date", 'int printf(const char *, ...); '
-            'printf("my %s\\\\n", "print"); LOG("me", "my log"); return true;'))
+            'printf("my %s\\\\n", "print"); '
+            'LOG("me", "my log"); return true;'))
         screen.wait_for("This step: ", "Checking the earlier steps")
         screen.resize(100, 80)
         screen.wait_for("but step 3, ", "my print", "my log", "frames", IDLE)

@@ -1,6 +1,7 @@
 """A half-finished workspace of kit 1.6 is updated, and the student goes on."""
 
 import re
+import shutil
 import subprocess
 import sys
 import textwrap
@@ -28,12 +29,18 @@ def paste(path, code, name):
     """Replaces one function of a file with that of `code`."""
     text = path.read_text()
     old, new = functions_in(text)[name], functions_in(code)[name]
-    path.write_text(text[:old.start] + code[new.start:new.end] + text[old.end:])
+    path.write_text(text[:old.start] + code[new.start:new.end]
+                    + text[old.end:])
 
 
 class Update(unittest.TestCase):
     def test_the_student_continues(self):
-        tree = released_tree(WITH_COURSE_FILES["1.6"])
+        newer = Workspace(self.addCleanup, "FROM=3").home
+        tree = newer.with_name("released")  # It must be a git repository.
+        shutil.copytree(released_tree(WITH_COURSE_FILES["1.6"]), tree,
+                        ignore=shutil.ignore_patterns("build"))
+        for command in ("init", "-q"), ("add", "--intent-to-add", "."):
+            subprocess.run(["git", *command], cwd=tree, check=True)
         work = Workspace(self.addCleanup, "FROM=3", kit=tree)
         work.env["CONCLAVE_MEMORY_CHECKS"] = "0"
         subprocess.run([sys.executable, "-c", SOLVE_FOUR_TASKS,
@@ -41,8 +48,8 @@ class Update(unittest.TestCase):
                        cwd=tree, env=work.env, check=True)
         lab = work.home / "labs/4-persistence"
         (lab / "wal.c").write_text((lab / "wal.c").read_text() + "// Mine.\n")
-        newer = Workspace(self.addCleanup, "FROM=3").home
-        work.run(sys.executable, newer / "grader/update.py", newer, "--into", ".")
+        work.run(sys.executable, newer / "grader/update.py", newer,
+                 "--into", ".")
         share_objects(work.home)
         self.assertRegex(work.run("make", "learn"),
                          r"(?s)\[#+>.*\(replication/5a\).*Your turn")

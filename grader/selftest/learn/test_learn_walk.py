@@ -23,7 +23,8 @@ MUTANTS = 2  # of each lab
 class Walk(unittest.TestCase):
     def walk(self, cuts, work):
         # Other self-tests run the complete reference solution with all seeds.
-        quick, full = Checker(cuts, work, ["--seeds", "2"]), Checker(cuts, work)
+        quick = Checker(cuts, work, ["--seeds", "2"])
+        full = Checker(cuts, work)
         steps = [one for one in cuts.tasks if not one.optional]
         rng, earlier = random.Random(1), []
         faults = [one for one in step_mutants.of_lab(cuts)
@@ -48,7 +49,8 @@ class Walk(unittest.TestCase):
             with self.subTest(after=step.id):
                 self.assertIsNone(quick.failure(
                     files, tests + rng.sample(earlier, min(1, len(earlier))),
-                    [simplest(one) for one in steps[at + 1:at + 2] if one.code]))
+                    [simplest(one) for one in steps[at + 1:at + 2]
+                     if one.code]))
             earlier += [one for one in tests if one.seeds == 1]
             for fault in (one for one in faults if one.step == step.label):
                 with self.subTest(fault.name, step=step.id):
@@ -60,4 +62,5 @@ class Walk(unittest.TestCase):
         self.assertTrue(chosen, "ONLY_LAB matches no lab")
         with tempfile.TemporaryDirectory(prefix="cv-walk-") as work:
             for folder in sorted(chosen):
-                self.walk(Tasks(ROOT / "solution" / folder), pathlib.Path(work))
+                self.walk(Tasks(ROOT / "solution" / folder),
+                          pathlib.Path(work))

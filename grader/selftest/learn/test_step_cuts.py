@@ -64,7 +64,8 @@ class Labs(unittest.TestCase):
     def test_nine_in_ten_steps_are_small(self):
         sizes = {task.id: cuts.size(task.label) for cuts, is_small in labs()
                  for task in cuts.tasks if is_small and task.code}
-        large = {name: size for name, size in sizes.items() if size > MAX_LINES}
+        large = {name: size for name, size in sizes.items()
+                 if size > MAX_LINES}
         self.assertLessEqual(len(large), len(sizes) / 10, large)
 
     def test_each_fault_fits_its_step(self):

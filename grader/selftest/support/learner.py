@@ -28,8 +28,6 @@ class Workspace:
         self.home = top / "my-labs"
         self.env = {name: value for name, value in os.environ.items()
                     if not name.startswith(_FORGET)}
-        # A released kit is unpacked inside this repository's build directory.
-        self.env["GIT_CEILING_DIRECTORIES"] = str(kit.parent)
         self.greeting = subprocess.check_output(
             ["make", "-s", "workspace", f"DIR={self.home}", *variables],
             cwd=kit, env=self.env, text=True)
@@ -57,7 +55,7 @@ class Workspace:
 
 def _take_terminal():
     fcntl.ioctl(0, termios.TIOCSCTTY, 0)
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # A background job ignores it.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # Background jobs ignore it.
 
 
 class Screen:

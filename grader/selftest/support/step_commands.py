@@ -5,7 +5,7 @@
   write     writes the labs, solved up to one step, into DIR
   walk      checks that each step's check fails before it and passes after it
   guess     proposes a step for each seeded bug that has none
-  mutate    plants bugs and mistakes at their steps, beside an unchanged control
+  mutate    plants bugs and mistakes at their steps, beside a control
   variants  runs the checks without points on the correct variants
 
 Verdicts are kept in the build directory, so an interrupted run resumes. After
@@ -54,8 +54,9 @@ class Commands:
         ends = options.steps.split("..")
         for label in set(ends) - {"", *labels}:
             raise BadEdit(f"there is no step {label}; use {' '.join(labels)}")
-        self._steps = self._cuts.tasks[labels.index(ends[0] or labels[0]):
-                                       labels.index(ends[-1] or labels[-1]) + 1]
+        self._steps = self._cuts.tasks[
+            labels.index(ends[0] or labels[0]):
+            labels.index(ends[-1] or labels[-1]) + 1]
         if not self._steps:
             raise BadEdit(f"step {ends[0]} comes after step {ends[-1]}")
 
@@ -183,7 +184,8 @@ class Commands:
     def variants(self) -> Iterator[str]:
         folder = self._cuts.lab.name
         checks = [test for one in self._steps
-                  for test in self._checker.tests[one.label] if not test.graded]
+                  for test in self._checker.tests[one.label]
+                  if not test.graded]
         for path in sorted(ROOT.glob(f"solution/right/{folder}/*.patch")):
             variant = planted.load_design(path)
             if planted.is_below(variant) or not self._is_named(path.stem):

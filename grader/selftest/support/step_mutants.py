@@ -1,8 +1,8 @@
 """Faulty versions of the partial solutions.
 
 They come from the seeded bugs that have a `Step:` line, and from
-solution/N-name/mistakes, which has the mistakes that the steps warn of. Each of
-its rules is a task's label, a name and an edit (c_edits.py):
+solution/N-name/mistakes, which has the mistakes that the steps warn of. Each
+of its rules is a task's label, a name and an edit (c_edits.py):
 
     7a counts-old-terms leader.c && store_term_at(n) == lead.term =>
 """
