@@ -16,7 +16,7 @@ from ..demo.messages import KIT_MESSAGES
 from ..observed import frames
 from ..observed.frames import Method
 
-OTHER = "Other"  # the type of a message that no lab describes
+OTHER = "Other", "OtherReply"  # the types of a student's own methods
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 _RAFT = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT,
          Method.PRE_VOTE, *KIT_MESSAGES)

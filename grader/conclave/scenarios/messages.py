@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import Dict, NamedTuple, Sequence, Tuple
 
-from ..observed.frames import OUTCOMES, Frame, field_texts
+from ..observed.frames import OUTCOMES, Frame, field_texts, method_name
+from .labs import OTHER
 from .scenario import Pattern
 
 _MAX_VALUE = 8  # characters of a value in a label
@@ -70,6 +71,9 @@ class Message(NamedTuple):
             return "malformed"
         if fields.get("outcome"):
             return "error"
+        if self.kind in OTHER:
+            return method_name(self.frame.method) if self.is_request \
+                else "reply"
         if self.indexes:
             return entries_text(self.indexes[0], self.indexes[-1])
         vote = "granted" if fields.get("granted") else "refused"

@@ -94,7 +94,7 @@ class Network:
         is_reply = frame.type == "REPLY"
         request = self._requests.get((frame.stream, frame.call_id))
         sender = self.states[frame.frm]
-        kinds = self._profile.kinds.get(frame.method, (OTHER, OTHER))
+        kinds = self._profile.kinds.get(frame.method, OTHER)
         message = Message(
             frame, kinds[is_reply], fields.get("term", 0),
             self.clocks_us.get(frame.frm, 0) - age_us

@@ -311,7 +311,7 @@ class _Parser:
                 pattern = pattern._replace(label=value or word)
             else:
                 kinds = [kind for pair in self.scenario.profile.kinds.values()
-                         for kind in pair] + [labs.OTHER]
+                         for kind in pair] + [*labs.OTHER]
                 pattern = pattern._replace(
                     kinds=[choose(word, kinds, "message type")])
         return pattern

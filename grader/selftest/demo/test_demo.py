@@ -242,6 +242,7 @@ class Drive(unittest.TestCase):
                 ("kill 9", "'9' is not a node; the nodes are 1 2 3"),
                 ("kill " + "1" * 5000, "is not a node"),
                 ("partition", "`partition 1 2 | 3 4 5`"),
+                ("partition 1,2 2,3", "node 2 cannot be on two sides"),
                 ("partition 1 | 1 2", "node 1 cannot be on two sides"),
                 ("cut 1 1", "`cut 1 > 3` drops"), ("cut > 1 2", "`cut 1 > 3`"),
                 ("slow 2", "`slow 2 200`"), ("slow 2 99999999", "at most 10000 ms"),

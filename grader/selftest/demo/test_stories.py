@@ -57,7 +57,7 @@ class Stories(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(len(LABS)) as pool:
             plays = {lab: pool.submit(self.play, self.start("--lab", lab),
                                       find(ROOT / "labs", lab).stories)
-                     for lab in LABS}
+                     for lab in LABS if find(ROOT / "labs", lab).stories}
             for lab, play in plays.items():
                 with self.subTest(lab=lab):
                     play.result()

@@ -36,6 +36,7 @@ class Playground(unittest.TestCase):
         cls.skeleton = cls.source.read_text()
         cls.source.write_text(CORRECT)
         cls.address = stack.enter_context(served(cls.kit))
+        cls.solution = stack.enter_context(served(ROOT, "LAB=rpc"))
 
     def setUp(self):
         self.page.do("Page.bringToFront")
@@ -169,6 +170,7 @@ class Playground(unittest.TestCase):
 
     def test_a_command_and_a_cut_in_another_lab(self):
         page = self.page
+        page.visit(self.solution)
         page.tap("#open", '#menu [value^="lab rpc"]', "#partition",
                  '#menu [value="1"]', '#menu [value="2"]',
                  '#menu [value="cut 2>1"]', '[data-key="1"]', "#command")
@@ -189,14 +191,13 @@ class Playground(unittest.TestCase):
 
     def test_a_stray_key_shows_no_source_of_a_solution(self):
         page = self.page
-        with served(ROOT, "LAB=election") as address:
-            page.visit(address)
-            page.run("window.tabs = 0; window.open = () => void tabs++; 0")
-            page.press("d")
-            page.tap("#debug")
-            page.press("Enter")
-            self.assertEqual(page.run("[tabs, document.all.menu.open]"),
-                             [0, False])
+        page.visit(self.solution)
+        page.run("window.tabs = 0; window.open = () => void tabs++; 0")
+        page.press("d")
+        page.tap("#debug")
+        page.press("Enter")
+        self.assertEqual(page.run("[tabs, document.all.menu.open]"),
+                         [0, False])
 
     def test_an_export_needs_no_server(self):
         page, path = self.page, self.kit / "Playground.html"
