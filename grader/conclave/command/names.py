@@ -32,7 +32,7 @@ def split(name: str, folders: Iterable[str]) -> Tuple[Optional[str], str]:
     If the name starts with no lab, returns None and the whole name.
     """
     first, _, rest = re.sub(r"^(\./)?labs/", "", name).partition("/")
-    for folder in folders:
+    for folder in discover.by_precedence(folders):
         number, _, lab = folder.partition("-")
         if first.lower() in (folder, lab, number, f"lab{number}"):
             return folder, rest
@@ -98,6 +98,13 @@ def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
     found = [(course, test) for task in meant for test in tasks.tests_of(
         directory, task, lab.with_checks(course.tests))]
     if not found:
+        known = {test.name for test in lab.with_checks(course.tests)}
+        for task in meant:
+            for name in sorted(dict(task.tests).keys() - known):
+                raise UsageError(
+                    f"task {task.id} has no tests: "
+                    f"{tasks.listed_at(directory, task.label, name)} lists "
+                    f"{name}, but this course has no test of that name")
         raise UsageError(f"task {lab.name}/{label} is not graded, so it has "
                          "no tests")
     return found

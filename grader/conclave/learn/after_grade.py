@@ -15,7 +15,6 @@ from .progress import Progress
 def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
               courses: Sequence[Course], grade: Grade) -> str:
     """The text after "Next:", or "". `courses` has all tests of each lab."""
-    progress = Progress(root, submission, plan)
     passed = {test.name for test in grade.tests() if test.passed}
     graded = {lab.folder for lab in grade.labs}
     seen, incomplete = set(), set()
@@ -28,6 +27,9 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 seen.add(task.id)
             elif task and test.graded:
                 incomplete.add(task.id)
+    if len(seen) == 1 and seen <= incomplete and submission == root / "labs":
+        return "the task's other tests. Run: grader/grade " + seen.pop()
+    progress = Progress(root, submission, plan)
     # A grade of a lab or a part has no test of a task whose check gives no
     # points. Such a task counts as passed if the task after it does.
     for before, after in zip(progress.steps[-2::-1], progress.steps[::-1]):
