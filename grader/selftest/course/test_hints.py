@@ -161,12 +161,12 @@ class Labs(unittest.TestCase):
                     directory / "README.md", discover.test_id(course.lab, one),
                     one.part)
                 self.assertEqual(bool(tasks.places(section, directory)),
-                                 section.number >= 0, section.title)
+                                 bool(getattr(section, "code", ())),
+                                 section.title)
 
-    def test_an_untouched_core_lab_runs_a_test_of_its_first_task(self):
+    def test_an_untouched_core_lab_runs_a_test_of_its_first_graded_task(self):
         for course in self.courses[:5]:
             readme = ROOT / "labs" / course.lab.folder / "README.md"
-            first = course.tests[0]
-            self.assertEqual(
-                tasks.positions(readme, discover.test_id(course.lab, first),
-                                first.part), (0, 0), first.name)
+            needed = [tasks.positions(readme, one.name, one.part)[1]
+                      for one in course.tests]
+            self.assertEqual(needed[0], min(needed), course.tests[0].name)

@@ -24,7 +24,8 @@ class FirstPass(unittest.TestCase):
         self.assertLessEqual(len(" ".join(read).split()), MAX_WORDS)
 
         # Copy the screen's two pieces of code to the line that it names.
-        function, call = re.findall(r"(?m)(?:^    .*\n)+", screen)
+        function, call = re.findall(r"(?m)(?:^    .*\n)+",
+                                    screen.partition("You can use")[0])
         line = int(re.search(rf"Edit +{FILE}:(\d+)", screen)[1]) - 1
         lines = (work.home / FILE).read_text().splitlines(keepends=True)
         lines.insert(lines.index("}\n", line), call)

@@ -138,10 +138,10 @@ class Learn(unittest.TestCase):
         text = self.work.run("grader/grade", "--world", "sim", status=1)
         self.assertIn("Next: election/1 ", text.splitlines()[-1])
         self.work.solve(LAB, "2")
-        for name, task in ("election/2", 3), ("grants_a_vote", 2):
+        for name, advice in (("election/2", "election/3 .*make learn"),
+                             ("grants_a_vote", ".*grader/grade election/2")):
             text = self.work.run("grader/grade", name, "--world", "sim")
-            self.assertRegex(text.splitlines()[-1],
-                             rf"^Next: election/{task} .*make learn$")
+            self.assertRegex(text.splitlines()[-1], rf"^Next: {advice}$")
 
     def test_progress_survives_a_new_clone(self):
         self.work.solve(LAB, "2")
