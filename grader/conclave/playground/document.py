@@ -36,11 +36,24 @@ def html(data: Dict[str, Any]) -> str:
 
 def step(title: str, stops: Sequence[int], line: int,
          pictures: Sequence[Tuple[str, View]]) -> Dict[str, Any]:
-    """The last picture is the step's own; the others lead to it."""
-    *film, last = ({"caption": caption, "picture": picture.draw(view)}
-                   for caption, view in pictures)
-    return {**pictures[-1][1], **last, "film": film, "line": line,
-            "stops": stops, "title": title}
+    """The last picture is the step's own. The others lead to it, and refer to
+    their lines by number, because they share most of them."""
+    *earlier, (caption, view) = pictures
+    own = picture.draw(view)
+    parts = own.split("\n")
+    first = len(parts)
+    numbers = {part: number for number, part in enumerate(parts)}
+
+    def number_of(part: str) -> int:
+        if numbers.setdefault(part, len(parts)) == len(parts):
+            parts.append(part)
+        return numbers[part]
+
+    film = [[text, list(map(number_of, picture.draw(one).split("\n")))]
+            for text, one in earlier]
+    return {**view, "caption": caption, "picture": own, "film": film,
+            "parts": parts[first:], "line": line, "stops": stops,
+            "title": title}
 
 
 def figure(caption: str, view: View) -> str:

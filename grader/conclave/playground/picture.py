@@ -155,10 +155,9 @@ def _messages(messages: Sequence[MessageView],
             asides.insert(0, .3j * size.real * abs(ahead.imag))
         else:
             asides += [-28j, -42j]
-        box = min((Box(_inside(start + (end - start) * share + ahead * aside,
-                               size), size)
-                   for aside in asides for share in shares),
-                  key=lambda box: round(sum(map(box.overlap, taken))))
+        box = _freest((Box(_inside(start + (end - start) * share
+                                   + ahead * aside, size), size)
+                       for aside in asides for share in shares), taken)
         taken.append(box)
         arrows.append(path(f"arrow {style}", start, end))
         tips = [(-14 - 7j, 7j), (-14 + 7j, -7j)] if "lost" in styles \
@@ -171,6 +170,15 @@ def _messages(messages: Sequence[MessageView],
             [box.rect(int(size.imag / 2)),
              text(box.center, label, "small" if is_faint else "bold")]))
     return arrows, labels
+
+
+def _freest(boxes: Iterator[Box], taken: Sequence[Box]) -> Box:
+    overlaps = {}
+    for box in boxes:
+        overlaps[box] = round(sum(map(box.overlap, taken)))
+        if not overlaps[box]:
+            break
+    return min(overlaps, key=overlaps.__getitem__)
 
 
 def _inside(center: complex, size: complex) -> complex:

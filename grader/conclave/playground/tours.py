@@ -10,6 +10,7 @@ step's line number, a caption, and the parts of the view that have changed.
 
 from __future__ import annotations
 
+import functools
 import json
 import pathlib
 import string
@@ -50,6 +51,7 @@ TOURS = {
     "retry": Tour("kv", 6, [10]),
     "write-back": Tour("register", 4, [3, 4, 5]),
     "dead-coordinator": Tour("transactions", 4, [1, 7, 9]),
+    "gossip": Tour("gossip", 4, [3, 4, 6]),
 }
 
 
@@ -66,6 +68,7 @@ def _rows(name: str) -> List[Any]:
         return list(map(json.loads, file))
 
 
+@functools.lru_cache(maxsize=None)
 def page(name: str) -> str:
     title, *rows = _rows(name)
     steps: Dict[int, List[Tuple[str, View]]] = {}

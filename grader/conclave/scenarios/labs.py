@@ -16,7 +16,7 @@ from ..demo.messages import KIT_MESSAGES
 from ..observed import frames
 from ..observed.frames import Method
 
-OTHER = "Other", "OtherReply"  # the types of a student's own methods
+OTHER = "Other"  # the type of a message that no lab describes
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 _RAFT = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT,
          Method.PRE_VOTE, *KIT_MESSAGES)
@@ -34,6 +34,7 @@ class Profile:
         self.has_raft = "election" in lab.stages
         self.has_log = "replication" in lab.stages
         self.has_ledger = "apps/ledger/" in app
+        self.has_own_messages = "apps/messages/" in app  # students name them
         self.has_leases = "lease" in lab.stages
         self.is_linearizable = bool({"kv", "register"} & set(lab.stages))
         methods = [*_RAFT * self.has_raft, *(

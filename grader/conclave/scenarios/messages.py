@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Dict, NamedTuple, Sequence, Tuple
 
-from ..observed.frames import OUTCOMES, Frame, field_texts, method_name
-from .labs import OTHER
+from ..observed.frames import OUTCOMES, Frame, field_texts
+from ..observed.named_messages import name_of
 from .scenario import Pattern
 
 _MAX_VALUE = 8  # characters of a value in a label
@@ -57,7 +57,8 @@ class Message(NamedTuple):
 
     def matches(self, pattern: Pattern) -> bool:
         """Whether its contents do; links, deadlines and fates are ignored."""
-        return (not pattern.kinds or self.kind in pattern.kinds) \
+        return (not pattern.kinds
+                or self.kind.lower() in map(str.lower, pattern.kinds)) \
             and pattern.term in (None, self.term) \
             and (not pattern.entry or pattern.entry in self.indexes) \
             and (not pattern.label
@@ -71,9 +72,8 @@ class Message(NamedTuple):
             return "malformed"
         if fields.get("outcome"):
             return "error"
-        if self.kind in OTHER:
-            return method_name(self.frame.method) if self.is_request \
-                else "reply"
+        if name_of(self.frame.method):
+            return self.kind
         if self.indexes:
             return entries_text(self.indexes[0], self.indexes[-1])
         vote = "granted" if fields.get("granted") else "refused"

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Callable, Dict, List, Optional, Tuple
 
 from ..observed.frames import Frame
+from ..observed.named_messages import name_of
 from ..observed.raft_state import RaftState, self_reported
 from ..worlds.sim_world import SimWorld
 from .labs import OTHER, Profile
@@ -94,7 +95,9 @@ class Network:
         is_reply = frame.type == "REPLY"
         request = self._requests.get((frame.stream, frame.call_id))
         sender = self.states[frame.frm]
-        kinds = self._profile.kinds.get(frame.method, OTHER)
+        name = name_of(frame.method)
+        kinds = self._profile.kinds.get(
+            frame.method, (name, f"{name}Reply") if name else (OTHER, OTHER))
         message = Message(
             frame, kinds[is_reply], fields.get("term", 0),
             self.clocks_us.get(frame.frm, 0) - age_us

@@ -309,9 +309,11 @@ class _Parser:
                 pattern = pattern._replace(entry=self._number(value))
             elif word in _LABELS or name == "label" and value:
                 pattern = pattern._replace(label=value or word)
+            elif self.scenario.profile.has_own_messages:
+                pattern = pattern._replace(kinds=[word])
             else:
                 kinds = [kind for pair in self.scenario.profile.kinds.values()
-                         for kind in pair] + [*labs.OTHER]
+                         for kind in pair] + [labs.OTHER]
                 pattern = pattern._replace(
                     kinds=[choose(word, kinds, "message type")])
         return pattern

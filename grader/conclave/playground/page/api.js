@@ -27,7 +27,8 @@ import { byId } from "./dom.js";
  * @property {string} title
  * @property {string} caption
  * @property {string} picture
- * @property {Picture[]} film What has happened since the previous stop.
+ * @property {[caption: string, lines: number[]][]} film What has happened since the previous stop.
+ * @property {string[]} parts The film's lines, numbered after those of `picture`.
  * @property {RaftNode[]} nodes
  * @property {Message[]} messages
  * @property {string[]} delivered

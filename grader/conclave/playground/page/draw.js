@@ -76,7 +76,9 @@ export function draw(step, isForward) {
   const caption = live && line === 0 && !live.stuck
     ? `You are the network, and the clocks are stopped. Click a node to ${first}, and then click its messages.`
     : step.caption;
-  loadFilm([...step.film, { picture: step.picture, caption }], isMoving);
+  const parts = [...step.picture.split("\n"), ...step.parts];
+  const film = step.film.map(([text, lines]) => ({ caption: text, picture: lines.map((at) => parts[at]).join("") }));
+  loadFilm([...film, { picture: step.picture, caption }], isMoving);
   if (focused) (shape(focused) ?? shapes(".message")[0] ?? shape("1")).focus();
   if (isMoving && !step.film.length) animate(before, step.delivered);
 
