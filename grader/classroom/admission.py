@@ -103,6 +103,7 @@ def _save_replaced(results: pathlib.Path, entries: Sequence[Entry],
                    rows: Dict[str, Graded]) -> None:
     with store.locked(results, "attempts"):
         records = history.read(results)
+        reported = marks_table.reported_times(results)
         for entry in entries:
             old = _stored(results, entry.student)
             if not old.meta or lateness.earlier_attempt(old):
@@ -116,8 +117,8 @@ def _save_replaced(results: pathlib.Path, entries: Sequence[Entry],
                 continue
             history.save_files(results, old)
             record = history.record_of(records, old)
-            if not record.times and "upload" not in old.meta:
-                record.times = [marks_table.time_of(old)]
-            elif not record.times and old.meta["when"]:  # never reported
-                record.times = [old.meta["when"]]
+            if not record.times:  # No report of this kit has recorded it.
+                when = old.meta.get("when", "")
+                record.times = [when] * bool(when) if "upload" in old.meta \
+                    else [reported.get(old.student, when)]
         history.write(results, records)

@@ -10,6 +10,7 @@ import datetime
 import math
 from typing import List, Optional, Sequence
 
+from classroom.common import trouble
 from classroom.marks import lateness
 from classroom.reports import standing
 from classroom.reports.inputs import Inputs
@@ -23,7 +24,8 @@ _NEVER_DAYS = 3650  # A policy that allows more late days never closes a lab.
 
 
 def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
-    """When the lab closes for its last student; None if it never does."""
+    """When the lab closes for its last student; None if it never does.
+    Raises trouble.Trouble for an invalid input file."""
     policy = plan.late_policy(lab)
     if policy is None:
         return None
@@ -47,11 +49,14 @@ def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
         int(days) * lateness.DAY, late.grace_minutes * lateness.MINUTE)
 
 
-def _why_open(plan: CourseFile, lab: str) -> str:
+def why_open(plan: CourseFile, lab: str) -> str:
     """A sentence if the course still accepts work for the lab, or else ""."""
     if lab not in plan.labs:
         return ""
-    when = closes(plan, lab)
+    try:
+        when = closes(plan, lab)
+    except trouble.Trouble as error:
+        return f"lab {lab} may still accept work ({error})"
     if when is None:
         return f"lab {lab} never closes, because " + (
             "closed_after_days is not set" if plan.labs[lab].due else
@@ -64,12 +69,12 @@ def _why_open(plan: CourseFile, lab: str) -> str:
 def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
     """A warning for each of `labs` whose `what` would be published early."""
     return [f"warning: {why}; do not publish its {what} while students can "
-            "submit" for lab in labs for why in [_why_open(plan, lab)] if why]
+            "submit" for lab in labs for why in [why_open(plan, lab)] if why]
 
 
 def closed_labs(plan: CourseFile) -> List[str]:
     """Raises Trouble if there is none."""
-    reasons = {lab: _why_open(plan, lab) for lab in plan.labs}
+    reasons = {lab: why_open(plan, lab) for lab in plan.labs}
     if all(reasons.values()):
         raise Trouble("\n  ".join([
             "no lab is closed for all students, so no seeds were written. To "

@@ -18,7 +18,6 @@ from ..common.notice import notice
 from ..common.sheet import Sheet
 from ..common.trouble import Trouble
 from ..results import store
-from ..results.store import Graded
 
 _NAME, _DIGEST = "marks.csv", ".marks-digest"
 
@@ -39,12 +38,13 @@ def _rows(results: pathlib.Path) -> Dict[str, Dict[str, str]]:
     return {}
 
 
-def time_of(one: Graded) -> str:
-    """The submission time in the last report, or ""."""
-    when = _rows(one.folder.parents[1]).get(one.student, {}).get("handed in")
-    with contextlib.suppress(times.BadTime):
-        return times.read(when or one.meta.get("when") or "").isoformat()
-    return ""
+def reported_times(results: pathlib.Path) -> Dict[str, str]:
+    """Each student's submission time in the last report, as ISO."""
+    found = {}
+    for student, row in _rows(results).items():
+        with contextlib.suppress(times.BadTime):
+            found[student] = times.read(row.get("handed in", "")).isoformat()
+    return found
 
 
 def _is_edited(results: pathlib.Path, digest: str) -> bool:
