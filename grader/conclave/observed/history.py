@@ -45,6 +45,7 @@ class History:
     events: Tuple[Event, ...]  # in order of time
     focus: Event               # the last one that is about the subject
     omitted: int = 0           # earlier events
+    is_pinned: bool = False    # the debugger opens at the focus, not a suspect
 
     def lines(self) -> List[str]:
         """A heading, and a line for each event."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Dict, Optional
 
 from conclave import Frame
@@ -32,8 +33,8 @@ def _history(run: FailedRun) -> Optional[History]:
             events += [*first.values(), _event(frame, " with it" * has_it)]
         elif has_it and frame.delivered_us and frame.to not in first:
             first[frame.to] = _event(frame, " with it")
-    return history_of(Subject(write), events, run.faults(run.members)) \
-        if write else None
+    history = history_of(Subject(write), events, run.faults(run.members))
+    return replace(history, is_pinned=True) if write and history else None
 
 
 REPORT = LabReport(_history)
