@@ -151,6 +151,30 @@ class Falls(Course):
         self.write("points.csv", points(30))
         self.assertIn("the grade fell for Ann", self.do(REPORT, 1))
 
+    def test_no_points_cannot_fall_but_their_column_is_the_cause(self):
+        self.write("lab1/bob.c", "0")
+        points = "id,Questions ({})\nann,5\nbob,0\n".format
+        self.write("points.csv", points(20))
+        self.do("lab1 --lab rpc --manual points.csv")
+        self.write("points.csv", points(30))
+        said = self.do("lab1 --lab rpc --seeds 3", 1)
+        self.assertIn("fell for Ann Alder (ann), which", said)
+        # The new option changed no test's points, so it is no cause.
+        self.assertIn("points: Questions 0 of 20 -> Questions 0 of 30\n", said)
+
+    def test_work_is_compared_with_that_of_a_kit_without_a_ledger(self):
+        self.do("lab1 --lab rpc")
+        os.remove("rpc-results/reported.json")
+        self.write("lab1/bob.c", "2")
+        self.assertIn("-> 2 of 10; work: ", self.do("lab1 --lab rpc"))
+
+    def test_a_new_student_without_work_needs_acceptance(self):
+        self.do("lab1 --lab rpc")
+        self.do(f"{REPORT} --accept")
+        self.write("more.csv", "name,id\nCem Cedar,cem\n")
+        self.assertIn("none -> 0 of 10; no submission",
+                      self.do(f"{REPORT} --roster more.csv", 1))
+
     def test_deadlines_are_compared_as_moments(self):
         policy = {"due": "2026-10-01 23:59", "percent_a_day": 10, "submitted":
                   dict.fromkeys(("ann", "bob"), "2026-10-02 22:30 UTC")}
