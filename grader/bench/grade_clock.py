@@ -27,13 +27,16 @@ class Times(NamedTuple):
     peak_mb: float = 0  # of the largest process; 0 if it was not measured
 
 
-def _start(command: Sequence[str], directory: pathlib.Path) -> subprocess.Popen[str]:
+def _start(command: Sequence[str],
+           directory: pathlib.Path) -> subprocess.Popen[str]:
     return subprocess.Popen(
-        command, cwd=directory, env=ENVIRONMENT, text=True, stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        command, cwd=directory, env=ENVIRONMENT, text=True,
+        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT)
 
 
-def timed(command: Sequence[str], directory: pathlib.Path, status: int = 0) -> Times:
+def timed(command: Sequence[str], directory: pathlib.Path,
+          status: int = 0) -> Times:
     """Runs a command that must exit with this status."""
     began = time.monotonic()
     with _start(command, directory) as process:
@@ -41,15 +44,16 @@ def timed(command: Sequence[str], directory: pathlib.Path, status: int = 0) -> T
         output = process.stdout.read()
         _, code, used = os.wait4(process.pid, 0)
     if os.waitstatus_to_exitcode(code) != status:
-        sys.exit(f"{' '.join(command)} failed in {directory}:\n{output[-2000:]}")
+        sys.exit(
+            f"{' '.join(command)} failed in {directory}:\n{output[-2000:]}")
     return Times(time.monotonic() - began, used.ru_utime + used.ru_stime,
                  used.ru_maxrss / 1024)
 
 
 def until(pattern: str, command: Sequence[str], directory: pathlib.Path,
           order: Optional[str] = None) -> Tuple[Times, str]:
-    """Also returns the line. With an `order`, the clock starts when the command
-    is idle and receives that input."""
+    """Also returns the line. With an `order`, the clock starts when the
+    command is idle and receives that input."""
     with _start(command, directory) as process:
         assert process.stdin is not None and process.stdout is not None
         idle_s = 0.0

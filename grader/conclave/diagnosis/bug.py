@@ -21,26 +21,31 @@ RECURSION = "recursion"
 _KINDS = (
     ("heap-use-after-free", "use after free", Defect.USE_AFTER_FREE),
     ("double-free", "double free", Defect.BAD_FREE),
-    ("bad-free", "free of a pointer that malloc did not return", Defect.BAD_FREE),
+    ("bad-free", "free of a pointer that malloc did not return",
+     Defect.BAD_FREE),
     ("heap-buffer-overflow", "heap buffer overflow", Defect.HEAP_OVERFLOW),
     ("global-buffer-overflow", "buffer overflow in a global variable",
      Defect.ARRAY_OVERFLOW),
     (r"stack-buffer-\w+flow", "buffer overflow in a local variable",
      Defect.ARRAY_OVERFLOW),
     ("stack-use-after-return|the stack of a coroutine that has ended",
-     "use of a local variable after its function returned", Defect.EXPIRED_LOCAL),
+     "use of a local variable after its function returned",
+     Defect.EXPIRED_LOCAL),
     ("stack-use-after-scope", "use of a local variable after its scope ended",
      Defect.EXPIRED_LOCAL),
     (r"index -?\d+ out of bounds for type '[^']*'", r"array \g<0>",
      Defect.ARRAY_OVERFLOW),
     (r"(\w+)-param-overlap", r"\1 with overlapping source and destination",
      Defect.NONE),
-    ("negative-size-param", "negative size passed to a memory function", Defect.NONE),
+    ("negative-size-param", "negative size passed to a memory function",
+     Defect.NONE),
     ("unknown-crash", "access out of bounds", Defect.ARRAY_OVERFLOW),
     ("stack overflow", "stack overflow", Defect.STACK_OVERFLOW),
-    ("NULL pointer dereference", "NULL pointer dereference", Defect.NULL_POINTER),
+    ("NULL pointer dereference", "NULL pointer dereference",
+     Defect.NULL_POINTER),
     ("division by zero", "division by zero", Defect.DIVISION_BY_ZERO),
-    ("SIGSEGV|SIGBUS", "access through an invalid pointer", Defect.BAD_POINTER),
+    ("SIGSEGV|SIGBUS", "access through an invalid pointer",
+     Defect.BAD_POINTER),
     ("^leak ", LEAK, Defect.LEAK),
     ("failed an assertion", "failed assertion", Defect.ASSERTION),
     ("endless loop", "endless loop", Defect.LOOP),
@@ -50,7 +55,8 @@ _LINE_HINTS = (
     ((Defect.USE_AFTER_FREE,), r"\brealloc\(",
      "realloc may move the block, which invalidates every pointer into it. "
      "Keep an index instead, or compute the pointer again after realloc."),
-    ((Defect.HEAP_OVERFLOW, Defect.ARRAY_OVERFLOW), r"\b(strcpy|strcat|sprintf)\(",
+    ((Defect.HEAP_OVERFLOW, Defect.ARRAY_OVERFLOW),
+     r"\b(strcpy|strcat|sprintf)\(",
      "The destination must be large enough for the whole string and its "
      "terminating zero. Use snprintf with the size of the destination."),
     ((Defect.NULL_POINTER, Defect.BAD_POINTER), r"\b(LOG|\w*printf)\(.*%s",
@@ -81,7 +87,8 @@ class Bug:
         head, *lines = sim_end.lines_of(text)
         kind, defect = next(
             ((found.expand(name), defect) for pattern, name, defect in _KINDS
-             for found in [re.search(pattern, head)] if found), ("", Defect.NONE))
+             for found in [re.search(pattern, head)] if found), ("",
+                                                                 Defect.NONE))
         variable = _VARIABLE.search(head)
         bug = cls(kind, [], detail=_detail(head), defect=defect)
         for line in lines:
@@ -130,7 +137,8 @@ class Bug:
     def line_hint(self) -> str:
         place = self.history.get("freed") or self.place
         return next((hint for defects, pattern, hint in _LINE_HINTS if place
-                     and self.defect in defects and re.search(pattern, place.code)), "")
+                     and self.defect in defects
+                     and re.search(pattern, place.code)), "")
 
     def lines(self, most: int, shown: Sequence[Place] = ()) -> List[str]:
         """Its lines, in at most so many rows. Callers are dropped first, then

@@ -50,7 +50,8 @@ def senders(test: TestResult, sources: Sources) -> List[str]:
     for text in test.evidence.senders:
         stack = _calls(sources.places(text))
         # Every call passes through lab 1, which only forwards it.
-        stack = [one for one in stack if _directory(one) == _directory(stack[-1])]
+        stack = [one for one in stack
+                 if _directory(one) == _directory(stack[-1])]
         if stack:
             return [*show("the latest call is at", stack[0]),
                     *loops(stack, sources)]

@@ -22,12 +22,15 @@ DECODERS: Dict[Tuple[str, int], str] = {
     ("reply", Method.INSTALL_SNAPSHOT): "get_snapshot_reply"}
 
 
-def callers(decoder: str, directory: pathlib.Path) -> List[Tuple[str, int, str]]:
-    """The file, line and name of each function of a lab that calls a decoder."""
+def callers(decoder: str,
+            directory: pathlib.Path) -> List[Tuple[str, int, str]]:
+    """The file, line and name of each function of a lab that calls a
+    decoder."""
     found = []
     for path in sorted(directory.glob("*.c")) if decoder else ():
         if path.is_file() and not path.is_symlink():
             functions = c_source.functions_in(path.read_text(errors="replace"))
-            found += [(path.name, one.first, name) for name, one in functions.items()
+            found += [(path.name, one.first, name)
+                      for name, one in functions.items()
                       if f"{decoder}(" in one.code]
     return found

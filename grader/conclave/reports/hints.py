@@ -5,21 +5,22 @@ from __future__ import annotations
 from ..course.results import TestResult
 
 _UNWRITTEN = "Check that the node wrote this data before the crash."
-NOTHING_LOST = ("No crash undid a write, so any missing data was never written "
-                "or not read back.")
+NOTHING_LOST = ("No crash undid a write, so any missing data was never "
+                "written or not read back.")
 BUFFERED = "A change may stay in memory until await_store_sync returns."
 _READ_BACK = "Check that it is read back at startup."
 # The rules whose own hints assume that a crash undid a write.
 _WITHOUT_LOSS = {
-    "term-kept": "Check that nothing stores a lower term afterward, and that the "
-                 "term is read back at startup.",
-    "vote-kept": "Check that the term and the vote are stored together, and are "
-                 "both read back at startup.",
+    "term-kept": "Check that nothing stores a lower term afterward, and "
+                 "that the term is read back at startup.",
+    "vote-kept": "Check that the term and the vote are stored together, and "
+                 "are both read back at startup.",
     "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK}
 
 
 def consistent(hint: str, result: TestResult) -> str:
-    """If no crash undid a write, a sync of a file would have changed nothing."""
+    """If no crash undid a write, a sync of a file would have changed
+    nothing."""
     if not result.evidence.lost_nothing or result.verdict.defect:
         return hint
     buffered = [BUFFERED] * (not result.evidence.has_own_files)

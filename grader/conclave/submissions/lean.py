@@ -35,7 +35,8 @@ def is_enough(builder: Builder, courses: Sequence[Course],
 
 
 def _host_names(builder: Builder) -> Set[str]:
-    """Cached by content: reading the host's source takes longer than a test."""
+    """Cached by content: reading the host's source takes longer than a
+    test."""
     cache = str(builder.folder / "host-names.json")
     known, table = contents.load(cache) or {}, {}
     for path in builder.root.glob("handout/uv/*.c"):

@@ -15,7 +15,7 @@ MAX_FRAMES = 100_000  # in one test; sim/commands/drive.c stops there too
 MAX_REPEATS = 5_000
 _REPEAT_US = 1_000  # a request that is repeated later has waited for something
 _SAMPLE_FRAMES = 1_000
-_RULE = "a node must not flood its peers (docs/debugging.md, Crashes and hangs)"
+_RULE = "a node must not flood its peers (docs/debugging.md)"
 
 
 class Flood:
@@ -23,7 +23,7 @@ class Flood:
 
     def __init__(self, scripted: Collection[int]):
         self._scripted = scripted
-        self._requests: Dict[Tuple[int, int], Frame] = {}  # the latest, by link
+        self._requests: Dict[Tuple[int, int], Frame] = {}  # latest by link
         self._answered: Set[Tuple[int, int]] = set()       # since that request
         self._repeats = 0
 
@@ -39,9 +39,9 @@ class Flood:
             return None
         return _failure(
             "after a reply, a node changes its request or waits",
-            f"{MAX_REPEATS} times, an answered request was sent again at once and "
-            f"unchanged; the last was {method_name(frame.method)} from node "
-            f"{frame.frm} to node {frame.to} (frame {frame.n})", frame)
+            f"{MAX_REPEATS} times, an answered request was sent again at once "
+            f"and unchanged; the last was {method_name(frame.method)} from "
+            f"node {frame.frm} to node {frame.to} (frame {frame.n})", frame)
 
     def _is_repeat(self, frame: Frame) -> bool:
         if frame.type == "REPLY":
@@ -52,7 +52,8 @@ class Flood:
         last = self._requests.get(link) if link in self._answered else None
         self._requests[link] = frame
         self._answered.discard(link)
-        return last is not None and frame.time_us - last.time_us < _REPEAT_US and \
+        return last is not None and \
+            frame.time_us - last.time_us < _REPEAT_US and \
             (last.method, last.payload) == (frame.method, frame.payload)
 
 
@@ -65,11 +66,11 @@ def _too_many(last: Sequence[Frame]) -> Failure:
         else f"{frame.type} frames"
     return _failure(
         f"fewer than {MAX_FRAMES} frames in a test",
-        f"the nodes reached the frame limit in {last[-1].time_us / 1e6:.3f} s; "
-        f"{count} of the last {len(last)} frames are {kind} from node {frame.frm} "
-        f"to node {frame.to}", frame)
+        f"the nodes reached the frame limit in {last[-1].time_us / 1e6:.3f} "
+        f"s; {count} of the last {len(last)} frames are {kind} from node "
+        f"{frame.frm} to node {frame.to}", frame)
 
 
 def _failure(expected: str, observed: str, frame: Frame) -> Failure:
-    return Failure(expected, observed, _RULE, Defect.FLOOD.hint, node=frame.frm,
-                   frames=[frame.n], defect=Defect.FLOOD)
+    return Failure(expected, observed, _RULE, Defect.FLOOD.hint,
+                   node=frame.frm, frames=[frame.n], defect=Defect.FLOOD)

@@ -66,7 +66,8 @@ def failure(observed: str, *lines: int) -> Result:
     """An explained failure whose backtrace has these lines of OWN_CODE."""
     frames = [f"    at labs/1-rpc/rpc.c:{line} (make)" for line in lines]
     test = Result("rpc/a", "", "A", "peer", "own", 1, 1, "", status="crashed",
-                  observed=f"{observed} ({frames[0].strip()})", logs={"1": frames[-16:]})
+                  observed=f"{observed} ({frames[0].strip()})",
+                  logs={"1": frames[-16:]})
     explain.explain(test, OWN_CODE)
     return test
 
@@ -137,7 +138,8 @@ class Reports(unittest.TestCase):
         for defect in Defect:
             how = f"the disk crashed /defect={defect.value} /    at a.c:1 (f)"
             self.assertIs(sim_end.NodeEnd.FATAL.defect(how), defect)
-            self.assertEqual(sim_end.in_words(how), "the disk crashed (at a.c:1 (f))")
+            self.assertEqual(sim_end.in_words(how),
+                             "the disk crashed (at a.c:1 (f))")
             self.assertEqual(bool(defect.hint), defect is not Defect.NONE)
 
     def test_recursion_shows_the_call_wherever_the_stack_ends(self) -> None:
@@ -148,10 +150,11 @@ class Reports(unittest.TestCase):
     def test_the_quoted_code_selects_a_better_hint(self) -> None:
         for observed, line, hint in (
                 ("crashed: SIGSEGV: NULL pointer dereference", 12, "format"),
-                ("crashed: SIGSEGV: NULL pointer dereference", 9, "return NULL")):
+                ("crashed: SIGSEGV: NULL pointer dereference", 9,
+                 "return NULL")):
             test = failure(observed, line)
             self.assertIn(hint, test.evidence.line_hint or test.hint)
-            self.assertEqual(test.hint, Defect.NULL_POINTER.hint)  # as the JSON has it
+            self.assertEqual(test.hint, Defect.NULL_POINTER.hint)  # the JSON's
         freed = "heap-use-after-free / at 1-rpc/rpc.c:9 / freed at "
         for finding, hint in (
                 ("stack-buffer-overflow / at 1-rpc/rpc.c:10", "snprintf"),

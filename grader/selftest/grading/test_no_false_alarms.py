@@ -40,7 +40,8 @@ class CorrectCode(unittest.TestCase):
         self.assertNotRegex(ending, "Memory warning|leaks were not checked")
 
     def test_the_reference_solution(self):
-        for lab in (one.lab for one in self.courses if IS_ALL or not one.lab.elective):
+        for lab in (one.lab for one in self.courses
+                    if IS_ALL or not one.lab.elective):
             with self.subTest(lab.name):
                 self.check(lab, ROOT / "solution")
 

@@ -1,5 +1,5 @@
-"""A failing grade gives its reason early, stops if the code never finishes, and
-points at what failed."""
+"""A failing grade gives its reason early, stops if the code never finishes,
+and points at what failed."""
 
 import json
 import os
@@ -28,19 +28,22 @@ class Floods(unittest.TestCase):
 
     def test_only_immediate_repeats_of_answered_requests_are_a_livelock(self):
         self.assertEqual(self.failures(), [1])
-        for harmless in ({"gap_us": 1000}, {"varies": True}, {"answer": "PING"},
+        for harmless in ({"gap_us": 1000}, {"varies": True},
+                         {"answer": "PING"},
                          {"calls": flood.MAX_REPEATS}):
             self.assertEqual(self.failures(**harmless), [], harmless)
 
     def test_the_frame_limit_names_the_sender_once(self):
-        self.assertEqual(self.failures((), calls=flood.MAX_FRAMES // 2 + 9), [1])
+        self.assertEqual(
+            self.failures((), calls=flood.MAX_FRAMES // 2 + 9), [1])
 
 
 class QuickReasons(Planted):
     def local(self, *args, steps="0"):
         done = subprocess.run(
-            ["grader/grade", "election", "--submission", self.folder, "--jobs", "1",
-             *args], cwd=ROOT, text=True, stdout=subprocess.PIPE,
+            ["grader/grade", "election", "--submission", self.folder,
+             "--jobs", "1", *args],
+            cwd=ROOT, text=True, stdout=subprocess.PIPE,
             env={**os.environ, "CONCLAVE_STEPS": steps})
         self.assertEqual(done.returncode, 1, done.stdout)
         return done.stdout
@@ -58,26 +61,37 @@ class QuickReasons(Planted):
         ended = r"\nCRASHED +\d"
         text = self.local(*tests)
         self.assertEqual(text.count("\nCRASHED  "), 3, text)
-        self.assertRegex(text, rf"{ended}.*\n +expected: .*\n +actual: .*(?s:.*){ended}")
-        self.assertRegex(text.splitlines()[-1], "Incomplete score.*--keep-going")
-        self.assertEqual(self.local(*tests, "--keep-going").count("\nCRASHED  "), 4)
+        self.assertRegex(
+            text, rf"{ended}.*\n +expected: .*\n +actual: .*(?s:.*){ended}")
+        self.assertRegex(text.splitlines()[-1],
+                         "Incomplete score.*--keep-going")
+        self.assertEqual(
+            self.local(*tests, "--keep-going").count("\nCRASHED  "), 4)
         results = self.folder.with_suffix(".json")
-        self.assertEqual(self.local(*tests, "--json", results).count("\nCRASHED  "), 4)
+        self.assertEqual(
+            self.local(*tests, "--json", results).count("\nCRASHED  "), 4)
         self.assertTrue(json.loads(results.read_text())["finished"])
 
     def test_a_test_with_many_cases_starts_at_the_failing_message(self):
-        self.on_vote_request("if (raft.role == CANDIDATE && args.term == raft.current_term)"
-                             " set_role(FOLLOWER, NO_NODE);")
+        self.on_vote_request(
+            "if (raft.role == CANDIDATE && args.term == raft.current_term)"
+            " set_role(FOLLOWER, NO_NODE);")
         text = self.local("--only", "every_term")
         self.assertRegex(text, r"start at +\S+ +await_vote\n")
         self.assertRegex(text, r"rule .*Candidates\n")
 
     def test_the_page_shows_absent_peers_and_the_state_at_node_fatal(self):
-        self.plant('static void stop(void *arg) { await_sleep(20); election_saw_term(77);'
-                   ' node_fatal("stop"); }', 'co_spawn("stop", stop, NULL);')
+        self.plant('static void stop(void *arg) { await_sleep(20);'
+                   ' election_saw_term(77); node_fatal("stop"); }',
+                   'co_spawn("stop", stop, NULL);')
         pages = self.folder.with_suffix(".pages")
-        self.local("--replay", "election/stands:1", "--world=sim", "--html", pages, steps="1")
-        data = timeline.data_of((pages / "election-stands-sim.html").read_text())
-        self.assertEqual([one["id"] for one in data["nodes"] if one["is_absent"]], [4, 5])
-        step, = (one for one in data["debugger"]["steps"] if one.get("stopped"))
-        self.assertEqual([row[3] for row in step["after"] if row[0] == "raft"], ["77"])
+        self.local("--replay", "election/stands:1", "--world=sim",
+                   "--html", pages, steps="1")
+        data = timeline.data_of(
+            (pages / "election-stands-sim.html").read_text())
+        self.assertEqual(
+            [one["id"] for one in data["nodes"] if one["is_absent"]], [4, 5])
+        step, = (one for one in data["debugger"]["steps"]
+                 if one.get("stopped"))
+        self.assertEqual(
+            [row[3] for row in step["after"] if row[0] == "raft"], ["77"])

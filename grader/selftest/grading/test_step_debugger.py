@@ -368,11 +368,14 @@ class Page(InBrowser):
         """Line 4 runs only in the third iteration of lines 2 to 5."""
         visits = [[0, line] for line in (1, 2, 3, 5, 2, 3, 5, 2, 3, 4, 5, 2)]
         for cursor, wanted in (0, [[2, 0], [9, 2], [3, 0]]), \
-                (5, [[5, 0], [9, 1], [6, 0]]), (9, [[8, 0], [9, 0], [10, 0]]), \
+                (5, [[5, 0], [9, 1], [6, 0]]), \
+                (9, [[8, 0], [9, 0], [10, 0]]), \
                 (11, [[8, -1], [9, -1], [10, -1]]):
             self.assertEqual(self.browser.run(
-                f"[3, 4, 5].map((line) => linesOfCall({{visits: {visits}}}, 0, {cursor})"
-                ".get(line)).map((one) => [one.position, one.distance])"), wanted)
+                "[3, 4, 5].map((line) => "
+                f"linesOfCall({{visits: {visits}}}, 0, {cursor})"
+                ".get(line)).map((one) => [one.position, one.distance])"),
+                wanted)
 
     def test_keys_step_backwards_and_forwards(self):
         steps = [one["n"] for one in RUN["steps"] if "visits" in one]

@@ -82,7 +82,8 @@ class Screens(unittest.TestCase):
         if "undid no disk operation" in fields.get("disk", ""):
             hint = " ".join(fields.get("hint", "").split())
             self.assertTrue(hint.startswith(NOTHING_LOST)
-                            or "sync" not in hint.replace(BUFFERED, ""), screen)
+                            or "sync" not in hint.replace(BUFFERED, ""),
+                            screen)
 
     def check_against_trace(self, report, fields):
         run = re.search(r"--replay (\S+)", fields["replay"])[1]
