@@ -40,7 +40,8 @@ def named_lines(leads: Sequence[str], paths: Sequence[str]) -> List[Line]:
             for file, path in enumerate(paths) if path.endswith(name)]
 
 
-def choose(run: Dict[str, Any], lines: Sequence[Line]) -> List[Opening]:
+def choose(run: Dict[str, Any], lines: Sequence[Line],
+           event_first: bool = False) -> List[Opening]:
     """The page opens at the first, and links to the others."""
     graph = _Graph(run)
     decided = graph.steps[run["open"]]
@@ -64,7 +65,8 @@ def choose(run: Dict[str, Any], lines: Sequence[Line]) -> List[Opening]:
         turn[0] > run["open"], abs(turn[0] - run["open"])))
     found = (graph.find(line, past + others) for line in lines)
     named = next(filter(None, found), None)
-    places = {one[1:]: one for one in (named, cause, event) if one}
+    order = [event] * event_first + [named, cause, event]
+    places = {one[1:]: one for one in order if one}
     return list(places.values())
 
 

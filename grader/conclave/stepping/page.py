@@ -100,7 +100,8 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
     return {**data, "command": test.replay + "".join(
                 f" --record-lab {name}" for name in order.record_labs),
             "leads": leads,
-            "openings": opening.choose(data, lines),
+            "openings": opening.choose(data, lines,
+                                       "is_pinned" in (wrong or {})),
             "other_labs": [_name(folder.name) for folder in recipe.copies
                            if folder.name not in stages]}
 
