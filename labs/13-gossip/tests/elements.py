@@ -21,7 +21,7 @@ async def serves_alone(c):
 
 
 @test("Nodes keep calling each other", part="A", points=0, graded=False,
-      ids=[0, 7, 15], rule="labs/13-gossip/README.md, Task 2")
+      ids=[3, 7, 15], rule="labs/13-gossip/README.md, Task 2")
 async def exchanges_messages(c):
     """Each node gets a write while all links are cut. Then they heal."""
     await c.partition([0])
