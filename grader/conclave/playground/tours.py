@@ -51,7 +51,7 @@ TOURS = {
     "retry": Tour("kv", 6, [10]),
     "write-back": Tour("register", 4, [3, 4, 5]),
     "dead-coordinator": Tour("transactions", 4, [1, 7, 9]),
-    "gossip": Tour("gossip", 4, [3, 4, 6]),
+    "gossip": Tour("gossip", 3, [3, 4, 6]),
 }
 
 

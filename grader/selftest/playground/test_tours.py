@@ -41,8 +41,7 @@ class Tours(unittest.TestCase):
             variants = [
                 path.stem for path in sorted(ROOT.glob(
                     f"solution/right/*-{scenario.lab}/*.patch"))
-                if path.stem in SAMPLE or os.environ.get("VARIANTS") == "all"
-                and not scenario.profile.has_own_messages]
+                if path.stem in SAMPLE or os.environ.get("VARIANTS") == "all"]
             for name in variants:
                 self.check(replace(scenario, bug=name))
             checked.update(variants)
