@@ -199,6 +199,8 @@ def _missing_code(session: Session) -> List[Line]:
 def status(session: Session) -> List[Line]:
     """The verdicts on the current task and on the student's own tests."""
     lines, own = [_verdict(session)], session.own_tests
+    if session.passes and session.outcome and session.outcome.warnings:
+        lines.append(Line("Read the warnings above before you go on.", YELLOW))
     if own:
         lines.append(Line(
             f"Your own tests: {own.tally or 'they could not run'}."

@@ -18,7 +18,10 @@ class FirstPass(unittest.TestCase):
         built = work.home / "build/release"
         screen = work.run("make", "learn")
         self.assertFalse(built.exists(), "the first task waits for a build")
-        read = [(ROOT / "README.md").read_text().partition("\n![")[0],
+        # The README shows a copy of the screen, which counts only once.
+        readme = re.sub(r"(?s)<!-- generated: learn -->.*?<!-- end -->", "",
+                        (ROOT / "README.md").read_text())
+        read = [readme.partition("\n![")[0],
                 work.greeting, screen,
                 (work.home / "README.md").read_text().partition("\n## ")[0]]
         self.assertLessEqual(len(" ".join(read).split()), MAX_WORDS)

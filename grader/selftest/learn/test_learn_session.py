@@ -108,6 +108,8 @@ class Verdicts(WithLabs):
                 running.saved()
                 self.assertTrue(running.shows_failure, step.id)
                 self.assertTrue(settle(running, passing), step.id)
+                self.assertEqual("earlier" in screen.status(running)[0].text,
+                                 len(passing) > 1)
                 running.go_to(running.following())
             self.save(folder, cuts.before(cuts.labels[0]))
             shutil.rmtree(self.top / "build")
@@ -162,6 +164,20 @@ class Code(WithLabs):
         self.assertTrue(has_lesson())
         self.save("1-rpc", Tasks(ROOT / "solution/1-rpc").sources)
         self.assertFalse(has_lesson())
+
+    def test_an_unwritten_earlier_lab_is_named(self):
+        def result():
+            progress = Progress(self.top, self.labs, CourseFile())
+            return str(screen.result(Session(progress, [
+                one for one in progress.steps if one.folder == LAB])))
+
+        self.assertIn("your code for 1-rpc", result())
+        self.save("1-rpc", {"mine.c": "int mine;"})
+        self.assertEqual(result(), "[]")
+
+    def test_nothing_waits_if_the_lab_is_not_found(self):
+        self.assertEqual(without_waiting(ROOT, self.top, ["3/6", "99"]),
+                         (["3/6", "99"], []))
 
     def test_only_later_letters_wait(self):
         cuts, waited = Tasks(ROOT / "solution/3-replication"), {}
