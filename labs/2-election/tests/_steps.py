@@ -163,14 +163,18 @@ async def candidate_syncs(c: Any) -> None:
             config=dict(_STEADY, rpc_timeout_ms=50), logs={1: LOG},
             needs="stands", rule=CANDIDATES + " 1")
 async def every_peer_asked(c: Any) -> None:
-    """The peers have the ids 0 and 5, and refuse their votes."""
-    wanted = {"term": LOG[-1] + 1, "candidate": 1, "last_log_index": len(LOG),
+    """The peers have the ids 0 and 5, and refuse their votes. The term needs
+    more than 32 bits."""
+    seats, term = await sit(c, 0, 5), 1 << 32
+    await c.cmd(1, "SAWTERM", term)
+    wanted = {"term": term + 1, "candidate": 1, "last_log_index": len(LOG),
               "last_log_term": LOG[-1]}
-    for seat in await sit(c, 0, 5):
+    for seat in seats:
         await c.until(lambda: any(one.to == seat.id for one in
                                   requests(c, Method.REQUEST_VOTE)),
-                      what=f"node 1 requests node {seat.id}'s vote", limit_s=3,
-                      hint="Ids start at 0 and can have gaps.")
+                      what=f"node 1 requests node {seat.id}'s vote", limit_s=2,
+                      hint="Ids start at 0 and can have gaps. Terms have 64 "
+                           "bits.")
         request = await seat.asked_for_vote()
         for name, value in wanted.items():
             found = (request.msg or {})[name]
@@ -248,6 +252,20 @@ async def timer_keeps_running(c: Any) -> None:
     await c.sleep(c.config["election_max_ms"] - 400)
     await _check_state(c, "The next election is overdue. election_saw_term "
                        "restarts the timer only for a leader.", term=11)
+
+
+@_candidate("A deposed leader's timer runs again", needs="majority_wins",
+            rule=FOLLOWERS + " 2")
+async def timer_resumes(c: Any) -> None:
+    """Node 1 leads for longer than any timeout, and then sees a higher term."""
+    two, three = await sit(c, 2, 3)
+    term = term_of(await two.elect()) + 5
+    await c.sleep(2 * c.config["election_max_ms"])
+    await three.ask_vote(term)
+    await c.until(lambda: max(campaigns(c, 1)) > term, limit_s=0.8,
+                  what="node 1 starts another election",
+                  hint="A leader waits inside await_timeout. Returning an "
+                       "error would end the timer forever.")
 
 
 @_candidate("A heartbeat leaves the vote alone", needs="stands", rule=VOTE_2)

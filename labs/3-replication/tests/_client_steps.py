@@ -12,7 +12,8 @@ from typing import Any
 from conclave import Follower, follow, test
 
 from .commit import disk_has
-from .traffic import propose_all
+from .machine import _overtake_proposals, ask, check_answer
+from .traffic import BUDGET, propose_all
 from .words import (DURABLE, KEEN, LEADERS, PROPOSE, SLOW, check_applied_are,
                     entries, next_appends, stored, take_over, until_applied,
                     until_led)
@@ -39,7 +40,7 @@ def _check_outcome(c: Any, made: Any, wanted: str, hint: str) -> None:
 @_check("A cancelled proposal does not affect the others")
 async def proposer_gives_up(c: Any) -> None:
     """Two proposals wait for silent followers, and the second one times out.
-    Then the followers reply, and a third command is proposed."""
+    Then the followers reply, and more commands are proposed."""
     two, three = await _idle_leader(c)
     two.holding = three.holding = True
     first = asyncio.ensure_future(c.log.propose(1, b"a"))
@@ -53,6 +54,8 @@ async def proposer_gives_up(c: Any) -> None:
         for made in await c.log.propose(1, b"c"), await first:
             _check_outcome(c, made, "OK", hint)
         check_applied_are(c, 1, entries(two.term, "", "a", "b", "c"))
+        for made in await propose_all(c, [b"d", b"e", b"f"]):
+            _check_outcome(c, made, "OK", hint)
     c.log.check_applied()
 
 
@@ -169,3 +172,39 @@ async def cancelled_not_counted(c: Any) -> None:
     two.holding = three.holding = False
     await next_appends(c, two)
     _check_outcome(c, await c.log.propose(1, b"c"), "OK", hint)
+
+
+@_check("A peer that rejects everything is not flooded", rule=BUDGET)
+async def rejections_pause(c: Any) -> None:
+    """Node 3 has lost its log, and the leader has a new entry for it."""
+    _, three = await _idle_leader(c)
+    three.log.clear()
+    await c.log.propose(1, b"a")
+    await c.sleep(2 * c.config["heartbeat_ms"])
+    c.check(three.refused <= 12, observed=f"it rejected {three.refused}",
+            expected="node 3 gets about one request per heartbeat interval",
+            hint="After a rejection that leaves next unchanged, wait for the "
+                 "next heartbeat.")
+
+
+@_check("A proposer can leave while its entry is applied",
+        config=dict(SLOW, apply_ms=400), needs="answers_returned")
+async def proposer_leaves_early(c: Any) -> None:
+    """A client gives up while its command is applied, and at once proposes
+    another command."""
+    await _idle_leader(c)
+    await ask(c, b"a", 300)
+    reply = await ask(c, b"b")
+    c.check(isinstance(reply, list), expected="'b' is committed",
+            observed=str(reply))
+    check_answer(c, reply)
+
+
+@_check("A snapshot ends the proposals that it covers",
+        config=dict(SLOW, apply_ms=400))
+async def snapshot_ends_proposals(c: Any) -> None:
+    """A new leader's snapshot covers waiting proposals. No entry follows."""
+    _, proposals = await _overtake_proposals(c)
+    await c.until(lambda: all(one.done() for one in proposals), limit_s=1,
+                  what="every proposal returns",
+                  hint="End them with PROPOSED_LOST in replication_restored.")

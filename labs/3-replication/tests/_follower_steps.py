@@ -12,6 +12,7 @@ from typing import Any
 from conclave import Method, Seat, follow, sit, test
 
 from .follower import SLOW_STORE
+from .machine import RESTORED, _send_snapshot
 from .words import (ALL, APPEND_2, APPEND_3, APPEND_5, CALM, CONFLICT, DURABLE,
                     SLOW, check_applied_are, entries, until_applied)
 
@@ -54,6 +55,11 @@ async def term_is_durable(c: Any) -> None:
         if other > term:
             await three.send_append(other)
             reply = await two.answer_to(call)
+            status = await c.status(1)
+            c.check((status["term"], status["leader"]) != (other, 2),
+                    expected=f"node 3 is the leader of term {other}",
+                    observed="raft.leader is node 2",
+                    hint="Call election_heard_leader only before the sync.")
         else:
             reply = await two.append(other)
         c.check(reply["term"] >= term, observed=f"term {reply['term']}",
@@ -143,6 +149,8 @@ async def only_conflicts_truncate(c: Any) -> None:
     await two.give(3, entries=log + entries(3, "d"))
     await _check_entry(c, two, 3, 4, 3, True, "Read and skip the entries that "
                        "you have, and append the others.")
+    with c.hint("match_index is the request's last index, not your log's."):
+        await three.give(4, entries=log[:1])
     await three.give(4, 1, 1, entries(4, "x"))
     await _check_entry(c, three, 4, 2, 4, True, CONFLICT)
     await _check_entry(c, three, 5, 3, 2, False, CONFLICT)
@@ -212,3 +220,20 @@ async def request_overlaps_base(c: Any) -> None:
         await two.give(2, entries=log, commit=5)
         await until_applied(c, 1, 5)
         check_applied_are(c, 1, log)
+
+
+@_check("A snapshot raises the commit index and the applied index",
+        rule=RESTORED)
+async def snapshot_raises_indexes(c: Any) -> None:
+    """A follower with three uncommitted entries receives their snapshot."""
+    two, _ = await sit(c, 2, 3)
+    await two.give(2, entries=entries(2, "a", "b", "c"))
+    waiter = asyncio.ensure_future(c.cmd(1, "WAITAPPLIED", 3))
+    await _send_snapshot(c, two, 2, 3, 2)
+    status = await c.status(1)
+    c.check(status["commit"] == status["applied"] == 3,
+            expected="raft.commit_index and raft.last_applied are both 3",
+            observed=f"they are {status['commit']} and {status['applied']}",
+            hint="Raise both in replication_restored.")
+    await c.until(waiter.done, limit_s=1, hint="Call applier_wake.",
+                  what="a coroutine that waits on raft.progress is woken")

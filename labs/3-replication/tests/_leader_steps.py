@@ -22,7 +22,7 @@ _check = functools.partial(test, part="B", points=0, graded=False,
                            logs={1: [term for term, _ in OLD]})
 _check_of_five = functools.partial(_check, ids=[1, 2, 3, 4, 5],
                                    peers=[2, 3, 4, 5])
-_SAME_LOGS = dict.fromkeys(range(2, 6), OLD)
+_SAME_LOGS = dict.fromkeys(range(7), OLD)
 _NO_OP_INDEX = len(OLD) + 1
 
 
@@ -140,10 +140,11 @@ async def no_op_in_log(c: Any) -> None:
                 observed=f"its length is {size}")
 
 
-@_check("A new leader starts sending at the end of its log")
+@_check("A new leader starts sending at the end of its log", ids=[0, 1, 2],
+        peers=[0, 2])
 async def no_op_arrives(c: Any) -> None:
     """Node 1 is elected twice. Each time, its peers have its whole log."""
-    two, three = seats = await follow(c, 2, 3, logs=_SAME_LOGS)
+    _, two = seats = await follow(c, 0, 2, logs=_SAME_LOGS)
     last, term = len(OLD), 0
     for _ in range(2):
         term = await leads(c, *seats, above_term=term)
@@ -165,17 +166,21 @@ async def no_op_arrives(c: Any) -> None:
 
 @_check("An entry is sent until it is acknowledged, and no longer")
 async def sent_until_stored(c: Any) -> None:
-    """Node 2 replies with errors, then with successes that do not include the
-    no-op, and then stores it. Later replies have an index that is too high or
-    too low."""
+    """Node 2 replies with an error, a rejection, and successes that do not
+    include the no-op. Then it stores the no-op. Later replies have an index
+    that is too high or too low."""
     two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
     two.failing, two.most = True, len(OLD)
     term = await until_led(c, two, three)
-    two.failing = False
+    two.failing, two.holding = False, True
+    await next_appends(c, two, 1)
+    await two.asked_on.reply(two.held.pop(), term=term, success=False,
+                             match_index=_NO_OP_INDEX, conflict_index=len(OLD))
+    await two.release()
     await next_appends(c, two)
     two.most = None
-    await _until_no_op(c, two, term, "Only the reply's match_index is "
-                       "acknowledged, even if you sent more.")
+    await _until_no_op(c, two, term, "Only a success acknowledges entries, "
+                       "and only up to its match_index.")
     await next_appends(c, two, 2)
     await _check_idle(c, two, _NO_OP_INDEX,
                       "After a success, raise match and set next to match + 1.")
@@ -229,11 +234,11 @@ async def logs_repaired(c: Any) -> None:
     await _check_idle(c, two, _NO_OP_INDEX, "Keep next above match.")
 
 
-@_check_of_five("A majority commits an entry, and a minority does not",
-                rule=LEADERS + " 4")
+@_check("A majority commits an entry, and a minority does not",
+        ids=[0, 1, 2, 4, 6], peers=[0, 2, 4, 6], rule=LEADERS + " 4")
 async def followers_commit(c: Any) -> None:
     """One of four followers stores the no-op, and later three do."""
-    seats = await follow(c, 2, 3, 4, 5, logs=_SAME_LOGS)
+    seats = await follow(c, 2, 4, 6, 0, logs=_SAME_LOGS)
     for seat in seats[:3]:
         seat.holding = True
     term = await until_led(c, *seats)
@@ -243,8 +248,9 @@ async def followers_commit(c: Any) -> None:
                         "Count each node once, by its match index.")
     seats[1].holding = seats[2].holding = False
     await until_applied(c, 1, _NO_OP_INDEX, "Recount after each reply. Three "
-                        "of five nodes are a majority. Do not stop the search "
-                        "at an entry of an older term.")
+                        "of five nodes are a majority, and their ids can have "
+                        "gaps. Do not stop the search at an entry of an older "
+                        "term.")
 
 
 @_check_of_five("Old entries on a majority are not committed (Figure 8)",
