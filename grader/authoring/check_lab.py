@@ -62,7 +62,8 @@ def _untracked(root: pathlib.Path, folder: str) -> List[str]:
         return []
     return subprocess.run(
         ["git", "ls-files", "--others", "--exclude-standard", "--directory",
-         "--no-empty-directory", "handout/apps", *(f"{top}/{folder}" for top in (
+         "--no-empty-directory", "handout/apps",
+         *(f"{top}/{folder}" for top in (
              "labs", "solution", "solution/bugs", "solution/right",
              "solution/hidden"))],
         cwd=root, text=True, capture_output=True).stdout.splitlines()

@@ -198,7 +198,8 @@ class Cases:
                                      leader=seat.id)
         self._message = "request", kind.method
         receiver = f"Raft paper, Figure 2, {method_name(kind.method)} RPC" \
-            if kind.method != Method.INSTALL_SNAPSHOT else "Raft paper, Figure 13"
+            if kind.method != Method.INSTALL_SNAPSHOT \
+            else "Raft paper, Figure 13"
         what = f"{kind.name} (term {term})"
         self.c.note(f"node {seat.id} sends {what}")
         reply = await seat.ask(kind.method, term=term, **{sender: seat.id},

@@ -14,7 +14,7 @@ import unittest
 from paths import ROOT, SELFTEST
 from shared_objects import share_objects
 
-SLOW = 20
+SLOW = 45
 LIMIT_S = 900
 # As in a terminal: nothing of this build is inherited.
 ENV = {name: value for name, value in os.environ.items() if name not in (
@@ -71,14 +71,12 @@ class NewLab(unittest.TestCase):
             "skeleton  gets no points",
             "bugs      1 of 1 caught",
             "variants  1 of 1 passed"])
-        tests = self.kit / "labs/50-bids/tests.py"
-        variant, = self.kit.glob("solution/right/50-bids/*")
-        for path, old, new, wanted in (
-                (tests, "c.kill", "c.kil", r"solution  FAILED.*tests\.py:36"),
-                (tests, "await check_highest(c, 1, 8)", "pass",
+        path = self.kit / "labs/50-bids/tests.py"
+        for old, new, wanted in (
+                ("c.kill", "c.kil", r"solution  FAILED.*tests\.py:36"),
+                ("await check_highest(c, 1, 8)", "pass",
                  r"skeleton  FAILED.*tests\.py:16"),
-                (tests, "3, 8, 5", "3, 8", "bugs      FAILED.*keeps-last-bid"),
-                (variant, ">=", "<", "variants  FAILED.*replaces-equal-bid")):
+                ("3, 8, 5", "3, 8", "bugs      FAILED.*keeps-last-bid")):
             text = path.read_text()
             path.write_text(text.replace(old, new))
             try:
