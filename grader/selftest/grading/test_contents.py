@@ -55,6 +55,18 @@ class Builds(unittest.TestCase):
         shutil.rmtree(self.top / "clean")
         return text
 
+    def test_a_changed_lab_mk_only_makes_the_nodes_link_again(self):
+        rules = self.top / "labs/1-rpc/lab.mk"
+        rules.parent.mkdir(parents=True)
+        rules.write_text("rpc.app := a.c")
+        (self.top / "handout/node").mkdir()
+        self.write("node/node.c", 0)
+        (self.top / "Makefile").write_text(
+            MAKEFILE + "build/program: build/handout/node/node.c.o\n")
+        self.build()
+        rules.write_text("rpc.app := b.c")
+        self.assertEqual(self.build()[1], 1)
+
     def test_an_incremental_build_equals_a_clean_one(self):
         rng = random.Random(1)
         for step in range(STEPS):
