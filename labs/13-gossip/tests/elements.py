@@ -24,7 +24,7 @@ async def serves_alone(c):
       ids=[3, 7, 15], rule="labs/13-gossip/README.md, Task 2")
 async def exchanges_messages(c):
     """Each node gets a write while all links are cut. Then they heal."""
-    await c.partition([0])
+    await c.partition([3], [7], [15])
     for node in c.ids:
         await c.cmd(node, "SADD", "set", f"item-{node}")
     await c.sleep(5000)
