@@ -93,9 +93,10 @@ class LabCode:
                       - self._files.keys())
 
     def _differs(self, file: str, name: str) -> bool:
+        if not self.is_started or file not in self._files:
+            return False
         given = skeletons(self._root, self._folder).get(file, b"")
-        return self.is_started and file in self._files and \
-            definitions(self._files[file]).get(name) != \
+        return definitions(self._files[file]).get(name) != \
             definitions(given).get(name)
 
     def is_outdated(self, file: str, name: str) -> bool:

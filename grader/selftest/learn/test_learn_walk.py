@@ -23,8 +23,8 @@ MUTANTS = 2  # of each lab
 class Walk(unittest.TestCase):
     def walk(self, cuts, work):
         # Other self-tests run the complete reference solution with all seeds.
-        quick = Checker(cuts, work, ["--seeds", "2"])
         full = Checker(cuts, work)
+        quick = full.with_options("--seeds", "2")
         steps = [one for one in cuts.tasks if not one.optional]
         rng, earlier = random.Random(1), []
         faults = [one for one in step_mutants.of_lab(cuts)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import inspect
 import io
 import json
@@ -10,11 +11,13 @@ import multiprocessing
 import pathlib
 import shutil
 from typing import Dict, List, Optional, Sequence
+from unittest import mock
 
 from c_edits import BadEdit, Files, words
 from conclave import cli
 from conclave.common.failure import NOT_BUILT
 from conclave.course import discover, tasks
+from conclave.course.results import Grade
 from conclave.course.spec import SIM, Test
 from conclave.learn.code import digest
 from conclave.reports.report import Report
@@ -22,10 +25,17 @@ from paths import ROOT
 from task_cuts import Tasks
 
 
-def _grade(args: Sequence[str], path: pathlib.Path) -> None:
+class _Silent(Report):
+    def results(self, grade: Grade) -> None:
+        self.grade = grade
+
+
+def _grade(courses: List[discover.Course], args: Sequence[str],
+           path: pathlib.Path) -> None:
     """Writes why each test failed, or one text if there is no verdict."""
-    report = Report(io.StringIO())
-    cli.main(args, report)
+    report = _Silent(io.StringIO())
+    with mock.patch.object(discover, "load_all", lambda *_: courses):
+        cli.main(args, report)
     assert report.grade is not None and not report.grade.interrupted
     run = report.grade.labs[0].counted
     found = {one.name.partition("/")[2]: "" if one.passed else
@@ -40,10 +50,11 @@ class Checker:
     """Keeps its verdicts in `work`. Each depends on the lab's code, the test's
     file and the lab's test helpers, but not on the rest of the kit."""
 
-    def __init__(self, cuts: Tasks, work: pathlib.Path,
-                 options: Sequence[str] = ()):
-        self.cuts, self._work, self._options = cuts, work, options
-        *below, course = discover.load_all(ROOT / "labs", [cuts.tasks[0].lab])
+    def __init__(self, cuts: Tasks, work: pathlib.Path):
+        self.cuts, self._work = cuts, work
+        self._options: List[str] = []
+        self._courses = discover.load_all(ROOT / "labs", [cuts.tasks[0].lab])
+        *below, course = self._courses
         for folder in (one.lab.folder for one in below):
             shutil.copytree(ROOT / "solution" / folder, work / "labs" / folder,
                             dirs_exist_ok=True)
@@ -54,12 +65,20 @@ class Checker:
             task = tasks.checked_by(cuts.lab, test.name, test.part)
             assert task is not None
             self.tests[task.label].append(test)
-        paths = {one.name: pathlib.Path(inspect.getfile(one.function))
-                 for one in tests}
+        paths = {one.name: pathlib.Path(
+            inspect.getfile(inspect.unwrap(one.function))) for one in tests}
         helpers = digest([path.read_text() for path in sorted(
-            set(cuts.lab.glob("tests/[a-z]*.py")) - set(paths.values()))])
-        self._keys = {name: digest([name, helpers, path.read_text(), options])
+            set(cuts.lab.glob("tests/*.py")) - set(paths.values()))])
+        self._keys = {name: digest([name, helpers, path.read_text()])
                       for name, path in paths.items()}
+
+    def with_options(self, *options: str) -> Checker:
+        """The same checker with more options for the grader."""
+        other = copy.copy(self)
+        other._options = [*self._options, *options]
+        other._keys = {name: digest([key, options])
+                       for name, key in self._keys.items()}
+        return other
 
     def failure(self, files: Files, tests: Sequence[Test],
                 also: Sequence[Test] = ()) -> Optional[str]:
@@ -98,9 +117,9 @@ class Checker:
             # The grader does not test a lab whose files are all unchanged.
             (directory / name).write_text(text + "/* Started. */\n")
         result = self._work / "result.json"
-        # A fork has already imported the grader.
+        # A fork has already loaded the grader and the tests.
         child = multiprocessing.get_context("fork").Process(
-            target=_grade, args=([
+            target=_grade, args=(self._courses, [
                 *(f"{self.cuts.tasks[0].lab}/{name}" for name in names),
                 f"--submission={directory.parent}", "--world=sim", *options,
                 "--no-memory-checks", "--no-reuse", "--jobs=1",

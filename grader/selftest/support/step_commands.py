@@ -68,8 +68,8 @@ class Commands:
         fcntl.flock(self._lock, fcntl.LOCK_EX)  # One run at a time uses it.
         if self._options.fresh:
             shutil.rmtree(work, ignore_errors=True)
-        seeds = self._options.seeds
-        return Checker(self._cuts, work, ["--seeds", seeds] if seeds else [])
+        checker, seeds = Checker(self._cuts, work), self._options.seeds
+        return checker.with_options("--seeds", seeds) if seeds else checker
 
     def _is_named(self, name: str) -> bool:
         return not self._options.only or name in self._options.only.split(",")
