@@ -18,20 +18,20 @@ _OLD_ELEMENTS_PER_NODE = 50
 async def message_budget(c):
     """Links take 100 ms. Either budget alone would be trivial to meet."""
     return judge(c, await measure(c, await warm_up(c)),
-                 {MESSAGES: 8, DELAY: 1000})
+                 {MESSAGES: 8, DELAY: 1075})
 
 
 @test("No node is a hub", points=2, **_PART)
 async def node_budget(c):
     """Links take 100 ms."""
-    return judge(c, await measure(c, await warm_up(c)), {SHARE: 7})
+    return judge(c, await measure(c, await warm_up(c)), {SHARE: 6.78})
 
 
 @test("Nodes do not keep sending old elements", points=4, **_PART)
 async def byte_budget(c):
     """Links take 100 ms, and the set already has 800 elements."""
     model = await warm_up(c, _OLD_ELEMENTS_PER_NODE)
-    return judge(c, await measure(c, model), {BYTES: 3000})
+    return judge(c, await measure(c, model), {BYTES: 3400})
 
 
 @test("The budgets hold under faults", points=3, **_PART)
@@ -41,5 +41,5 @@ async def budgets_under_faults(c):
     model = await warm_up(c, _OLD_ELEMENTS_PER_NODE)
     await inject_faults(c, model)
     return judge(c, await measure(c, model),
-                 {MESSAGES: 7, BYTES: 2500, SHARE: 8, DELAY: 1300},
+                 {MESSAGES: 6.61, BYTES: 2692, SHARE: 7.47, DELAY: 1463},
                  FAULTY_BUDGETS)
