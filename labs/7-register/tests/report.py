@@ -37,16 +37,19 @@ def _outcome(call: Call) -> str:
     return f"{text}, {call.fate()}" if call.fate() else text
 
 
-def _rounds(calls: List[Call]) -> List[List[Call]]:
+def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
     """Equal requests of one sender, until a replica that replied is asked
-    again."""
+    again, or the sender gets another command."""
     rounds: List[List[Call]] = []
     latest: Dict[int, List[Call]] = {}
     for call in calls:
         known = latest.get(call.request.frm)
         if not known or _request(known[0]) != _request(call) or any(
                 one.request.to == call.request.to and one.result
-                and not one.fate() for one in known):
+                and not one.fate() for one in known) or any(
+                one.node == call.request.frm and
+                known[-1].request.time_us < one.began_us <= call.request.time_us
+                for one in run.commands):
             known = latest[call.request.frm] = []
             rounds.append(known)
         known.append(call)
@@ -64,12 +67,11 @@ def _event(calls: List[Call]) -> Event:
     outcomes: Dict[str, List[int]] = {}
     for node, call in sorted(last.items()):
         outcomes.setdefault(_outcome(call), []).append(node)
-    retries = len(calls) - len(last)
     replies = "; ".join(f"{listed('node', nodes)}: {text}"
                         for text, nodes in outcomes.items())
     return Event(first.time_us, first.frm,
                  f"node {first.frm} sends {_request(calls[0])} -> {replies}"
-                 + f" (after {retries} retries)" * bool(retries),
+                 + f" ({len(calls)} requests)" * (len(calls) > len(last)),
                  calls[0].frames)
 
 
@@ -77,7 +79,7 @@ def history(run: FailedRun) -> Optional[History]:
     calls = _calls(run)
     keys = [calls[0].args["key"]] if calls else failed_keys(run)
     return history_of(key_subject(keys), [
-        *map(_event, _rounds(calls)), *key_events(run, keys)],
+        *map(_event, _rounds(run, calls)), *key_events(run, keys)],
         run.faults(run.members))
 
 
