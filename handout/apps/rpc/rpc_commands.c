@@ -3,7 +3,8 @@
  *
  *     RPC.CALL peer method body [TIMEOUT ms] [WITHIN ms] [NAME name]
  *                               [ATTEMPT ms] [SESSION name]
- *                               [BEGIN CANCELLED|EXPIRED|DUE]
+ *                               [CLIENT number] [SEQUENCE number]
+ *                               [BEGIN CANCELLED|EXPIRED|DUE|SOON]
  *     RPC.MANY peer method body count [TIMEOUT ms] [WINDOW n]
  *     RPC.CANCEL name       gives up the calls of that name: how many
  *     RPC.PENDING           calls that wait
@@ -15,7 +16,8 @@
  * WITHIN opens a cancel scope with a deadline around the call. ATTEMPT makes
  * it await_call_retry; SESSION makes it count once, the calls of one session
  * going one at a time. BEGIN starts the call under a token that has fired, or
- * whose deadline is now. RPC.MANY answers with outcomes and how often each was.
+ * whose deadline is now or in 0.5 ms. RPC.MANY answers with outcomes
+ * and how often each was.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -103,6 +105,8 @@ void app_scope_open(struct call_scope *scope,
         cancel_fire(&scope->token, TIMED_OUT);
     if (word_is(options->begin, "DUE"))
         cancel_after(&scope->token, 0);
+    if (word_is(options->begin, "SOON"))
+        cancel_at(&scope->token, node_now_us() + 500);
     scope->name = options->name;
     list_add(&named_calls, &scope->link);
 }
@@ -141,6 +145,8 @@ static bool take_call(struct client_request *request, int first,
     if (options->session.len > 0 && options->attempt_ms == 0)
         options->attempt_ms = options->timeout_ms;
     call->peer = (int)peer;
+    call->client = options->client;
+    call->sequence = options->sequence;
     call->body = buf_span(body);
     call->timeout_ms = (uint32_t)options->timeout_ms;
     return true;

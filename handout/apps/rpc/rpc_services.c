@@ -10,6 +10,7 @@
  *     SERVICE.FORWARD peer [after_ms]   echo asks there; -1: nobody
  *     SERVICE.PAD bytes                 echo appends this many zeros
  *     SERVICE.SERVED method             begun, ended, cut short
+ *     SERVICE.LAST                      from, client, sequence of the last request
  *     SERVICE.COUNTER                   what add has added up
  *     SERVICE.BUSY                      requests being served
  */
@@ -22,6 +23,8 @@
 
 #define SERVICE_COUNT      5
 #define FORWARD_TIMEOUT_MS 600000 /* longer than anybody who asks will wait */
+
+static struct rpc_request last_request; /* its body is no longer valid */
 
 /* A service, and what became of its requests. */
 struct service {
@@ -144,6 +147,7 @@ static int await_service(void *arg, const struct rpc_request *request,
 {
     struct service *service = arg;
 
+    last_request = *request;
     service->begun++;
     int outcome = await_gate();
     if (outcome == OK)
@@ -222,6 +226,14 @@ static void await_busy(struct client_request *request)
     resp_int(request->reply, service_busy());
 }
 
+static void await_last(struct client_request *request)
+{
+    resp_array(request->reply, 3);
+    resp_int(request->reply, last_request.from);
+    resp_int(request->reply, (int64_t)last_request.client);
+    resp_int(request->reply, (int64_t)last_request.sequence);
+}
+
 void rpc_services_start(void)
 {
     cond_init(&gate, "the gate of the test services");
@@ -231,6 +243,7 @@ void rpc_services_start(void)
     client_command("SERVICE.FORWARD", 2, 3, await_forward_command);
     client_command("SERVICE.PAD", 2, 2, await_pad_command);
     client_command("SERVICE.SERVED", 2, 2, await_served);
+    client_command("SERVICE.LAST", 1, 1, await_last);
     client_command("SERVICE.COUNTER", 1, 1, await_counter);
     client_command("SERVICE.BUSY", 1, 1, await_busy);
 }

@@ -6,6 +6,7 @@
  *     WARMUP.RACE outcomes order
  *     WARMUP.FUTURE outcome
  *     WARMUP.START outcome
+ *     WARMUP.AWAIT outcome
  *
  * outcomes is a list ("0,-6,0"), one for each piece of work. order lists the
  * pieces in the order in which they may end, once all have begun; one that it
@@ -260,6 +261,24 @@ static void await_future_command(struct client_request *request)
     play_release(play);
 }
 
+/* Replies with the result of await_future, and with the outcome that it stored. */
+static void await_await_command(struct client_request *request)
+{
+    struct play *play = play_new();
+    int outcome = BAD_BYTES;
+
+    if (read_outcomes(request, play, 1, 2)) {
+        play->is_let_go = true;
+        future_start(&play->future, await_work, play);
+        await_event_for(&play->future.ready, STUCK_MS);
+        int waited = await_future(&play->future, &outcome);
+        resp_array(request->reply, 2);
+        resp_text(request->reply, outcome_name(waited));
+        resp_text(request->reply, outcome_name(outcome));
+    }
+    play_release(play);
+}
+
 /* Uses future_start alone, so that it can be tested before await_future. */
 static void await_start_command(struct client_request *request)
 {
@@ -277,6 +296,7 @@ static void await_start_command(struct client_request *request)
 
 void rpc_warmup_start(void)
 {
+    client_command("WARMUP.AWAIT", 2, 2, await_await_command);
     client_command("WARMUP.START", 2, 2, await_start_command);
     client_command("WARMUP.ALL", 3, 4, await_all_command);
     client_command("WARMUP.RACE", 3, 3, await_race_command);

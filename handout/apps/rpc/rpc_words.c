@@ -59,6 +59,10 @@ static bool take_option(struct client_request *request, int place,
         return app_number(request, place + 1, UINT32_MAX, &options->attempt_ms);
     if (word_is(name, "WINDOW"))
         return app_number(request, place + 1, UINT32_MAX, &options->window);
+    if (word_is(name, "CLIENT"))
+        return app_number(request, place + 1, INT64_MAX, &options->client);
+    if (word_is(name, "SEQUENCE"))
+        return app_number(request, place + 1, INT64_MAX, &options->sequence);
     if (word_is(name, "SESSION")) {
         options->session = request->argv[place + 1];
         return true;

@@ -13,6 +13,8 @@ from .words import (CALLS, FAILED, LONG_MS, MANY, MANY_MS, MAX_ERROR, NO_METHOD,
                     linked, served, short, until_pending, until_served)
 
 _End = Callable[[Any], Awaitable[None]]
+_CLIENT, _SEQUENCE = MANY + 7, MANY + 1
+_NUMBERS = "CLIENT", _CLIENT, "SEQUENCE", _SEQUENCE
 
 
 @step_check("3a", "A", "A call sends a request",
@@ -22,12 +24,14 @@ async def request_sent(c: Any) -> None:
     """Node 1 makes two calls to node 2, and one to the unknown node 9."""
     [seat] = await around(c, 1, 2)
     for method, body in (Service.ECHO, b"hello"), (Service.FAIL, b""):
-        await begin(c, 1, "RPC.CALL", 2, method.name, body, "TIMEOUT", 5000)
+        await begin(c, 1, "RPC.CALL", 2, method.name, body, "TIMEOUT", 5000,
+                    *_NUMBERS)
         request = await seat.asked()
         sent = fields(c, request)
         check_answer(c, request.method, int(method), "the request's method")
         check_answer(c, [sent["client"], sent["sequence"], sent["body"]],
-                     [0, 0, body], "the request's client, sequence and body")
+                     [_CLIENT, _SEQUENCE, body],
+                     "the request's client, sequence and body")
         c.check(0 <= 5000 - sent["budget_ms"] <= SLACK_MS,
                 expected="budget_ms is the call's timeout, 5000",
                 observed=f"budget_ms {sent['budget_ms']}")
@@ -84,6 +88,13 @@ async def reply_sent(c: Any) -> None:
                 observed=short(reply))
 
 
+async def _check_last_request(c: Any, caller: int) -> None:
+    check_answer(c, await c.cmd(1, "SERVICE.LAST"), [caller, _CLIENT, _SEQUENCE],
+                 "from, client and sequence in the handler's struct rpc_request",
+                 hint="`from` is the link's peer. The other two numbers are in "
+                      "the payload, and have 64 bits.")
+
+
 @step_check("4b", "A", "Each request has its own coroutine and memory",
             hint="Copy the body, and give each request its own reply buffer. "
                  "Send the handler's result as the outcome.")
@@ -101,6 +112,8 @@ async def handlers_overlap(c: Any) -> None:
                      "reply of a handler that waited")
     check_answer(c, await seat.call(Service.FAIL, body=b"no"),
                  {"outcome": FAILED, "text": "no"}, "reply of a failed handler")
+    await seat.call(Service.ECHO, client=_CLIENT, sequence=_SEQUENCE)
+    await _check_last_request(c, 2)
     await check_freed(c, "a request", lambda: seat.call(Service.ECHO, body=b"x"),
                       "Free the reply, the copy of the body, and your struct.")
 
@@ -148,6 +161,10 @@ async def _check_handlers_end(c: Any, seat: Any, end: _End) -> None:
         await until_served(c, 1, "sleep", [ended + 1, ended, ended],
                            "exactly the handlers of the stream that ended are "
                            "cancelled")
+        # A new link can reuse the old one's memory, and so get its late reply.
+        stream = await seat.peer.dial(1)
+        await c.sleep(200)
+        stream.reset()
 
     await check_freed(c, "a request whose stream ends", lose_stream,
                       "The coroutine frees its request even without a link.")
@@ -225,6 +242,9 @@ async def calls_time_out(c: Any) -> None:
                 observed=f"budget_ms {budget_ms}")
     for state in BEGINNINGS:
         await start_too_late(c, "a call", state)
+    c.note("a call starts 0.5 ms before its caller's deadline")
+    check_answer(c, await c.cmd(1, "RPC.CALL", 2, "echo", "x", "BEGIN", "SOON"),
+                 "RPC_TIMEOUT", "outcome of that call")
 
 
 @step_check("6c", "A", "A handler is cancelled when its budget is used up",
@@ -240,10 +260,12 @@ async def handlers_time_out(c: Any) -> None:
                        "a handler with a budget of 25 days is not cancelled")
 
 
-@step_check("7a", "A", "A node's calls to itself free their frames")
+@step_check("7a", "A", "A node's calls to itself arrive intact and are freed")
 async def own_calls_freed(c: Any) -> None:
     """Node 1 calls itself repeatedly."""
     await around(c, 1, 2)
+    await c.cmd(1, "RPC.CALL", 1, "echo", "x", *_NUMBERS)
+    await _check_last_request(c, 1)
     await check_freed(c, "a call to the node itself",
                       lambda: c.cmd(1, "RPC.CALL", 1, "echo", "x"),
                       "Free the frame's buffer and the reader.")

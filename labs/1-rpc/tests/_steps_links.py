@@ -11,10 +11,19 @@ from .endings import SLACK_MS
 from .events import check_events
 from .first_steps import BAD_HEADERS, MAX_PAYLOAD, _check_header, check_read
 from .warmup import MAX_FAN_OUT, NAMES, mixed, starts, words
-from .words import MANY, around, check_answer, expecting, linked
+from .words import FAILED, MANY, around, check_answer, expecting, linked
 
 _FRAMES: List[Any] = [[1, 32, 7, b"hello"], [5, 0, MANY + 1, b""],
                       [2, 999, 8, b"x" * 70_000]]
+
+
+@step_check("0b", "warmup", "await_future returns OK even if the job failed",
+            hint="Store the job's result, and return the result of the wait.")
+async def failure_stored(c: Any) -> None:
+    """The job has already returned RPC_FAILED."""
+    await c.start()
+    check_answer(c, await c.cmd(1, "WARMUP.AWAIT", FAILED), [b"OK", b"RPC_FAILED"],
+                 "the result of await_future, and *outcome")
 
 
 @step_check("0d", "warmup", "An overdue tick does not get a negative delay",
@@ -116,12 +125,13 @@ async def _check_pongs(c: Any, stream: Any, count: int) -> None:
                          f"{frame.call_id}")
 
 
-@step_check("2c", "A", "Every PING is answered on its own stream",
+@step_check("2c", "A", "Every PING is answered on its own stream", ids=[1, 2, 3],
             hint="Each stream needs its own link and reader. Call frame_next "
                  "until it has no more frames.")
 async def pings_answered(c: Any) -> None:
     """PINGs arrive on both streams: alone, together, and split into chunks.
-    Meanwhile, a third stream stops inside a header."""
+    Meanwhile, a third stream stops inside a header. Finally, node 3 dials
+    node 1, but accepts no stream itself."""
     [seat] = await around(c, 1, 2)
     for count, chunk in (1, 0), (3, 0), (2, 5):
         await c.link(2, 1, chunk=chunk)
@@ -129,6 +139,12 @@ async def pings_answered(c: Any) -> None:
             await (await seat.peer.dial(1)).send_raw(bytes(11))
         for stream in seat.asked_on, seat.ask_on:
             await _check_pongs(c, stream, count)
+    three = await c.peer(3)
+    await three.close()
+    await _check_pongs(c, await three.dial(1), 1)
+    check_answer(c, await c.cmd(1, "RPC.UP", 3), 0,
+                 "whether link_to(3) returns the link that node 3 dialled",
+                 hint="link_to returns only links that you dialled.")
 
 
 @step_check("2d", "A", "A link that ends is freed, and only a dialled one is "

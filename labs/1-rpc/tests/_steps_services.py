@@ -193,13 +193,21 @@ async def members_overlap(c: Any) -> None:
     time out."""
     seats = await around(c, 1, 2, 3)
     await join(c, 1, seats)
+    await c.cmd(1, "INTERCEPT", "client-inner", "LINGER")
     order = await begin(c, 1, "GROUP.ALL", "echo", "x", "NAME", "x")
     for seat in seats:
         with expecting(f"node {seat.id} is called before any peer has replied"):
             await seat.asked_on.recv_of("REQUEST", 1)
+    start_ms = c.now_ms()
     await c.cmd(1, "RPC.CANCEL", "x")
     check_answer(c, await order.answer(), "RPC_CANCELLED",
                  "result of a group call that is cancelled")
+    took_ms = c.now_ms() - start_ms
+    if await c.cmd(1, "INTERCEPT.SEEN", "client-inner"):
+        c.check(took_ms >= 199, observed=f"it returned after {took_ms:.0f} ms",
+                expected="the group call waits for its cancelled calls, which "
+                         "an interceptor delays by 200 ms")
+    await c.cmd(1, "INTERCEPT", "client-inner", "OFF")
     for node in 1, 3:
         await c.cmd(1, "GROUP.REMOVE", node)
     await check_endings(c, seats[0], "a call to all members")

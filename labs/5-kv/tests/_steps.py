@@ -7,6 +7,7 @@ from typing import Any, Callable, List
 
 from conclave import test
 from conclave.common.resp import encode_command
+from conclave.language.client import describe_reply
 
 from . import pool
 from .drawn import Drawn, drawn
@@ -14,9 +15,8 @@ from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, SILENT, STALLED, Ask, stalled
 from .state import _check_one_moment
 from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
-                    number, others, restart_all, says, version_of)
+                    number, others, restart_all, says, version_of, word_of)
 
-_SCRIPTED = {"nodes": 3, "peers": [2, 3], "config": STALLED}
 _COMPACTING = {"nodes": 3, "config": dict(BRISK, snapshot_log_bytes=20_000,
                                           segment_bytes=8192)}
 # Shows how many versions the commands before it have taken.
@@ -32,15 +32,19 @@ def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any], Any]
 @_step("1a", "A", "Pipelined SETs become one entry with a timestamp",
        hint="Encode all commands in one entry, and execute each of them.")
 async def writes_logged(c: Any) -> None:
-    """A client sends one SET, and a second later three SETs together."""
+    """A client sends one SET, and a second later three SETs together. The wall
+    clock jumps in between."""
     await leader(c)
     await c.sleep(1000)
+    await c.jump_wall(1, HOUR_MS)
     before = len(applied(c, 1))
-    await Drawn(c, 1, 0).send([("SET", key, b"value") for key in "abc"])
+    await Drawn(c, 1, 0).send([("SET", "a", bytes(size))
+                               for size in (1000, 2000, 4000)])
     await c.settle()
-    entries = [one for one in applied(c, 1)[before:] if b"value" in one.head]
-    c.check(len(entries) == 1, expected="one entry holds the three commands",
-            observed=f"{len(entries)} entries hold them")
+    sizes = [one.size for one in applied(c, 1)[before:]]
+    c.check(any(7000 < size < 8000 for size in sizes),
+            expected="one entry holds the values of 1000, 2000 and 4000 bytes",
+            observed=f"the new entries have these sizes: {sizes}")
     stamps = [int.from_bytes(one.head[1:9], "little")
               for one in applied(c, 1) if one.size]
     c.check(900 <= stamps[-1] - stamps[0] <= 2000,
@@ -49,14 +53,27 @@ async def writes_logged(c: Any) -> None:
             hint="Pass kv_now_ms() to put_kv_head.")
 
 
-@_step("1a", "A", "await_entry returns the result of await_propose", **_SCRIPTED,
+@_step("1a", "A", "await_entry returns the result of await_propose", nodes=3,
+       peers=[2, 3], config=dict(STALLED, proposals_max=8),
        hint="Propose once, and return the result unchanged.")
 async def refusals_passed_on(c: Any) -> None:
-    """The leader is deposed while a SET waits to commit."""
+    """The leader is deposed while a SET waits to commit. Then more SETs
+    arrive than can wait."""
     async def write(_: Any, turn: int) -> List[Ask]:
         return [Ask([("SET", "waiting", turn)], b"OK", "waiting")]
 
-    await (await stalled(c, write)).run(SILENT, is_deposed=True)
+    stalls = await stalled(c, write)
+    await leader(c)
+    await stalls.run(SILENT, is_deposed=True)
+    for seat in stalls.seats:
+        seat.holding = True
+    writes = [asyncio.ensure_future(c.cmd(1, "SET", key, "x")) for key in range(30)]
+    await c.sleep(200)
+    early = {word_of(one.result()) for one in writes if one.done()}
+    c.check(early <= {"BUSY"}, observed=f"writes returned {sorted(early)}",
+            expected="a write that cannot be proposed returns BUSY")
+    await stalls.release()
+    await asyncio.gather(*writes)
 
 
 @_step("1b", "A", "GET returns the latest value, or nil",
@@ -94,7 +111,7 @@ async def deletes_take_versions(c: Any) -> None:
        hint="Call pairs_advance(stamp_ms) before an entry's commands.")
 async def time_in_the_log(c: Any) -> None:
     """A key expires. The node then restarts with a clock that is an hour fast,
-    and replays its log."""
+    and replays its log. Finally, the kit adds a KV_TICK to a large transaction."""
     store = await drawn(c)
     await store.send([("SET", "brief", b"1", "PX", 1000), ("SET", "stays", b"1"),
                       ("SET", "long", b"1", "PX", 60_000)])
@@ -106,6 +123,15 @@ async def time_in_the_log(c: Any) -> None:
     await leader(c)
     store.model.restarted(c.now_ms())
     await store.send(reads)
+    value = bytes(pool.MAX_VALUE_BYTES)
+    await says(c, 1, b"OK", "SET", "large", value)
+    client = await c.client(1)
+    for words in ("MULTI",), *[("GET", "large")] * 3:
+        await client.cmd(*words)
+    reply = await client.cmd("EXEC")
+    c.check(reply == [value] * 3, observed=describe_reply(reply),
+            expected="three GETs and a KV_TICK return the three values",
+            hint="KV_TICK appends exactly one reply.")
 
 
 @_step("4b", "A", "EXPIRE changes only the expiry and version of an existing key",
@@ -236,7 +262,8 @@ async def pairs_are_frozen(c: Any) -> None:
     await _check_one_moment(c, has_session=False)
 
 
-@_step("7", "C", "A read waits for the state machine and for its tick", **_SCRIPTED,
+@_step("7", "C", "A read waits for the state machine and for its tick",
+       nodes=3, peers=[2, 3], config=STALLED,
        hint="Wait in a loop until raft.last_applied reaches the read index. "
             "Read only if every step returned PROPOSED_OK.")
 async def read_index_applied(c: Any) -> None:
