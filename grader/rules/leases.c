@@ -59,7 +59,8 @@ void judge_answered(struct judge *judge, int id, uint64_t now_us,
 static bool may_stand(const struct judge *judge, uint64_t since_us,
                       uint64_t now_us)
 {
-    return now_us < since_us + (judge->silence_us + TOLERANCE_MS * 1000) * 5 / 4;
+    return now_us <
+           since_us + (judge->silence_us + TOLERANCE_MS * 1000) * 5 / 4;
 }
 
 /* Whether enough may have promised a leader to help nobody else. */

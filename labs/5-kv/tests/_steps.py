@@ -32,11 +32,9 @@ def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any], Any]
 @_step("1a", "A", "Pipelined SETs become one entry with a timestamp",
        hint="Encode all commands in one entry, and execute each of them.")
 async def writes_logged(c: Any) -> None:
-    """A client sends one SET, and a second later three SETs together. The wall
-    clock jumps in between."""
+    """A client sends one SET, and a second later three SETs together."""
     await leader(c)
     await c.sleep(1000)
-    await c.jump_wall(1, HOUR_MS)
     before = len(applied(c, 1))
     await Drawn(c, 1, 0).send([("SET", "a", bytes(size))
                                for size in (1000, 2000, 4000)])
@@ -67,13 +65,18 @@ async def refusals_passed_on(c: Any) -> None:
     await stalls.run(SILENT, is_deposed=True)
     for seat in stalls.seats:
         seat.holding = True
-    writes = [asyncio.ensure_future(c.cmd(1, "SET", key, "x")) for key in range(30)]
+    writes = [asyncio.ensure_future(c.cmd(1, "SET", key, "queued"))
+              for key in range(30)]
     await c.sleep(200)
     early = {word_of(one.result()) for one in writes if one.done()}
     c.check(early <= {"BUSY"}, observed=f"writes returned {sorted(early)}",
             expected="a write that cannot be proposed returns BUSY")
     await stalls.release()
     await asyncio.gather(*writes)
+    count = sum(b"queued" in data for _, data in stalls.seats[0].log)
+    c.check(count <= 8, observed=f"{count} entries were proposed",
+            expected="writes beyond proposals_max (8) entries are refused, and "
+                     "not proposed again")
 
 
 @_step("1b", "A", "GET returns the latest value, or nil",
@@ -108,16 +111,18 @@ async def deletes_take_versions(c: Any) -> None:
 
 
 @_step("4a", "A", "Keys expire by the timestamps in the log",
-       hint="Call pairs_advance(stamp_ms) before an entry's commands.")
+       hint="Call pairs_advance(stamp_ms) before an entry's commands, and take "
+            "the timestamps from kv_now_ms().")
 async def time_in_the_log(c: Any) -> None:
-    """A key expires. The node then restarts with a clock that is an hour fast,
-    and replays its log. Finally, the kit adds a KV_TICK to a large transaction."""
+    """A key expires while the wall clock jumps. The node then restarts and
+    replays its log. Finally, the kit adds a KV_TICK to a large transaction."""
     store = await drawn(c)
     await store.send([("SET", "brief", b"1", "PX", 1000), ("SET", "stays", b"1"),
                       ("SET", "long", b"1", "PX", 60_000)])
     reads = [("PTTL", key) for key in ("stays", "brief", "long", "missing")]
     for pause_ms in 300, 5000:
         await c.sleep(pause_ms)
+        await c.jump_wall(1, HOUR_MS)
         await store.send([*reads, ("GET", "brief"), *_PROBE])
     await c.restart(1, wall_offset_ms=HOUR_MS)
     await leader(c)
@@ -288,6 +293,19 @@ async def _write_soon(c: Any) -> None:
     """Causes a broadcast of raft.progress."""
     await c.sleep(100)
     await c.cmd(1, "SET", "y", "1")
+
+
+@_step("8", "C", "A node without peers replays its log before it reads",
+       config=dict(ALONE, apply_ms=40),
+       hint="A cluster of one node needs both waits too.")
+async def lone_leader_waits(c: Any) -> None:
+    """A client reads as soon as the restarted node is the leader."""
+    await leader(c)
+    for value in range(20):
+        await says(c, 1, b"OK", "SET", "x", value)
+    await c.restart(1)
+    found = await c.kv.client().get("x")
+    c.check(found == b"19", expected="GET x returns '19'", observed=repr(found))
 
 
 @_step("10a", "D", "Only a write needs an open session",
