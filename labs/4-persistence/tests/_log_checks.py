@@ -96,6 +96,23 @@ async def reply_waits_for_sync(c: Any) -> None:
                  "caller of await_store_sync.")
 
 
+@_test("The sync comes after the write", config=CALM)
+async def sync_follows_write(c: Any) -> None:
+    """Syncs are slow, and the test watches when an entry's bytes are written."""
+    two, = await sit(c, 2)
+    await _store(two, [b"first"])
+    await c.disk.set(1, through=1, sync_us=SLOW_US)
+    storing = asyncio.ensure_future(_store(two, [b"first", b"second"], 1))
+    seen = []
+    while not storing.done():
+        await c.sleep(SLOW_US // 4000)
+        seen.append(any(b"second" in one for one in (await c.disk.image(1)).values()))
+    await storing
+    c.check(not 0 < sum(seen) < 3, observed="the reply followed the write at once",
+            expected="a whole sync between the write of entry 2 and the reply",
+            hint="A sync covers only the writes before it.")
+
+
 @_test("Acknowledged entries are in files with durable names")
 async def files_are_durable(c: Any) -> None:
     """A follower stores entries that fill several segments. One entry is
@@ -109,6 +126,14 @@ async def files_are_durable(c: Any) -> None:
                 "and the file after you write to it. Give each segment a new "
                 "number, and write to the newest one."):
             two, = await sit_again(c, 2)
+    late = [name for name, data in (await c.disk.image(1)).items()
+            if any(data) and not any(data[:1000])]
+    if late:
+        two, = await sit_again(c, 2)
+        c.check(await two.has(1, len(book), 1), node=1,
+                expected="a segment's first batch is at offset 0",
+                observed=f"{late[0]} has over 1000 zeros before its first batch",
+                hint="Reset files.end.offset when you start a segment.")
 
 
 @_test("Each caller waits for the batch with its changes", config=CALM)
@@ -134,6 +159,25 @@ async def callers_wait_for_their_batch(c: Any) -> None:
             return
         await two.answer_to(call)
         await _store(two, book)
+
+
+@_test("A caller does not wait for later changes", config=CALM, rule=GROUP)
+async def callers_do_not_starve(c: Any) -> None:
+    """A vote waits for a slow sync, while new entries keep arriving."""
+    two, = await sit(c, 2)
+    await two.append(1)
+    await c.disk.set(1, sync_us=SLOW_US)
+    voting = asyncio.ensure_future(two.ask_vote(2))
+    for last in range(60):
+        await c.sleep(SLOW_US // 2000)
+        if voting.done():
+            break
+        await two.send_append(2, last, last and 2, [(2, b"entry")])
+    is_answered = voting.done()
+    await voting
+    c.check(is_answered, expected="a reply to RequestVote after a few syncs",
+            observed="no reply for 3 s, until the entries stopped",
+            hint="Note store.changes once, when await_store_sync is called.")
 
 
 def _header_fault(image: Dict[str, bytes]) -> str:
@@ -174,20 +218,26 @@ async def batches_have_headers(c: Any) -> None:
 
 @_test("A log of several files is recovered and continued")
 async def several_files(c: Any) -> None:
-    """A follower's entries fill several segments. Then it loses power after
-    each sync in turn of an entry that needs a new segment."""
+    """A follower's entries fill several segments. Then the power fails, or the
+    process dies, at each sync in turn of an entry that needs a new segment."""
     two, = await sit(c, 2)
-    book = commands("entry ", 12, 3000)
-    await _store(two, book[:4])
-    for last in range(4, len(book)):
-        await c.crash_at(1, "synced", last % 4 + 1)
+    book = commands("entry ", 4, 3000)
+    await _store(two, book)
+    hint = ("Replay every segment, and continue after the last batch that you "
+            "found. Leave out a segment without a batch.")
+    for turn in range(8):
+        last = len(book)
+        book += [(b"large %d" % turn).ljust(3000), b"small %d" % turn]
+        await c.disk.set(1, stay=turn % 2)
+        await c.crash_at(1, "sync", turn // 2 + 1)
         await _acknowledges(c, two, last, book[last])
-        await c.crash_at(1, "synced", 0)
+        await c.crash_at(1, "sync", 0)
         two, = await sit_again(c, 2)
-        await _check_has(c, two, last, "Replay every segment, and continue "
-                                       "after the last batch that you found.")
-        await _store(two, book[:last + 1], last)
-    two, = await sit_again(c, 2)
+        await c.disk.set(1, stay=0)
+        await _check_has(c, two, last, hint)
+        await _store(two, book, last)
+        two, = await sit_again(c, 2)
+        await _check_has(c, two, len(book), hint)
     await two.append(1, len(book), 1, commit=len(book))
     await has_book(c, 1, book, "all acknowledged commands")
 
@@ -273,7 +323,25 @@ async def log_operation_fails(c: Any) -> None:
         await _store(two, book[:last + 1], last)
 
 
-@_test("The log continues when the disk has space again", rule=FULL)
+@_test("Waiting and later callers fail after a failed sync", rule=DISK)
+async def waiters_of_failed_sync(c: Any) -> None:
+    """Two copies of a RequestVote wait for a sync that fails. A third follows."""
+    two, = await sit(c, 2)
+    await _store(two, [b"first"])
+    await c.sleep(500)
+    c.may_give_up(1)
+    await c.disk.set(1, fail_at=1, sync_us=SLOW_US)
+    votes = [*await asyncio.gather(grants(c, two, 5), grants(c, two, 5)),
+             await grants(c, two, 5)]
+    two, = await sit_after_fault(c, 2)
+    term = (await two.append(1))["term"]
+    c.check(not any(votes) or term == 5, observed=f"term {term} after a restart",
+            expected="node 1 remembers term 5, in which it granted a vote",
+            hint="Test for an earlier failure after every wait.")
+
+
+@_test("The log continues when the disk has space again", rule=FULL,
+       config={**FILES, "min_room_mb": 1})
 async def continues_with_space(c: Any) -> None:
     """Two entries arrive at a full disk, one shortly after the other. Then
     space becomes free. A node that has exited is restarted."""

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import itertools
 import struct
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Set
 
 from conclave import RESTORE, Method, test, try_start
 
@@ -18,7 +19,7 @@ from .faults import FILES
 from .install import matches
 from .seat import Seat, sit, sit_again, sit_or_refused
 from .send import CHUNKS, lead_with_snapshot
-from .snapshot import check_restored, snapshot_taken
+from .snapshot import snapshot_taken
 from .steps import ANY_STEP
 from .words import (ALONE, COMPACT, KEPT, TAKEN, back, beginning, commands,
                     has_book, has_promised, latest_life, leads, nothing_left,
@@ -30,6 +31,8 @@ _alone_test = functools.partial(_test, nodes=1, config=ALONE)
 _follower_test = functools.partial(_test, peers=[2, 3], config=FILES)
 _HEADER_BYTES = 52  # in the suggested format
 _TEMPORARY = "snapshot.taken"
+_RECEIVED = "snapshot.received"
+_LEFTOVER = b"~" * 2000
 
 
 async def _holding(c: Any, mark: bytes) -> Dict[str, bytes]:
@@ -53,11 +56,21 @@ async def _restores(c: Any, index: int, term: int) -> bool:
                for act in latest_life(c, 1))
 
 
+async def _start_with(c: Any, names: List[str]) -> Seat:
+    """Restarts the follower with partial snapshots under these names."""
+    await c.power_cut(1)
+    await _replace_disk(c, f"a crash has left {' and '.join(names)}", {
+        **await c.disk.image(1), **dict.fromkeys(names, _LEFTOVER)})
+    return (await sit_again(c, 2, 3))[0]
+
+
 def _fault_of(files: Dict[str, bytes], book: List[bytes]) -> str:
     """Says what is wrong with the file of a snapshot of term 2, if anything."""
     whole = [data for data in files.values() if all(one in data for one in book)]
     if not whole:
         return "no file has the whole state in its synced bytes"
+    if any(whole[0].count(one) > 1 for one in book):
+        return "the file has parts of the state more than once"
     start = whole[0].find(beginning(book)) - len(state_of([]))
     if start <= 0:
         return "the file has no space for a header before the state"
@@ -74,7 +87,7 @@ async def state_is_written(c: Any) -> None:
     """A follower in term 7 takes a snapshot of several chunks, whose last
     entry has term 2. A large entry then makes the log sync the directory."""
     two, _ = await sit(c, 2, 3)
-    book = commands("entry ", 9, 20_000)
+    book = commands("entry ", 11, 20_000)
     await _apply(c, two, book)
     await two.append(7)
     await take_snapshot(c)
@@ -92,10 +105,17 @@ async def state_is_written(c: Any) -> None:
 @_follower_test("A snapshot gets a durable name, one snapshot at a time", rule=TAKEN)
 async def snapshot_is_published(c: Any) -> None:
     """Syncs are slow. SNAPSHOT arrives twice at once, and again after another
-    entry. Finally, it arrives when nothing has changed."""
-    two, _ = await sit(c, 2, 3)
+    entry. Finally, it arrives when nothing has changed. An earlier crash has
+    left a long temporary file."""
+    two = await _start_with(c, [_TEMPORARY])
     book = commands("entry ", 4)
-    await _apply(c, two, book[:3])
+    await _apply(c, two, book[:2])
+    await take_snapshot(c)
+    c.check(set(await _holding(c, _LEFTOVER[:100])) <= {_TEMPORARY},
+            expected="the snapshot's file ends with the state",
+            observed=f"it ends with old bytes of {_TEMPORARY}",
+            hint="Truncate the temporary file before you write to it.")
+    await _apply(c, two, book[:3], 2)
     await c.disk.set(1, sync_us=20_000, op_us=5000)
     both = asyncio.gather(take_snapshot(c), take_snapshot(c))
     with c.hint("Hold the snapshot lock from the decision to take a snapshot "
@@ -118,18 +138,22 @@ async def snapshot_is_published(c: Any) -> None:
             hint="Rename the file, and then sync the directory.")
 
 
-@_alone_test("A state of several chunks is restored")
+@_follower_test("A state of several chunks is restored")
 async def large_state_restored(c: Any) -> None:
-    """The node restarts from a snapshot of 300 KB."""
-    await leads(c)
-    await write(c, commands("entry ", 15, 20_000))
+    """A follower restarts from a snapshot of 300 KB, and receives SNAPSHOT."""
+    two, _ = await sit(c, 2, 3)
+    book = commands("entry ", 15, 20_000)
+    await _apply(c, two, book)
     await take_snapshot(c)
-    await c.power_cut(1)
     with c.hint("Each call of the source must continue where the previous one "
                 "ended. Its buffer may already hold bytes."):
-        await back(c)
-        check_restored(c, 1)
-        await has_promised(c, 1)
+        await sit_again(c, 2, 3)
+        await has_book(c, 1, book, "the commands in its snapshot")
+    await take_snapshot(c)
+    c.check(len(latest_life(c, 1)) == 1, rule=TAKEN,
+            expected="no new snapshot, because nothing was applied",
+            observed="the restored state was written again",
+            hint="Pass the snapshot that you found to snapshot_file_start.")
 
 
 @_follower_test("A snapshot removes its entries from the log", config=CHUNKS)
@@ -277,6 +301,45 @@ async def starts_without_old_files(c: Any) -> None:
                     expected="node 1 remembers its vote for node 2 in term 2")
             await matches(c, two, 2, len(book), 2, True, "it was acknowledged",
                           KEPT)
+
+
+@_follower_test("A segment stays until the next one has a durable batch", rule=KEPT)
+async def last_segment_stays(c: Any) -> None:
+    """A snapshot covers several segments. While they are removed, an entry
+    starts a new segment, and the node crashes. The crash keeps all removals."""
+    two, _ = await sit(c, 2, 3)
+    book: List[bytes] = []
+    await c.disk.set(1, sync_us=4000, names=255)
+    for count, sync in itertools.product((2, 3, 4), range(4, 8)):
+        book += commands(f"{count}.{sync}.", count + 1, 3000)
+        await _apply(c, two, book[:-1], len(book) - count - 1)
+        await take_snapshot(c)
+        await c.crash_at(1, "sync", sync)
+        await two.send_append(2, len(book) - 1, 2, [(2, book[-1])])
+        await c.sleep(200)
+        await c.crash_at(1, "sync", 0)
+        with c.hint("The next segment's summary counts only when its first "
+                    "batch is durable."):
+            two, _ = await sit_again(c, 2, 3)
+            term = (await two.append(1))["term"]
+            c.check(term == 2, expected="node 1 remembers term 2",
+                    observed=f"term {term}")
+        await _apply(c, two, book, len(book) - 1)
+
+
+@_follower_test("One partial file does not hide another", rule=ANY_STEP)
+async def both_leftovers_removed(c: Any) -> None:
+    """The node starts with each of the suggested temporary files, and then with
+    both. A name that it never removes is not one of its own."""
+    await c.disk.set(1, through=1)
+    removed: Set[str] = set()
+    for names in [_TEMPORARY], [_RECEIVED], [_TEMPORARY, _RECEIVED]:
+        await _start_with(c, names)
+        await c.sleep(500)
+        left = set(await _holding(c, _LEFTOVER))
+        c.check(not left & removed, expected="both partial files are removed",
+                observed=f"{' and '.join(sorted(left))} remained")
+        removed |= set(names) - left
 
 
 @_alone_test("A failed snapshot leaves no file, and can be repeated", rule=ANY_STEP)
