@@ -278,20 +278,25 @@ async def snapshot_without_room(c):
     await c.disk.set(1, fail_at=0, through=0)
     await back(c)
     await no_snapshot(c, room=1000)
-    await c.disk.set(1, room=3000)
+    await c.disk.set(1, room=3000, op_us=100)
     c.may_give_up(1)    # a log that takes more room than that
     for command in commands("more", SHORT // 2, 300):
         await propose_soon(c, command, 0)
     since = (await c.disk.counts(1)).writes
-    has_ended = await c.ended(1, 1.0)
-    count = (await c.disk.counts(1)).writes - since
+    # Stop early: thousands of unsynced names make the simulated disk very slow.
+    for _ in range(100):
+        await c.sleep(10)
+        count = (await c.disk.counts(1)).writes - since
+        if count > MANY or not c.alive(1):
+            break
+    has_ended = not c.alive(1)
     c.check(count <= MANY, expected=f"at most {MANY} writes in a second in which "
             "nothing is proposed", observed=str(count),
             hint="After a failed snapshot, wait before the next attempt.")
     is_timed = c.kit_at_least("1.2")    # older assignments set no time limit
     if is_timed and not has_ended:
         await c.sleep(22_000)
-    await c.disk.set(1, full=ROOM)
+    await c.disk.set(1, full=ROOM, op_us=0)
     if has_ended:
         await back(c)
     await c.until(lambda: any(act.kind in (SNAPSHOT, RESTORE)
