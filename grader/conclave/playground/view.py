@@ -109,8 +109,8 @@ async def view_of(player: Player,
         role = columns.pop("role")
         nodes.append(NodeView(
             id=node, term=state.term, lines=_lines(player, node, columns),
-            role={"follower": overview.roles.get(node, role),
-                  "none": "up"}.get(role, role),
+            role=overview.roles.get(node, role) if role == "follower"
+            else role,
             timer=(timers_ms[node], longest_ms) if node in timers_ms else (),
             commit=state.commit or 0, base=state.base, log=state.log,
             commands=await inspector.read_log(node) if has_log else (),

@@ -74,7 +74,8 @@ class Inspector:
         if not isinstance(reply, list):
             return {"role": str(self._net.states[node].role)}
         status = pairs_in(reply, node)
-        values = {"role": status.get("role")}
+        role = status.get("role")
+        values = {"role": "up" if role == "none" else role}
         for one in self._profile.columns:
             values[one.name] = status.get(one.field or one.name) \
                 if not one.is_probe \

@@ -27,10 +27,13 @@ _REPLIES = {"RequestVote": "VoteReply", "AppendEntries": "AppendReply",
 class Profile:
     def __init__(self, stages: Sequence[Lab]):
         self.lab = lab = stages[-1]
-        directory = _LABS / lab.folder
-        app = (directory / "lab.mk").read_text(encoding="utf-8")
-        self.demo = demos.find(_LABS, lab.name) \
-            if (directory / demos.FILE).is_file() else demos.LabDemo()
+        app = (_LABS / lab.folder / "lab.mk").read_text(encoding="utf-8")
+        # A lab without a demo has that of the lab below, except for lab 1's.
+        self.demo = next(
+            (demos.find(_LABS, name)
+             for name in reversed(lab.stages[1:] or lab.stages)
+             if (_LABS / _folders()[name] / demos.FILE).is_file()),
+            demos.LabDemo())
         self.has_raft = "election" in lab.stages
         self.has_log = "replication" in lab.stages
         self.has_ledger = "apps/ledger/" in app

@@ -222,6 +222,8 @@ class _Parser:
         except ValueError:
             raise ValueError("expected a command, with matching "
                              "quotes") from None
+        if [name.upper(), *args[:1]] == ["HELLO", "3"]:
+            raise ValueError("a scenario's clients speak only RESP2")
         return [name.upper(), *args]
 
     def _text(self, words: List[str]) -> str:

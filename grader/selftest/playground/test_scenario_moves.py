@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 from conclave.playground import picture, tours
 from conclave.scenarios.syntax import parse
-from playing import alarms, random_moves, reference
+from playing import alarms, played, random_moves, reference
 from transcripts import assert_transcript
 
 EVERY_MOVE = """lab persistence
@@ -72,6 +72,15 @@ class Moves(unittest.TestCase):
         lines += map(str, [*outcome.view["clients"], *outcome.facts.values(),
                            list(outcome.impossible), alarms(outcome)])
         assert_transcript(self, "moves", "\n".join(lines))
+
+    def test_a_sentence_implies_no_delivery_that_did_not_happen(self):
+        for dropped, start in (
+                ("1>4\ndrop 2>3", "2 messages arrived"),
+                ("1,2>4", "Node 3 received RequestVote from nodes 1 and 2"),
+                ("2>3,4", "Nodes 3 and 4 received RequestVote from node 1")):
+            self.assertRegex(played(
+                "nodes 4\ncut 1 2\ntimeout 1\ntimeout 2\n"
+                f"drop {dropped}\ndeliver all").sentence, f"^{start}")
 
     def test_the_limits_stop_a_run(self):
         for text in ("timeout 1\n" + "duplicate all\n" * 30,

@@ -63,7 +63,7 @@ class Tours(unittest.TestCase):
         for lab in labs.names():
             start = f"lab {lab}\nrun 1000\n"
             self.check_takeovers(start, 60)
-            if "write" not in labs.profile(lab).lacks:
+            if labs.profile(lab).has_log or lab in ("register", "failover"):
                 clients = played(start + "".join(
                     f"write {node} x\nrun 90\nread {node}\nrun 90\n"
                     for node in (1, 2, 3))).view["clients"]
