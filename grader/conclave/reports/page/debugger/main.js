@@ -3,6 +3,7 @@ import { DATA, button, make, start, timeline } from "../timeline.js";
 import { showCalls, showSource } from "./code.js";
 import { cursor, go, onMove, undo } from "./cursor.js";
 import { causesOf, followSelection, paintRecordedSteps, showCause, showLeads } from "./events.js";
+import { linesOfCall } from "./iterations.js";
 import { LEGEND, stepBy, takeKey } from "./keys.js";
 import { goToOpening } from "./opening.js";
 import { followTurn, whenRan } from "./questions.js";
@@ -11,7 +12,7 @@ import { showPanel } from "./state.js";
 import { byId, inputById } from "./text.js";
 
 /* These are the page's globals, for tests and screenshots. */
-export { RUN, cursor, functionOf, go, timeline };
+export { linesOfCall, RUN, cursor, functionOf, go, timeline };
 
 /** @param {boolean} isNewStep */
 function redraw(isNewStep) {
