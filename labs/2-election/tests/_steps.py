@@ -166,7 +166,7 @@ async def every_peer_asked(c: Any) -> None:
     """The peers have the ids 0 and 5, and refuse their votes. The term needs
     more than 32 bits."""
     seats, term = await sit(c, 0, 5), 1 << 32
-    await c.cmd(1, "SAWTERM", term)
+    await seats[0].ask_vote(term, 0, 0)
     wanted = {"term": term + 1, "candidate": 1, "last_log_index": len(LOG),
               "last_log_term": LOG[-1]}
     for seat in seats:
