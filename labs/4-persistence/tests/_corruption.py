@@ -37,7 +37,8 @@ def _corruptions(c: Any, image: _Image, region: Region
     yield (f"{part} are replaced by random bytes",
            _overwritten(image, part, c.rng.randbytes(part.end - part.start)))
     # Two equal flips at this distance cancel out in an XOR of bytes or words.
-    at, bit = c.rng.randrange(start, max(start + 1, end - 8)), c.rng.randrange(8)
+    at, bit = c.rng.randrange(start,
+                              max(start + 1, end - 8)), c.rng.randrange(8)
     data = bytearray(image[name])
     offsets = range(at, end, 8)[:2]
     for offset in offsets:

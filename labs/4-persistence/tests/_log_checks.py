@@ -18,7 +18,8 @@ from .batches import _LONG_FILE, _damage_long_file
 from .damage import check_kept, check_refusal, with_entries
 from .faults import FILES, ROOM, fill_up, grants, said, sit_after_fault
 from .seat import Seat, sit, sit_again, sit_or_refused
-from .words import (CALM, DAMAGE, DISK, DURABLE, FULL, GROUP, SLOW_US, commands,
+from .words import (CALM, DAMAGE, DISK, DURABLE, FULL, GROUP, SLOW_US,
+                    commands,
                     has_book)
 
 _HEADER = struct.Struct("<4sIQQQI")  # of a batch in the suggested format
@@ -55,8 +56,8 @@ async def _check_on_disk(c: Any, book: List[bytes], hint: str) -> bool:
     if lost:
         two, = await sit_again(c, 2)
         c.check(await two.has(1, len(book), 1), node=1, hint=hint,
-                expected=f"entry {lost[0]}, which node 1 acknowledged, is in a "
-                         "durable file",
+                expected=f"entry {lost[0]}, which node 1 acknowledged, is in "
+                         "a durable file",
                 observed="no durable file contains its bytes" if files
                 else "no file has a durable name")
     return not lost
@@ -69,8 +70,9 @@ async def batches_are_appended(c: Any) -> None:
     await c.disk.set(1, through=1)
     book = commands("entry ", 3)
     await _store(two, book)
-    await _check_on_disk(c, book, "Write the pending bytes at files.end.offset, "
-                                  "and advance that offset by their length.")
+    await _check_on_disk(c, book,
+                         "Write the pending bytes at files.end.offset, and "
+                         "advance that offset by their length.")
 
 
 @_test("A reply waits for a successful sync", config=CALM)
@@ -98,7 +100,8 @@ async def reply_waits_for_sync(c: Any) -> None:
 
 @_test("The sync comes after the write", config=CALM)
 async def sync_follows_write(c: Any) -> None:
-    """Syncs are slow, and the test watches when an entry's bytes are written."""
+    """Syncs are slow, and the test watches when an entry's bytes are
+    written."""
     two, = await sit(c, 2)
     await _store(two, [b"first"])
     await c.disk.set(1, through=1, sync_us=SLOW_US)
@@ -106,9 +109,11 @@ async def sync_follows_write(c: Any) -> None:
     seen = []
     while not storing.done():
         await c.sleep(SLOW_US // 4000)
-        seen.append(any(b"second" in one for one in (await c.disk.image(1)).values()))
+        seen.append(any(b"second" in one
+                        for one in (await c.disk.image(1)).values()))
     await storing
-    c.check(not 0 < sum(seen) < 3, observed="the reply followed the write at once",
+    c.check(not 0 < sum(seen) < 3,
+            observed="the reply followed the write at once",
             expected="a whole sync between the write of entry 2 and the reply",
             hint="A sync covers only the writes before it.")
 
@@ -132,7 +137,8 @@ async def files_are_durable(c: Any) -> None:
         two, = await sit_again(c, 2)
         c.check(await two.has(1, len(book), 1), node=1,
                 expected="a segment's first batch is at offset 0",
-                observed=f"{late[0]} has over 1000 zeros before its first batch",
+                observed=f"{late[0]} has over 1000 zeros before its first "
+                         "batch",
                 hint="Reset files.end.offset when you start a segment.")
 
 
@@ -181,7 +187,8 @@ async def callers_do_not_starve(c: Any) -> None:
 
 
 def _header_fault(image: Dict[str, bytes]) -> str:
-    """Says what is wrong with the headers of the suggested format, if anything."""
+    """Says what is wrong with the headers of the suggested format, if
+    anything."""
     number = 1
     for name, data in sorted(image.items()):
         at = 0
@@ -191,10 +198,11 @@ def _header_fault(image: Dict[str, bytes]) -> str:
             if not at and any(magic) and magic != b"CWL1":
                 return ""  # another format
             if magic != b"CWL1":
-                return f"{name} has no MAGIC at offset {at}, where a batch starts" \
-                    + " according to the previous length" * bool(at)
+                return f"{name} has no MAGIC at offset {at}" \
+                    + ", where the previous batch's length ends" * bool(at)
             if not log or (f"wal.{segment:08}", batch) != (name, number):
-                return (f"batch {number}, at offset {at} of {name}, has log {log}, "
+                return (f"batch {number}, at offset {at} of {name}, has log "
+                        f"{log}, "
                         f"segment {segment} and batch {batch}")
             at, number = at + _HEADER.size + length, number + 1
     return ""
@@ -211,9 +219,10 @@ async def batches_have_headers(c: Any) -> None:
     if fault:
         two, = await sit_again(c, 2)
         c.check(await two.has(1, 6, 1), observed=fault, node=1,
-                expected="consecutively numbered batches, each with its header",
-                hint="Seal each batch before you write it. Its length does not "
-                     "include the header.")
+                expected="consecutively numbered batches, each with its "
+                         "header",
+                hint="Seal each batch before you write it. Its length does "
+                     "not include the header.")
 
 
 @_test("A log of several files is recovered and continued")
@@ -270,8 +279,9 @@ async def recovered_log_is_synced(c: Any) -> None:
     await c.disk.set(1, stay=0)
     await _store(two, book, 2)
     two, = await sit_again(c, 2)
-    await _check_has(c, two, 3, "Sync the last segment that has a batch before "
-                                "await_recover returns.")
+    await _check_has(c, two, 3,
+                     "Sync the last segment that has a batch before "
+                     "await_recover returns.")
 
 
 @_test("Damage before an intact batch in the same file is reported",
@@ -325,7 +335,8 @@ async def log_operation_fails(c: Any) -> None:
 
 @_test("Waiting and later callers fail after a failed sync", rule=DISK)
 async def waiters_of_failed_sync(c: Any) -> None:
-    """Two copies of a RequestVote wait for a sync that fails. A third follows."""
+    """Two copies of a RequestVote wait for a sync that fails. A third
+    follows."""
     two, = await sit(c, 2)
     await _store(two, [b"first"])
     await c.sleep(500)
@@ -335,7 +346,8 @@ async def waiters_of_failed_sync(c: Any) -> None:
              await grants(c, two, 5)]
     two, = await sit_after_fault(c, 2)
     term = (await two.append(1))["term"]
-    c.check(not any(votes) or term == 5, observed=f"term {term} after a restart",
+    c.check(not any(votes) or term == 5,
+            observed=f"term {term} after a restart",
             expected="node 1 remembers term 5, in which it granted a vote",
             hint="Test for an earlier failure after every wait.")
 
@@ -375,6 +387,7 @@ async def votes_with_space(c: Any) -> None:
     term = await fill_up(c, two, 2) + 1
     await c.sleep(200)
     c.check(await grants(c, two, term) or not c.alive(1),
-            expected=f"node 1 votes in term {term}, because there is free space",
+            expected=f"node 1 votes in term {term}, because there is free "
+                     "space",
             observed="it did not grant the vote",
             hint="A failure of await_wal_files_room must not stop the store.")

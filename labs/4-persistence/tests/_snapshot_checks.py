@@ -65,8 +65,10 @@ async def _start_with(c: Any, names: List[str]) -> Seat:
 
 
 def _fault_of(files: Dict[str, bytes], book: List[bytes]) -> str:
-    """Says what is wrong with the file of a snapshot of term 2, if anything."""
-    whole = [data for data in files.values() if all(one in data for one in book)]
+    """Says what is wrong with the file of a snapshot of term 2, if
+    anything."""
+    whole = [data
+             for data in files.values() if all(one in data for one in book)]
     if not whole:
         return "no file has the whole state in its synced bytes"
     if any(whole[0].count(one) > 1 for one in book):
@@ -82,7 +84,8 @@ def _fault_of(files: Dict[str, bytes], book: List[bytes]) -> str:
     return ""
 
 
-@_follower_test("A snapshot's file holds the whole state and a header", rule=TAKEN)
+@_follower_test("A snapshot's file holds the whole state and a header",
+                rule=TAKEN)
 async def state_is_written(c: Any) -> None:
     """A follower in term 7 takes a snapshot of several chunks, whose last
     entry has term 2. A large entry then makes the log sync the directory."""
@@ -96,13 +99,14 @@ async def state_is_written(c: Any) -> None:
         await c.disk.set(1, through=1)  # this log did not need a new file
     fault = _fault_of(await _holding(c, beginning(book)), book)
     c.check(not fault or await _restores(c, len(book), 2), observed=fault,
-            expected=f"a synced file with the state after entry {len(book)} of "
-                     "term 2, and its header",
+            expected=f"a synced file with the state after entry {len(book)} "
+                     "of term 2, and its header",
             hint="Write each chunk after the previous one, then the header at "
                  "offset 0, and then sync the file.")
 
 
-@_follower_test("A snapshot gets a durable name, one snapshot at a time", rule=TAKEN)
+@_follower_test("A snapshot gets a durable name, one snapshot at a time",
+                rule=TAKEN)
 async def snapshot_is_published(c: Any) -> None:
     """Syncs are slow. SNAPSHOT arrives twice at once, and again after another
     entry. Finally, it arrives when nothing has changed. An earlier crash has
@@ -178,7 +182,8 @@ async def log_is_compacted(c: Any) -> None:
     await c.sleep(10 * CHUNKS["heartbeat_ms"])
     await stopped([following, rejecting])
     c.check(not any(one.msg and one.msg.get("entries")
-                    and not one.msg["prev_log_index"] for one in c.frames[since:]),
+                    and not one.msg["prev_log_index"]
+                    for one in c.frames[since:]),
             expected="node 1 has dropped entry 1, which its snapshot covers",
             observed="it still sends entry 1",
             hint="Call store_compact after you publish the snapshot.")
@@ -263,8 +268,8 @@ async def snapshot_is_missing(c: Any) -> None:
            if beginning(book) not in data}
     for what, image in ("is deleted", log), ("is outdated", {**log, **older}):
         await _replace_disk(c, f"the snapshot {what}", image)
-        with c.hint("Exit if the snapshot's index, or 0 without a snapshot, is "
-                    "below store_base_index()."):
+        with c.hint("Exit if the snapshot's index, or 0 without a snapshot, "
+                    "is below store_base_index()."):
             if not await try_start(c, 1):
                 await has_promised(c, 1)
 
@@ -303,14 +308,16 @@ async def starts_without_old_files(c: Any) -> None:
                           KEPT)
 
 
-@_follower_test("A segment stays until the next one has a durable batch", rule=KEPT)
+@_follower_test("A segment stays until the next one has a durable batch",
+                rule=KEPT)
 async def last_segment_stays(c: Any) -> None:
     """A snapshot covers several segments. While they are removed, an entry
-    starts a new segment, and the node crashes. The crash keeps all removals."""
+    starts a new segment, and the node crashes. The crash keeps all
+    removals."""
     two, _ = await sit(c, 2, 3)
     book: List[bytes] = []
-    await c.disk.set(1, sync_us=4000, names=255)
-    for count, sync in itertools.product((2, 3, 4), range(4, 8)):
+    for count, sync in itertools.product(range(2, 6), range(4, 10)):
+        await c.disk.set(1, sync_us=4000, names=255)
         book += commands(f"{count}.{sync}.", count + 1, 3000)
         await _apply(c, two, book[:-1], len(book) - count - 1)
         await take_snapshot(c)
@@ -329,8 +336,8 @@ async def last_segment_stays(c: Any) -> None:
 
 @_follower_test("One partial file does not hide another", rule=ANY_STEP)
 async def both_leftovers_removed(c: Any) -> None:
-    """The node starts with each of the suggested temporary files, and then with
-    both. A name that it never removes is not one of its own."""
+    """The node starts with each of the suggested temporary files, and then
+    with both. A name that it never removes is not one of its own."""
     await c.disk.set(1, through=1)
     removed: Set[str] = set()
     for names in [_TEMPORARY], [_RECEIVED], [_TEMPORARY, _RECEIVED]:
@@ -342,7 +349,8 @@ async def both_leftovers_removed(c: Any) -> None:
         removed |= set(names) - left
 
 
-@_alone_test("A failed snapshot leaves no file, and can be repeated", rule=ANY_STEP)
+@_alone_test("A failed snapshot leaves no file, and can be repeated",
+             rule=ANY_STEP)
 async def failed_snapshot_is_undone(c: Any) -> None:
     """Each disk operation of a snapshot fails in turn. The power fails at
     once, or after another SNAPSHOT."""
@@ -377,7 +385,8 @@ async def failed_snapshot_is_undone(c: Any) -> None:
                      "fails.")
 
 
-@_follower_test("A restart removes both kinds of partial snapshots", rule=ANY_STEP)
+@_follower_test("A restart removes both kinds of partial snapshots",
+                rule=ANY_STEP)
 async def partial_files_removed(c: Any) -> None:
     """A follower receives half of a snapshot, and crashes while it takes one
     itself. The disk keeps every write."""

@@ -10,17 +10,19 @@ from conclave import Method, test
 from conclave.language import terms
 
 from .lagging import COMMAND, SEDATE, TASK, WORTH, Lagger, Turn
-from .leader import Leader
-from .overlap import repeat_chunk
+from .leader import Leader, Transfer
+from .overlap import Event, entries_beyond, overlap, repeat_chunk
 from .seat import Seat, sit, sit_again
 from .send import CHUNKS, LATE, check_piece, lead_with_snapshot, next_chunk
+from .steps import STEP_MS, STEPS, begin
 from .terms import REQUESTS
 from .words import (CALM, DURABLE, HELD, INSTALL, PATIENT, SLOW_US, SOON_S,
-                    commands, state_of, stopped)
+                    commands, has_book, state_of, stopped, take_snapshot)
 
 _test = functools.partial(test, part="B", points=0, graded=False, peers=[2, 3],
                           config=CALM, rule=INSTALL)
-_STATE = state_of(commands("entry ", 40))
+_BOOK = commands("entry ", 40)
+_STATE = state_of(_BOOK)
 
 
 @_test("Every role follows the term of a chunk", nodes=5, peers=[2, 3, 4, 5],
@@ -53,8 +55,10 @@ async def chunk_term_is_durable(c: Any) -> None:
         await c.disk.set(1, sync_us=0)
         two, three = await sit_again(c, 2, 3)
         kept = (await three.append(1))["term"]
-        c.check(kept >= reply["term"], observed=f"term {kept} after the restart",
-                expected=f"node 1 remembers term {reply['term']} from its reply",
+        c.check(kept >= reply["term"],
+                observed=f"term {kept} after the restart",
+                expected=f"node 1 remembers term {reply['term']} from its "
+                         "reply",
                 hint="Copy the term into the reply first, and then sync.")
 
 
@@ -68,12 +72,14 @@ async def chunks_reset_the_timer(c: Any) -> None:
     await lead.two.append(50)
     lead.term = 51
     await c.disk.set(1, sync_us=700_000)
-    await repeat_chunk(lead, lead.transfer(40, _STATE, 2), "a new term is synced")
+    await repeat_chunk(lead, lead.transfer(40, _STATE, 2),
+                       "a new term is synced")
 
 
 async def _expect(c: Any, seat: Seat, term: int, last: int, start: int,
                   wanted: int, why: str, size: int = 50) -> None:
-    reply = await seat.install(term, last, 1, _STATE[start:start + size], start,
+    reply = await seat.install(term, last, 1, _STATE[start:start + size],
+                               start,
                                False)
     c.check(reply["next_offset"] == wanted, node=1,
             expected=f"next_offset {wanted}, because {why}",
@@ -82,7 +88,8 @@ async def _expect(c: Any, seat: Seat, term: int, last: int, start: int,
 
 @_test("A follower stores only the chunk that it needs next")
 async def chunks_in_order(c: Any) -> None:
-    """Chunks arrive early, twice, empty, from an old leader, and two at once."""
+    """Chunks arrive early, twice, empty, from an old leader, and two at
+    once."""
     two, three = await sit(c, 2, 3)
     expect = functools.partial(_expect, c, two, 5, 40)
     await expect(50, 0, "the first chunk is missing")
@@ -109,6 +116,31 @@ async def chunks_in_order(c: Any) -> None:
             observed="it holds the third chunk, but not after the other two",
             hint="Empty the file only at offset 0, and write each chunk at "
                  "SNAPSHOT_HEADER_BYTES plus its offset.")
+    if data.startswith(_STATE[:150]):  # a format without a header must work
+        with c.hint("snapshot.received starts with the state. Leave "
+                    "SNAPSHOT_HEADER_BYTES free for the header."):
+            await two.install(5, 40, 1, _STATE[150:], 150)
+            await has_book(c, 1, _BOOK, "the snapshot's commands")
+
+
+@_test("A chunk that waited while its term ended is not counted")
+async def chunk_waits_too_long(c: Any) -> None:
+    """A chunk waits for a snapshot on a slow disk, and a new leader
+    appears."""
+    two, three = await sit(c, 2, 3)
+    await two.give(5, 0, 0, [(1, _BOOK[0])], commit=1)
+    await has_book(c, 1, _BOOK[:1], "the first command")
+    await c.disk.set(1, op_us=SLOW_US)
+    taking = asyncio.ensure_future(take_snapshot(c))
+    await c.sleep(20)
+    call = await two.send(
+        Method.INSTALL_SNAPSHOT, term=5, leader=2, last_included_index=40,
+        last_included_term=1, offset=0, done=False, data=_STATE[:50])
+    await c.sleep(20)
+    await asyncio.gather(three.append(6), taking, two.outcome_of(call))
+    with c.hint("Compare the terms again after you get the lock."):
+        await _expect(c, three, 6, 40, 300, 0,
+                      "the only chunk so far came from a deposed leader")
 
 
 @_test("Chunks of different transfers are not mixed")
@@ -127,6 +159,36 @@ async def transfers_differ(c: Any) -> None:
                                      "snapshot")
         await expect(term, last, 50, 100, "a delayed chunk does not end the "
                                           "current transfer")
+
+
+async def _during_each_step(c: Any, event: Event) -> None:
+    lead = await begin(c)
+    for step in range(STEPS):
+        if not await overlap(lead, event, STEP_MS * step + 1, False):
+            return
+
+
+@_test("Entries that arrive during an installation are kept")
+async def entries_during_install(c: Any) -> None:
+    """Entries beyond the snapshot arrive during each disk operation in
+    turn."""
+    await _during_each_step(c, entries_beyond)
+
+
+@_test("An installation succeeds although the applier overtakes it")
+async def install_is_overtaken(c: Any) -> None:
+    """Committed entries beyond the snapshot arrive during each disk operation
+    in turn."""
+    async def overtake(lead: Leader, it: Transfer) -> None:
+        await lead.append(it.last + 2, commit=it.last + 1)
+
+    await _during_each_step(c, overtake)
+    errors = [one.n for one in c.frames
+              if one.type == "REPLY" and one.frm == 1
+              and (one.msg or {}).get("outcome")]
+    c.check(not errors, expected="no error reply, because the disk works",
+            observed=f"errors in frames {errors}",
+            hint="CANCELLED from the restore is a success.")
 
 
 @_test("A leader sends the chunks that the follower asks for", config=CHUNKS)
@@ -152,8 +214,8 @@ async def one_snapshot_is_sent(c: Any) -> None:
                     hint="Continue at the reply's next_offset.")
         last = frame.msg["last_included_index"]
         await three.reply(frame, next_offset=HELD)
-        with c.hint("If next_offset is at or beyond the state's size, store the "
-                    "snapshot's index in *match_index and return OK."):
+        with c.hint("If next_offset is at or beyond the state's size, store "
+                    "the snapshot's index in *match_index and return OK."):
             frame = await three.asked()
             c.check(frame.method == Method.APPEND_ENTRIES,
                     expected=f"AppendEntries, because node 3 has entry {last}",
@@ -175,7 +237,8 @@ async def snapshot_is_postponed(c: Any) -> None:
              for work in (seats[1].follow(), three.serve(), five.serve())]
     try:
         tasks.append((await lead_with_snapshot(c, (two, seats[0])))[2])
-        await c.until(lambda: five.offered == three.offered > 0, limit_s=SOON_S,
+        await c.until(lambda: five.offered == three.offered > 0,
+                      limit_s=SOON_S,
                       what="nodes 3 and 5 are sent the snapshot")
         await c.sleep(3 * SEDATE["heartbeat_ms"])
         turn = Turn(c, two, three, five)

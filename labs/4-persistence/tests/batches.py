@@ -28,7 +28,7 @@ class History:
         self.log: List[Tuple[int, bytes]] = []
         self.image: Dict[str, bytes] = {}
         self.batches: List[Tuple[str, Region, bytes]] = []
-        self._without: Dict[Region, bytes] = {}  # a file before an append to it
+        self._without: Dict[Region, bytes] = {}  # the file before an append
 
     async def locate(self, what: str) -> None:
         before, self.image = self.image, await self.c.disk.image(1)
@@ -138,15 +138,16 @@ async def _damage_long_file(c: Any) -> None:
         if region.name == last.name == regions[-1].name and \
                 region.end < last.end <= regions[-1].start:
             several = region._replace(end=last.end)
-            cases.append((f"{several} are zeroed", _overwritten(image, several)))
+            cases.append((f"{several} are zeroed",
+                          _overwritten(image, several)))
         for what, damaged in cases:
             await _replace_disk(c, what, damaged)
             seats = await sit_or_refused(c, 2)
             if not seats:
                 check_refusal(c, regions, number)
                 continue
-            with c.hint("Search the whole rest of the file for any later batch. "
-                        "Zeros do not prove that the log ends there."):
+            with c.hint("Search the whole rest of the file for any later "
+                        "batch. Zeros do not prove that the log ends there."):
                 await check_kept(c, seats[0], book)
 
 

@@ -18,7 +18,8 @@ async def _limit_counts_bytes(c: Any) -> None:
     limit = c.config["snapshot_log_bytes"]
 
     def covered() -> int:
-        return max((act.index for act in c.log.acts(1) if act.kind == SNAPSHOT),
+        return max((act.index
+                    for act in c.log.acts(1) if act.kind == SNAPSHOT),
                    default=0)
 
     for rounds, count, size in (limit // 400 + 1, 100, 2), (1, 1, limit + 1):
@@ -32,9 +33,11 @@ async def _limit_counts_bytes(c: Any) -> None:
                         write(c, [bytes([turn, one]).ljust(size)])
                         for one in range(count)))
         await c.until(lambda: covered() > first, limit_s=SOON_S,
-                      what=f"a snapshot is taken of a log of over {limit} bytes",
-                      hint="Compare store_log_bytes() with the limit after each "
-                           "entry. It counts whole records, not only commands.")
+                      what=f"a snapshot is taken of a log of over {limit} "
+                           "bytes",
+                      hint="Compare store_log_bytes() with the limit after "
+                           "each entry. It counts whole records, not only "
+                           "commands.")
 
 
 @test("A larger state is snapshotted less often", part="B", points=1,

@@ -91,10 +91,15 @@ async def term_survives(c):
 
 
 async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> None:
-    """All requests but the first arrive during a sync, and can share the next."""
+    """The requests of a round arrive during a sync, and can share the next."""
     for requests, count, size in ((1, 1, 0), (1, 1, c.rng.randint(256, 9000)),
-                                  (8, 1024, 0), (1, 1, c.rng.randint(1 << 16, 1 << 17)),
-                                  (6, 1, 1_000_000)):
+                                  (7, 1024, 0), (1, 1, c.rng.randint(1 << 16, 1 << 17)),
+                                  (5, 1, 1_000_000)):
+        if requests > 1:
+            await c.disk.set(1, sync_us=2 * SLOW_US)
+            await two.send_append(term, last, term, [(term, b"starts a sync")])
+            await c.sleep(50)
+            last += 1
         entries = [(term, c.rng.randbytes(size))] * count
         starts = range(last, last + requests * count, count)
         c.note(f"node 2 sends entries {last + 1} to {starts.stop}, of {size} "
@@ -105,6 +110,7 @@ async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> Non
             if not reply.get("success") or reply["match_index"] < prev + count:
                 await two.give(term, prev, term, entries)
         last = starts.stop
+        await c.disk.set(1, sync_us=0)
         with c.hint("Recovery must accept every batch that the node can write: "
                     "empty entries, many records, and batches that are larger "
                     "than a segment or a message."):
