@@ -169,7 +169,7 @@ class Labs(unittest.TestCase):
     def test_where_no_lab_has_a_demo_it_is_said(self):
         """As in a package with labs 1 and 2."""
         with tempfile.TemporaryDirectory() as folder, \
-                self.assertRaisesRegex(GraderError, "first one that does"):
+                self.assertRaisesRegex(GraderError, "none of the labs"):
             find(pathlib.Path(folder), "kv")
 
 
