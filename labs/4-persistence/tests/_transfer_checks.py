@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import itertools
 from typing import Any
 
 from conclave import Method, test
@@ -14,7 +15,7 @@ from .leader import Leader, Transfer
 from .overlap import Event, entries_beyond, overlap, repeat_chunk
 from .seat import Seat, sit, sit_again
 from .send import CHUNKS, LATE, check_piece, lead_with_snapshot, next_chunk
-from .steps import STEP_MS, STEPS, begin
+from .steps import ANY_STEP, STEP_MS, STEPS, begin, with_fault
 from .terms import REQUESTS
 from .words import (CALM, DURABLE, HELD, INSTALL, PATIENT, SLOW_US, SOON_S,
                     commands, has_book, state_of, stopped, take_snapshot)
@@ -250,3 +251,29 @@ async def snapshot_is_postponed(c: Any) -> None:
         await turn.check_cut()
     finally:
         await stopped(tasks)
+
+
+@_test("A name is verified after another coroutine's sync has failed",
+       config={**CALM, "segment_bytes": 4096}, rule=ANY_STEP)
+async def names_are_verified(c: Any) -> None:
+    """While old segments are being removed, the follower takes a snapshot or
+    starts a segment. Each sync fails in turn, and then the power fails."""
+    lead = await begin(c)
+    for files, sync, is_snapshot in (
+            *itertools.product([12], range(1, 13), [True]),
+            *itertools.product(range(1, 5), range(1, 6), [False])):
+        for _ in range(files):
+            lead.sizes[lead.top + 1] = 2100
+            await lead.go_on()
+        await c.disk.set(1, op_us=2000, sync_us=500 if is_snapshot else 4000)
+        await lead.snapshot()
+        if is_snapshot:
+            lead.has_no_ops = True  # both snapshots have the same size
+            await lead.go_on()
+            lead.has_no_ops = False
+        lead.sizes[lead.top + 1] = 2100
+        await with_fault(lead, {"fail_at": sync},
+                         lead.snapshot() if is_snapshot else lead.go_on())
+        with c.hint("Another sync of the directory can undo your new name, "
+                    "although your own sync returns OK."):
+            await lead.restart()
