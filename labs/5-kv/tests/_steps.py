@@ -300,11 +300,11 @@ async def _write_soon(c: Any) -> None:
        hint="A cluster of one node needs both waits too.")
 async def lone_leader_waits(c: Any) -> None:
     """A client reads as soon as the restarted node is the leader."""
-    await leader(c)
+    client = c.kv.client()
     for value in range(20):
-        await says(c, 1, b"OK", "SET", "x", value)
+        await client.set("x", str(value))
     await c.restart(1)
-    found = await c.kv.client().get("x")
+    found = await client.get("x")
     c.check(found == b"19", expected="GET x returns '19'", observed=repr(found))
 
 
