@@ -13,7 +13,8 @@ def accepts(seed, tick_ms, speed=1.0):
     """Whether the model accepts a bucket that is refilled at each tick."""
     rng = random.Random(seed)
     rate = rng.choice((1, 7, 100, 1400))
-    model = importlib.import_module("conclave_lab_1_rpc.admission").Bucket(rate)
+    admission = importlib.import_module("conclave_lab_1_rpc.admission")
+    model = admission.Bucket(rate)
     tokens, now_ms = rate, 0
     for _ in range(300):
         earlier_ms = now_ms

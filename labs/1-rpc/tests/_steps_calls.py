@@ -8,7 +8,8 @@ from ._step import check_freed, step_check
 from .endings import BEGINNINGS, SLACK_MS, fill_stream, start_too_late
 from .limits import check_budget, check_duration
 from .messages import Service
-from .words import (CALLS, FAILED, LONG_MS, MANY, MANY_MS, MAX_ERROR, NO_METHOD,
+from .words import (CALLS, FAILED, LONG_MS, MANY, MANY_MS, MAX_ERROR,
+                    NO_METHOD,
                     REFUSED, around, begin, check_answer, expecting, fields,
                     linked, served, short, until_pending, until_served)
 
@@ -18,8 +19,9 @@ _NUMBERS = "CLIENT", _CLIENT, "SEQUENCE", _SEQUENCE
 
 
 @step_check("3a", "A", "A call sends a request",
-            hint="The payload is budget_ms (u32), client (u64), sequence (u64) "
-                 "and the body. Send it on the link that your node dialled.")
+            hint="The payload is budget_ms (u32), client (u64), sequence "
+                 "(u64) and the body. Send it on the link that your node "
+                 "dialled.")
 async def request_sent(c: Any) -> None:
     """Node 1 makes two calls to node 2, and one to the unknown node 9."""
     [seat] = await around(c, 1, 2)
@@ -35,30 +37,34 @@ async def request_sent(c: Any) -> None:
         c.check(0 <= 5000 - sent["budget_ms"] <= SLACK_MS,
                 expected="budget_ms is the call's timeout, 5000",
                 observed=f"budget_ms {sent['budget_ms']}")
-    check_answer(c, await c.cmd(1, "RPC.CALL", 9, "echo", ""), "RPC_UNREACHABLE",
+    check_answer(c, await c.cmd(1, "RPC.CALL", 9, "echo", ""),
+                 "RPC_UNREACHABLE",
                  "outcome of a call to a node without a link",
                  hint="Check whether link_to returns NULL.")
 
 
-@step_check("3b", "A", "A call is pending exactly while it waits", ids=[1, 2, 3],
+@step_check("3b", "A", "A call is pending exactly while it waits",
+            ids=[1, 2, 3],
             hint="Add the entry before the wait, and remove it afterward, "
                  "whatever the wait returns.")
 async def calls_wait(c: Any) -> None:
     """Three calls get no reply, and are cancelled one by one."""
     await around(c, 1, 2, 3)
-    orders = {name: await begin(c, 1, "RPC.CALL", node, "echo", "", "NAME", name)
+    orders = {name: await begin(c, 1, "RPC.CALL", node, "echo", "", "NAME",
+                                name)
               for name, node in zip("abc", (2, 3, 2))}
     await c.sleep(SLACK_MS)
     for name in "abc":
-        check_answer(c, await c.cmd(1, "RPC.PENDING"), len(orders), "rpc_pending")
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), len(orders),
+                     "rpc_pending")
         await c.cmd(1, "RPC.CANCEL", name)
         check_answer(c, await orders.pop(name).answer(), "RPC_CANCELLED",
                      "outcome of a call whose wait is cancelled")
 
 
 @step_check("3c", "A", "A call returns the outcome and text of its own reply",
-            hint="Drop a reply with an unknown id. For any outcome, append the "
-                 "rest of the payload to the call's buffer.")
+            hint="Drop a reply with an unknown id. For any outcome, append "
+                 "the rest of the payload to the call's buffer.")
 async def outcomes_returned(c: Any) -> None:
     """Each call gets an error, after a reply with an id that no call has."""
     [seat] = await around(c, 1, 2)
@@ -89,10 +95,12 @@ async def reply_sent(c: Any) -> None:
 
 
 async def _check_last_request(c: Any, caller: int) -> None:
-    check_answer(c, await c.cmd(1, "SERVICE.LAST"), [caller, _CLIENT, _SEQUENCE],
-                 "from, client and sequence in the handler's struct rpc_request",
-                 hint="`from` is the link's peer. The other two numbers are in "
-                      "the payload, and have 64 bits.")
+    check_answer(c, await c.cmd(1, "SERVICE.LAST"),
+                 [caller, _CLIENT, _SEQUENCE],
+                 "from, client and sequence in the handler's struct "
+                 "rpc_request",
+                 hint="`from` is the link's peer. The other two numbers are "
+                      "in the payload, and have 64 bits.")
 
 
 @step_check("4b", "A", "Each request has its own coroutine and memory",
@@ -108,13 +116,16 @@ async def handlers_overlap(c: Any) -> None:
     await until_served(c, 1, "echo", [3, 0, 0], "three handlers start")
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     for body, call in calls.items():
-        check_answer(c, await seat.answered(call), {"outcome": 0, "body": body},
+        check_answer(c, await seat.answered(call),
+                     {"outcome": 0, "body": body},
                      "reply of a handler that waited")
     check_answer(c, await seat.call(Service.FAIL, body=b"no"),
-                 {"outcome": FAILED, "text": "no"}, "reply of a failed handler")
+                 {"outcome": FAILED, "text": "no"},
+                 "reply of a failed handler")
     await seat.call(Service.ECHO, client=_CLIENT, sequence=_SEQUENCE)
     await _check_last_request(c, 2)
-    await check_freed(c, "a request", lambda: seat.call(Service.ECHO, body=b"x"),
+    await check_freed(c, "a request",
+                      lambda: seat.call(Service.ECHO, body=b"x"),
                       "Free the reply, the copy of the body, and your struct.")
 
 
@@ -135,7 +146,8 @@ async def _check_calls_end(c: Any, two: Any, three: Any, end: _End) -> None:
     await end(await three.peer.dial(1))
     await c.sleep(SLACK_MS)
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 1,
-                 "rpc_pending, when only the call to node 3 still has a stream")
+                 "rpc_pending, when only the call to node 3 still has a "
+                 "stream")
     for order in lost:
         check_answer(c, await order.answer(), "RPC_UNREACHABLE",
                      "outcome of a call whose stream ended")
@@ -145,7 +157,8 @@ async def _check_calls_end(c: Any, two: Any, three: Any, end: _End) -> None:
 
 
 async def _check_handlers_end(c: Any, seat: Any, end: _End) -> None:
-    await seat.ask(Service.SLEEP, delay_ms=10 * LONG_MS, budget_ms=10 * LONG_MS)
+    await seat.ask(Service.SLEEP, delay_ms=10 * LONG_MS,
+                   budget_ms=10 * LONG_MS)
     ended = 0
 
     async def lose_stream() -> None:
@@ -170,9 +183,10 @@ async def _check_handlers_end(c: Any, seat: Any, end: _End) -> None:
                       "The coroutine frees its request even without a link.")
 
 
-@step_check("3d", "A", "A broken stream fails exactly its own calls", ids=[1, 2, 3],
-            hint="Call call_on_link_end before you free a link. It fails every "
-                 "call of that link.")
+@step_check("3d", "A", "A broken stream fails exactly its own calls",
+            ids=[1, 2, 3],
+            hint="Call call_on_link_end before you free a link. It fails "
+                 "every call of that link.")
 async def calls_fail_with_stream(c: Any) -> None:
     """Three calls wait for node 2, and one waits for node 3."""
     two, three = await around(c, 1, 2, 3)
@@ -189,7 +203,8 @@ async def handlers_end_with_stream(c: Any) -> None:
     await _check_handlers_end(c, seat, _reset)
 
 
-@step_check("5a", "A", "Closing a link ends its calls and requests", ids=[1, 2, 3],
+@step_check("5a", "A", "Closing a link ends its calls and requests",
+            ids=[1, 2, 3],
             hint="link_close also does everything that rpc_stream_down does.")
 async def closed_link_ends(c: Any) -> None:
     """Streams with calls and requests in flight deliver an invalid header."""
@@ -199,8 +214,8 @@ async def closed_link_ends(c: Any) -> None:
 
 
 @step_check("5b", "A", "Short frames and second replies are dropped",
-            hint="Check wire_end, and whether the call's event is already set, "
-                 "before you change anything.")
+            hint="Check wire_end, and whether the call's event is already "
+                 "set, before you change anything.")
 async def odd_frames_dropped(c: Any) -> None:
     """A call gets four short replies, and then two valid ones at once. A
     request has a payload of 19 bytes."""
@@ -210,7 +225,8 @@ async def odd_frames_dropped(c: Any) -> None:
     await c.pause(1)
     for payload in (*map(bytes, range(4)), bytes(4) + b"first",
                     bytes(4) + b"second"):
-        await seat.asked_on.send("REPLY", Service.ECHO, request.call_id, payload)
+        await seat.asked_on.send("REPLY", Service.ECHO, request.call_id,
+                                 payload)
     await c.sleep(SLACK_MS)
     await c.resume(1)
     check_answer(c, await order.answer(), b"first",
@@ -222,8 +238,8 @@ async def odd_frames_dropped(c: Any) -> None:
 
 
 @step_check("6a", "A", "A call ends at the earlier of its two deadlines",
-            hint="Wait inside a scope with the call's timeout, and compute the "
-                 "budget from cancel_deadline_us.")
+            hint="Wait inside a scope with the call's timeout, and compute "
+                 "the budget from cancel_deadline_us.")
 async def calls_time_out(c: Any) -> None:
     """Node 2 never replies. Either the call's timeout or its caller's deadline
     is earlier. Then calls start when no time is left."""
@@ -243,7 +259,8 @@ async def calls_time_out(c: Any) -> None:
     for state in BEGINNINGS:
         await start_too_late(c, "a call", state)
     c.note("a call starts 0.5 ms before its caller's deadline")
-    check_answer(c, await c.cmd(1, "RPC.CALL", 2, "echo", "x", "BEGIN", "SOON"),
+    check_answer(c,
+                 await c.cmd(1, "RPC.CALL", 2, "echo", "x", "BEGIN", "SOON"),
                  "RPC_TIMEOUT", "outcome of that call")
 
 
@@ -282,7 +299,8 @@ async def texts_cut_exactly(c: Any) -> None:
         reply = await seat.call(Service.FAIL, body=text)
         check_answer(c, len(reply.get("text", "").encode()),
                      MAX_ERROR - (MAX_ERROR - offset) % 4,
-                     f"bytes kept of {offset} letters and 130 four-byte characters")
+                     f"bytes kept of {offset} letters and 130 four-byte "
+                     "characters")
 
 
 @step_check("7c", "A", "A call fails if its stream's queue is full")

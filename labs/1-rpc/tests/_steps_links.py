@@ -22,7 +22,8 @@ _FRAMES: List[Any] = [[1, 32, 7, b"hello"], [5, 0, MANY + 1, b""],
 async def failure_stored(c: Any) -> None:
     """The job has already returned RPC_FAILED."""
     await c.start()
-    check_answer(c, await c.cmd(1, "WARMUP.AWAIT", FAILED), [b"OK", b"RPC_FAILED"],
+    check_answer(c, await c.cmd(1, "WARMUP.AWAIT", FAILED),
+                 [b"OK", b"RPC_FAILED"],
                  "the result of await_future, and *outcome")
 
 
@@ -32,13 +33,14 @@ async def overdue_ticks(c: Any) -> None:
     """The first tick takes two and a half periods."""
     await c.start()
     check_events(c, await c.cmd(1, "WARMUP.TICKS", 400, 3, 1, -1, "STRICT"),
-                 "await_ticks", "OK", ["tick 1", "tick 2", "tick 3", "returned"],
+                 "await_ticks", "OK",
+                 ["tick 1", "tick 2", "tick 3", "returned"],
                  "ticks 2 and 3 follow with no sleep or a sleep of 0")
 
 
 @step_check("0g", "warmup", "await_all runs its jobs concurrently",
-            hint="Give each job its own coroutine and argument. Wait in a loop "
-                 "until no job is running.")
+            hint="Give each job its own coroutine and argument. Wait in a "
+                 "loop until no job is running.")
 async def jobs_overlap(c: Any) -> None:
     """No job finishes before all have started. Some jobs fail."""
     await c.start()
@@ -49,8 +51,8 @@ async def jobs_overlap(c: Any) -> None:
             "await_all", "OK",
             [starts(count), *(f"end {i}" for i in order), "returned",
              *(f"outcome {i}: {NAMES[outcomes[i]]}" for i in range(4))],
-            f"all {count} jobs start and finish, and then await_all returns OK "
-            "with the result of job i in outcomes[i]", is_prefix=True)
+            f"all {count} jobs start and finish, and then await_all returns "
+            "OK with the result of job i in outcomes[i]", is_prefix=True)
 
 
 @step_check("1a", "A", "frame_put_header appends the five fields",
@@ -68,14 +70,16 @@ async def header_encoded(c: Any) -> None:
 async def frames_decoded(c: Any) -> None:
     """The input holds one, two and three frames."""
     await c.start()
-    for count, what in enumerate(("one frame", "two frames", "three frames"), 1):
+    for count, what in enumerate(("one frame", "two frames", "three frames"),
+                                 1):
         frames = _FRAMES[:count]
         await check_read(c, [b"".join(encode_frame(*one) for one in frames)],
                          frames, what)
 
 
 @step_check("1c", "A", "frame_next rejects exactly the invalid headers",
-            hint="Check the length, magic and type before you use the payload.")
+            hint="Check the length, magic and type before you use the "
+                 "payload.")
 async def headers_validated(c: Any) -> None:
     """Each field is just outside its range. Then a header announces the
     largest valid payload."""
@@ -113,25 +117,28 @@ async def links_come_up(c: Any) -> None:
 async def _check_pongs(c: Any, stream: Any, count: int) -> None:
     ids = [MANY + c.rng.randrange(MANY) for _ in range(count)]
     await c.pause(1)
-    await stream.send_raw(b"".join(encode_frame("PING", 0, one) for one in ids))
+    await stream.send_raw(b"".join(encode_frame("PING", 0, one)
+                                   for one in ids))
     await c.sleep(SLACK_MS)
     await c.resume(1)
     for number, call_id in enumerate(ids, 1):
         with expecting(f"PING {number} of {count} is answered on its stream"):
             frame = await stream.recv(1)
-        c.check((frame.type, frame.call_id, frame.size) == ("PONG", call_id, 0),
+        c.check((frame.type, frame.call_id, frame.size) == ("PONG", call_id,
+                                                            0),
                 expected=f"an empty PONG with call id {call_id}",
                 observed=f"a {frame.type} of {frame.size} bytes with call id "
                          f"{frame.call_id}")
 
 
-@step_check("2c", "A", "Every PING is answered on its own stream", ids=[1, 2, 3],
+@step_check("2c", "A", "Every PING is answered on its own stream",
+            ids=[1, 2, 3],
             hint="Each stream needs its own link and reader. Call frame_next "
                  "until it has no more frames.")
 async def pings_answered(c: Any) -> None:
     """PINGs arrive on both streams: alone, together, and split into chunks.
-    Meanwhile, a third stream stops inside a header. Finally, node 3 dials
-    node 1, but accepts no stream itself."""
+    Meanwhile, a third stream stops inside a header. Finally, node 3 dials node
+    1, but accepts no stream itself."""
     [seat] = await around(c, 1, 2)
     for count, chunk in (1, 0), (3, 0), (2, 5):
         await c.link(2, 1, chunk=chunk)

@@ -17,12 +17,13 @@ from .words import (CALLS, CALM, FAILED, LONG_MS, MANY, MAX_BODY, REFUSED,
                     result_of, short, until_served)
 
 
-@step_check("9a", "B", "A call is retried after exactly three kinds of failure",
-            hint="Retry after RPC_TIMEOUT, RPC_UNREACHABLE and RPC_REFUSED, and "
-                 "clear the reply before each await_call.")
+@step_check("9a", "B",
+            "A call is retried after exactly three kinds of failure",
+            hint="Retry after RPC_TIMEOUT, RPC_UNREACHABLE and RPC_REFUSED, "
+                 "and clear the reply before each await_call.")
 async def attempts_repeated(c: Any) -> None:
-    """One call is refused, ignored and then answered, and one loses its stream.
-    Others fail, time out, are cancelled or are too large."""
+    """One call is refused, ignored and then answered, and one loses its
+    stream. Others fail, time out, are cancelled or are too large."""
     [seat] = await around(c, 1, 2)
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "x", "ATTEMPT", 200)
     await seat.answer(await seat.asked(), outcome=REFUSED, text="busy")
@@ -47,8 +48,8 @@ async def attempts_repeated(c: Any) -> None:
 
 @step_check("9c", "B", "A session continues however its previous call ended")
 async def sessions_continue(c: Any) -> None:
-    """The test reads a client number. Then calls in sessions fail, time out and
-    are cancelled."""
+    """The test reads a client number. Then calls in sessions fail, time out
+    and are cancelled."""
     [seat] = await around(c, 1, 2)
     call = await start_call(c, seat, "a call in a session")
     check_answer(c, call.request.msg["client"] >> 56, 2,
@@ -75,21 +76,26 @@ async def clients_recorded(c: Any) -> None:
 
 
 @step_check("10b", "B", "A finished request is answered from the table",
-            hint="Save the result and only the bytes that the rest of the chain "
-                 "appends. Only a higher sequence number changes the record.")
+            hint="Save the result and only the bytes that the rest of the "
+                 "chain appends. Only a higher sequence number changes the "
+                 "record.")
 async def replies_saved(c: Any) -> None:
-    """Requests succeed and fail behind an interceptor that wraps their replies.
-    Each is followed by an older request, and is then repeated."""
+    """Requests succeed and fail behind an interceptor that wraps their
+    replies. Each is followed by an older request, and is then repeated."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "INTERCEPT", "server-outer", "MARK")
-    for sequence, method, text in ((2, Service.ECHO, "one"), (3, Service.FAIL, "no"),
+    for sequence, method, text in ((2, Service.ECHO, "one"),
+                                   (3, Service.FAIL, "no"),
                                    (9, Service.ECHO, ""),
                                    (MANY + 2, Service.ECHO, "x" * 70_000)):
         wrapped = f"server-outer({text})"
-        wanted = {"outcome": FAILED, "text": wrapped} if method == Service.FAIL \
+        wanted = {"outcome": FAILED, "text": wrapped} \
+            if method == Service.FAIL \
             else {"outcome": 0, "body": wrapped.encode()}
-        for what, body in ("new", text.encode()), ("repeated", b"executed again"):
-            reply = await seat.call(method, client=7, sequence=sequence, body=body)
+        for what, body in (("new", text.encode()),
+                           ("repeated", b"executed again")):
+            reply = await seat.call(method, client=7, sequence=sequence,
+                                    body=body)
             check_answer(c, reply, wanted,
                          f"reply to the {what} sequence number {sequence}")
             reply = await seat.call(method, client=7, sequence=sequence - 1)
@@ -108,7 +114,8 @@ async def eviction_on_time(c: Any) -> None:
 
     async def replace() -> None:
         await c.sleep(2 * KEEP_MS)
-        await seat.call(Service.ECHO, client=next(clients), sequence=1, body=b"x")
+        await seat.call(Service.ECHO, client=next(clients), sequence=1,
+                        body=b"x")
 
     await check_freed(c, "an evicted client", replace,
                       "Free the record and its saved reply.")
@@ -116,7 +123,8 @@ async def eviction_on_time(c: Any) -> None:
 
 @step_check("11b", "C", "Exactly the methods below METHOD_SERVICES are exempt",
             config={**CALM, "serve_max": 1},
-            hint="Compare the 16-bit method with METHOD_SERVICES, which is 32.")
+            hint="Compare the 16-bit method with METHOD_SERVICES, which is "
+                 "32.")
 async def exempt_methods(c: Any) -> None:
     """Requests for several methods arrive at the serve_max limit."""
     [seat] = await around(c, 1, 2)
@@ -132,11 +140,11 @@ async def exempt_methods(c: Any) -> None:
 
 @step_check("12a", "C", "A group lists each healthy member once, in order",
             ids=range(MAX_NODES),
-            hint="Look at the group only after the health check has succeeded. "
-                 "Keep the order when you remove a member.")
+            hint="Look at the group only after the health check has "
+                 "succeeded. Keep the order when you remove a member.")
 async def members_listed(c: Any) -> None:
-    """A node is silent, one is added twice at once, and one is unknown. Then all
-    nodes join, and some are removed."""
+    """A node is silent, one is added twice at once, and one is unknown. Then
+    all nodes join, and some are removed."""
     seats = await around(c, 1, *PEERS)
     await join_late(c, seats.pop(1))
     await all_at_once(c, 1, [("GROUP.ADD", 1)] * 2)
@@ -155,9 +163,10 @@ async def members_listed(c: Any) -> None:
                      f"the members after removing node {node}")
 
 
-@step_check("12b", "C", "A group call collects every member's answer", ids=[1, 2, 5],
-            hint="Copy the members before the first call, and continue after a "
-                 "failure.")
+@step_check("12b", "C", "A group call collects every member's answer",
+            ids=[1, 2, 5],
+            hint="Copy the members before the first call, and continue after "
+                 "a failure.")
 async def answers_collected(c: Any) -> None:
     """In the first call, all members reply. In the second, node 5 fails, and
     node 2 is removed meanwhile."""
@@ -180,23 +189,26 @@ async def answers_collected(c: Any) -> None:
                      [(1, (b"OK", b"one")),
                       (5, (b"RPC_FAILED" if fails else b"OK", b"five")),
                       (2, (b"OK", b"two"))], "each member's outcome and reply")
-        check_answer(c, [verdict, agreed], [b"NO", 2] if fails else [b"YES", 3],
+        check_answer(c, [verdict, agreed],
+                     [b"NO", 2] if fails else [b"YES", 3],
                      "the verdict, and the number that agreed")
 
 
-@step_check("12c", "C", "A group call runs concurrently, under its caller's token",
+@step_check("12c", "C",
+            "A group call runs concurrently, under its caller's token",
             ids=[1, 2, 3],
             hint="Spawn all calls under one scope before you wait, and join "
                  "them before you return.")
 async def members_overlap(c: Any) -> None:
-    """Two members are silent, and the call is cancelled. Further calls fail and
-    time out."""
+    """Two members are silent, and the call is cancelled. Further calls fail
+    and time out."""
     seats = await around(c, 1, 2, 3)
     await join(c, 1, seats)
     await c.cmd(1, "INTERCEPT", "client-inner", "LINGER")
     order = await begin(c, 1, "GROUP.ALL", "echo", "x", "NAME", "x")
     for seat in seats:
-        with expecting(f"node {seat.id} is called before any peer has replied"):
+        with expecting(f"node {seat.id} is called before any peer has "
+                       "replied"):
             await seat.asked_on.recv_of("REQUEST", 1)
     start_ms = c.now_ms()
     await c.cmd(1, "RPC.CANCEL", "x")
@@ -214,7 +226,8 @@ async def members_overlap(c: Any) -> None:
 
 
 @step_check("12d", "C", "A quorum call reports timeouts and cancellation",
-            hint="Every failed call votes no. A cancelled wait is not a verdict.")
+            hint="Every failed call votes no. A cancelled wait is not a "
+                 "verdict.")
 async def quorum_interrupted(c: Any) -> None:
     """Calls to a group of one member fail, time out and are cancelled."""
     [seat] = await around(c, 1, 2)
@@ -245,7 +258,8 @@ async def ping_outcomes(c: Any) -> None:
     check_duration(c, start_ms, SHORT_MS, "that PING", CALLS)
     await seat.asked_on.closed(1)
     check_answer(c, await call.order.answer(), "RPC_UNREACHABLE",
-                 "outcome of a call that got only a PONG before its link closed")
+                 "outcome of a call that got only a PONG before its link "
+                 "closed")
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "rpc_pending")
     check_answer(c, await c.cmd(1, "RPC.PING", 9, SHORT_MS), "RPC_UNREACHABLE",
                  "outcome of a PING to a node without a link")

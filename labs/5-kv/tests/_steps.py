@@ -23,7 +23,8 @@ _COMPACTING = {"nodes": 3, "config": dict(BRISK, snapshot_log_bytes=20_000,
 _PROBE = ("SET", "probe", b"x"), ("GETM", "probe")
 
 
-def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any], Any]:
+def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any],
+                                                                     Any]:
     return test(title, part=part, points=0, graded=False,
                 rule=f"labs/5-kv/README.md, Task {task}",
                 **{"nodes": 1, "config": ALONE, **spec})
@@ -55,8 +56,8 @@ async def writes_logged(c: Any) -> None:
        peers=[2, 3], config=dict(STALLED, proposals_max=8),
        hint="Propose once, and return the result unchanged.")
 async def refusals_passed_on(c: Any) -> None:
-    """The leader is deposed while a SET waits to commit. Then more SETs
-    arrive than can wait."""
+    """The leader is deposed while a SET waits to commit. Then more SETs arrive
+    than can wait."""
     async def write(_: Any, turn: int) -> List[Ask]:
         return [Ask([("SET", "waiting", turn)], b"OK", "waiting")]
 
@@ -75,8 +76,8 @@ async def refusals_passed_on(c: Any) -> None:
     await asyncio.gather(*writes)
     count = sum(b"queued" in data for _, data in stalls.seats[0].log)
     c.check(count <= 8, observed=f"{count} entries were proposed",
-            expected="writes beyond proposals_max (8) entries are refused, and "
-                     "not proposed again")
+            expected="writes beyond proposals_max (8) entries are refused, "
+                     "and not proposed again")
 
 
 @_step("1b", "A", "GET returns the latest value, or nil",
@@ -86,7 +87,8 @@ async def reads_in_order(c: Any) -> None:
     that also shows the version."""
     store = await drawn(c)
     await store.send([("GET", "a")])
-    await store.send([("SET", "a", b"first"), ("GET", "a"), ("SET", "a", b"2\0"),
+    await store.send([("SET", "a", b"first"), ("GET", "a"),
+                      ("SET", "a", b"2\0"),
                       ("GETM", "a"), ("SET", "b", b"")])
     await store.send([("GET", key) for key in "abc"])
 
@@ -111,13 +113,14 @@ async def deletes_take_versions(c: Any) -> None:
 
 
 @_step("4a", "A", "Keys expire by the timestamps in the log",
-       hint="Call pairs_advance(stamp_ms) before an entry's commands, and take "
-            "the timestamps from kv_now_ms().")
+       hint="Call pairs_advance(stamp_ms) before an entry's commands, and "
+            "take the timestamps from kv_now_ms().")
 async def time_in_the_log(c: Any) -> None:
     """A key expires while the wall clock jumps. The node then restarts and
     replays its log. Finally, the kit adds a KV_TICK to a large transaction."""
     store = await drawn(c)
-    await store.send([("SET", "brief", b"1", "PX", 1000), ("SET", "stays", b"1"),
+    await store.send([("SET", "brief", b"1", "PX", 1000),
+                      ("SET", "stays", b"1"),
                       ("SET", "long", b"1", "PX", 60_000)])
     reads = [("PTTL", key) for key in ("stays", "brief", "long", "missing")]
     for pause_ms in 300, 5000:
@@ -139,7 +142,8 @@ async def time_in_the_log(c: Any) -> None:
             hint="KV_TICK appends exactly one reply.")
 
 
-@_step("4b", "A", "EXPIRE changes only the expiry and version of an existing key",
+@_step("4b", "A",
+       "EXPIRE changes only the expiry and version of an existing key",
        hint="Check with pair_find before you change anything.")
 async def expiry_changed(c: Any) -> None:
     """EXPIRE names a missing and an existing key. PERSIST is a KV_EXPIRE with
@@ -160,10 +164,12 @@ async def sums_stored(c: Any) -> None:
     """The key holds numbers, and strings that are almost numbers."""
     store = await drawn(c)
     for value in b"41", *pool.STRINGS:
-        await store.send([("SET", "a", value, "PX", HOUR_MS), ("INCRBY", "a", 1),
+        await store.send([("SET", "a", value, "PX", HOUR_MS),
+                          ("INCRBY", "a", 1),
                           ("GETM", "a"), ("PTTL", "a")])
     for amount in pool.NUMBERS:
-        await store.send([("DEL", "a"), ("INCRBY", "a", amount), ("GETM", "a")])
+        await store.send([("DEL", "a"), ("INCRBY", "a", amount),
+                          ("GETM", "a")])
 
 
 @_step("2d", "A", "APPEND takes a version, keeps the expiry and has a limit",
@@ -173,7 +179,8 @@ async def values_appended(c: Any) -> None:
     store = await drawn(c)
     await store.send([("SET", "b", b"x", "PX", HOUR_MS)])
     for key, value in ("a", b""), ("a", b"y\0z"), ("b", b"y"):
-        await store.send([("APPEND", key, value), ("GETM", key), ("PTTL", key)])
+        await store.send([("APPEND", key, value), ("GETM", key),
+                          ("PTTL", key)])
     for size in pool.MAX_VALUE_BYTES - 1, 2, 1, 1, 0:
         await store.send([("APPEND", "long", bytes(size)), *_PROBE])
 
@@ -184,7 +191,8 @@ async def values_appended(c: Any) -> None:
 async def versions_compared(c: Any) -> None:
     """CAS names wrong and right versions of a missing and an existing key."""
     store = await drawn(c)
-    await store.send([("CAS", "a", 1, b"x"), ("GET", "a"), ("CAS", "a", 0, b"x"),
+    await store.send([("CAS", "a", 1, b"x"), ("GET", "a"),
+                      ("CAS", "a", 0, b"x"),
                       ("CAS", "a", 0, b"y")])
     [version] = store.versions("a")
     for error in *pool.VERSION_ERRORS, 0:
@@ -232,11 +240,13 @@ async def counters_restored(c: Any) -> None:
     await c.settle()
     c.check(last_stamp(node) >= before_ms,
             expected="the state's time continues from the snapshot",
-            observed=f"the next entry is {before_ms - last_stamp(node)} ms earlier")
+            observed=f"the next entry is {before_ms - last_stamp(node)} ms "
+                     "earlier")
 
 
 async def _send_snapshot(c: Any, node: int, *meanwhile: Any) -> None:
-    """A follower misses a command and many more, and catches up from a snapshot."""
+    """A follower misses a command and many more, and catches up from a
+    snapshot."""
     await equal_states(c)
     follower = others(c, node)[0]
     await c.kill(follower)
@@ -305,7 +315,8 @@ async def lone_leader_waits(c: Any) -> None:
         await client.set("x", str(value))
     await c.restart(1)
     found = await client.get("x")
-    c.check(found == b"19", expected="GET x returns '19'", observed=repr(found))
+    c.check(found == b"19", expected="GET x returns '19'",
+            observed=repr(found))
 
 
 @_step("10a", "D", "Only a write needs an open session",
@@ -316,14 +327,15 @@ async def sessions_opened(c: Any) -> None:
     await leader(c)
     session = await number(c, 1, "SESSION")
     await says(c, 1, 1, "REQ", session, 1, "INCR", "n", rule=c.spec.rule)
-    await says(c, 1, "-NOSESSION", "REQ", 999, 1, "INCR", "n", rule=c.spec.rule)
+    await says(c, 1, "-NOSESSION", "REQ", 999, 1, "INCR", "n",
+               rule=c.spec.rule)
     client = await c.client(1)
     await client.send(encode_command("REQ", 999, 1, "GET", "n")
                       + encode_command("INCR", "n"))
     replies = [await client.reply(), await client.reply()]
     c.check(replies == [b"1", 2], observed=repr(replies),
-            expected="in one entry, GET in an unknown session returns '1', and "
-                     "INCR without a session returns 2")
+            expected="in one entry, GET in an unknown session returns '1', "
+                     "and INCR without a session returns 2")
 
 
 @_step("10b", "D", "A session remembers only the reply to its own request")
