@@ -10,7 +10,7 @@ from typing import Any, Tuple
 from conclave.common.tolerance import TOLERANCE_MS
 
 from .words import (CALM, LONG_MS, SERVICE, begin_all, check_answer,
-                    cluster_test, linked, short)
+                    cluster_test, failed, linked, short)
 
 METHOD_SERVICES = 32
 LIMITED = (METHOD_SERVICES, "fail", 256, 65535)  # echo, an error, two unknown
@@ -141,6 +141,17 @@ class Load:
     async def every_method(self) -> None:
         for method in (*LIMITED, *EXEMPT):
             await self.burst(1, method)
+
+    async def check_exempt_range(self) -> None:
+        """Kit 1.0 exempted only the health method and Raft's methods. A node
+        that exempts a range must exempt both of its ends."""
+        refused = [method for method in (0, METHOD_SERVICES - 1) if failed(
+            await self.c.cmd(1, "RPC.CALL", 1, method, ""), "RPC_REFUSED")]
+        self.bucket.take(0, 2)
+        self.c.check(len(refused) != 1, node=1,
+                     expected="node 1 admits all methods below "
+                              f"{METHOD_SERVICES} (METHOD_SERVICES)",
+                     observed=f"it refused method {min(refused, default=0)}")
 
 
 @cluster_test("A node admits neither more nor fewer requests than its limits "
