@@ -3,6 +3,8 @@ nothing. Each problem starts with a file, and a line if there is one."""
 
 from __future__ import annotations
 
+import ast
+import inspect
 import pathlib
 import re
 from typing import Iterator, List, Tuple
@@ -12,6 +14,7 @@ from conclave.common.tracebacks import place
 from conclave.course import contracts, discover, tasks
 from conclave.course.discover import Course
 from conclave.demo import lab as demo
+from conclave.language.cluster import Cluster
 
 
 def _text(path: pathlib.Path) -> str:
@@ -40,7 +43,24 @@ def problems(root: pathlib.Path, course: Course) -> List[str]:
     return [*_names(root, directory), *_build_rules(root, directory, lab.name),
             *_labels(directory), *_tasks(root, directory, course),
             *_unassigned(directory, solution), *_points(directory, course),
-            *_questions(directory, solution)]
+            *_questions(directory, solution), *_unawaited(directory),
+            *_unawaited(root / "solution" / "hidden" / lab.folder)]
+
+
+def _unawaited(directory: pathlib.Path) -> Iterator[str]:
+    """Such a call does nothing, and correct code may then fail the test."""
+    for path in sorted(directory.rglob("*.py")):
+        try:
+            tree = ast.parse(_text(path))
+        except SyntaxError as error:
+            yield f"{place(path, error.lineno or 1)}: {error.msg}"
+            continue
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call):
+                owner, _, name = ast.unparse(node.value.func).partition(".")
+                if owner == "c" and inspect.iscoroutinefunction(
+                        getattr(Cluster, name, None)):
+                    yield f"{place(path, node.lineno)}: c.{name} needs await"
 
 
 def _names(root: pathlib.Path, directory: pathlib.Path) -> Iterator[str]:

@@ -38,6 +38,7 @@ SLIPS = (
     (LAB + "tests.py", '"A", points=6', '"B", points=6', "no part B"),
     (LAB + "tests.py", "5000", "1", "already used by RequestVote"),
     (LAB + "tests.py", '"u64"', '"int"', "unknown type"),
+    (LAB + "tests.py", "  await c.", "  c.", "needs await"),
     (LAB + "demo.py", "Column(", "Colum(", "NameError"),
     ("solution/50-bids/bids.c", "SOLUTION: return 0", "SOLUTION 0", "marker"),
     ("solution/50-bids/bids.c", "void bid_place", "void bid_put", "no task"),
