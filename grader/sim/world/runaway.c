@@ -93,5 +93,5 @@ void runaway_count_allocation(const struct host *host)
 {
     if (++upcall.allocations > FEW_ALLOCATIONS &&
         heap_bytes(host) > upcall.first_bytes + ((size_t)MAX_GROWTH_MB << 20))
-        stop("allocated", MAX_GROWTH_MB, "MB");
+        stop("asked for more than", MAX_GROWTH_MB, "MB of memory");
 }
