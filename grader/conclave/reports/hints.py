@@ -18,12 +18,12 @@ _WITHOUT_LOSS = {
     "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK}
 
 
-def consistent(hint: str, result: TestResult) -> str:
-    """If no crash undid a write, a sync of a file would have changed
-    nothing."""
+def consistent(hint: str, result: TestResult, is_own_rule: bool = True) -> str:
+    """If no crash undid a write, a sync of a file would have changed nothing.
+    A check that cites another rule than its test is not about the crash."""
     if not result.evidence.lost_nothing or result.verdict.defect:
         return hint
     buffered = [BUFFERED] * (not result.evidence.has_own_files)
     if result.broken in _WITHOUT_LOSS:
         return " ".join([_UNWRITTEN, *buffered, _WITHOUT_LOSS[result.broken]])
-    return hint and " ".join([NOTHING_LOST, *buffered, hint])
+    return hint and " ".join([NOTHING_LOST, *buffered * is_own_rule, hint])
