@@ -38,20 +38,22 @@ void election_start(void)
         co_spawn("generated", run, NULL);
 }
 """
-# Reads a function's visits backward. One view shows the last visit of each
-# line, so it moves only if a line repeats or is abbreviated. It also clicks
+# Reads a function's visits backward. One view shows one visit of each line,
+# so it moves only for another visit or an abbreviated line. It also clicks
 # some values, to ask who set them. Layout and the chart would only cost time.
 READ_FUNCTION = """
 document.body.style.display = "none";
 window.requestAnimationFrame = () => {};
 RUN.steps.flatMap((step) => {
   const found = [];
-  let lines = [];
+  let lines = [], shown = new Map();
   for (const [at, visit] of [...step.visits.entries()].reverse()) {
     const line = visit[1];
     if (functionOf(step, visit).name !== "f%d") continue;
-    if (!lines[line] || lines[line].querySelector('[title="Show all"]')) {
+    if (shown.get(line)?.position !== at
+        || lines[line].querySelector('[title="Show all"]')) {
       go(step, at);
+      shown = linesOfCall(step, visit[0], at);
       lines = [null, ...document.querySelectorAll("#source .line")];
     }
     const reads = lines[line].querySelectorAll("button.value");
@@ -60,7 +62,6 @@ RUN.steps.flatMap((step) => {
     found.unshift([lines[line].matches(".ran") ? line : 0, [step.n, at],
       [...lines[line].querySelectorAll(".value")].map((e) => e.textContent),
       asked?.textContent, [cursor.step.n, cursor.at]]);
-    lines[line] = null;
   }
   return found;
 })"""
