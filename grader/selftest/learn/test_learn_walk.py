@@ -21,7 +21,7 @@ MUTANTS = 2  # of each lab
 
 
 class Walk(unittest.TestCase):
-    def walk(self, cuts, work):
+    def check_lab(self, cuts, work):
         # Other self-tests run the complete reference solution with all seeds.
         full = Checker(cuts, work)
         quick = full.with_options("--seeds", "2")
@@ -62,5 +62,5 @@ class Walk(unittest.TestCase):
         self.assertTrue(chosen, "ONLY_LAB matches no lab")
         with tempfile.TemporaryDirectory(prefix="cv-walk-") as work:
             for folder in sorted(chosen):
-                self.walk(Tasks(ROOT / "solution" / folder),
-                          pathlib.Path(work))
+                self.check_lab(Tasks(ROOT / "solution" / folder),
+                               pathlib.Path(work))

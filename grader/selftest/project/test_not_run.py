@@ -45,7 +45,8 @@ class NotRun(unittest.TestCase):
         subject.mkdir(parents=True)
         (top / "Makefile").write_text("tools sim kit selftest rogue:\n")
         shutil.copy(runner.__file__, subject.parent)
-        (top / "grader/conclave").symlink_to(ROOT / "grader/conclave")
+        for name in "grader/conclave", "grader/update.py":
+            (top / name).symlink_to(ROOT / name)
         env = {**os.environ, "MAKEFLAGS": ""}
         recipe = subprocess.check_output(
             ["make", "-sn", "test"], cwd=ROOT, env=env, text=True)

@@ -109,9 +109,11 @@ class Versions(unittest.TestCase):
                 self.call(python, "grader/grade", "rpc", "--solution",
                           "--seeds", "1", "--no-memory-checks", "--html",
                           home / "pages")
+                # Ada's copy of the reference solution gets a note.
                 self.call(python, "grader/grade-class", handed, "--out",
                           home / "out", "--lab", "rpc", "--only", "rpc/echo",
-                          "--allow-weak-sandbox")
+                          "--allow-weak-sandbox", status=1)
+                self.assertTrue((home / "out/index.html").is_file())
                 self.assertEqual(
                     {one.student: one.score == one.max_score
                      for one in store.read_all(home / "out")},

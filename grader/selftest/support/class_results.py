@@ -93,7 +93,9 @@ class Results(unittest.TestCase):
         return self.command("--report", self.folder, *words, status=status)
 
     def close(self):
-        return closing.write(self.folder, standing.read(self.folder))
+        told = standing.read(self.folder)
+        told.warnings += closing.check(self.folder, told)
+        return closing.write(self.folder, told)
 
     def warnings(self):
         return "\n".join(standing.read(self.folder).warnings)

@@ -162,7 +162,8 @@ class Names:
         parser = "".join(text for name, text in self._sources.items()
                          if name.startswith(PARSERS.get(program, program)))
         for word, value in zip(words, [*words[1:], ""]):
-            if word.startswith("--") and f'"{word}"' not in parser:
+            if word.startswith("--") and word != "--help" and \
+                    f'"{word}"' not in parser:
                 yield f"{program} knows no {word}"
             if word == "--only" and not (value.isupper()
                                          or self.has_test(value)):
