@@ -28,7 +28,7 @@ def is_begun(root: pathlib.Path, submission: Submission, lab: Lab) -> bool:
 
 def unstarted(root: pathlib.Path, submission: Submission,
               labs: Mapping[str, Lab], name: str) -> List[str]:
-    """The labs in one lab's node that a submission lacks or has not started."""
+    """The labs of a node that a submission lacks or has not started."""
     return [stage for stage in labs[name].stages
             if submission.stage(labs[stage]) is None
             or not is_begun(root, submission, labs[stage])]

@@ -212,8 +212,8 @@ async def wins_once(c: Any) -> None:
     for seat in two, three:
         await seat.grant(await seat.asked_for_vote())
         await c.sleep(100)
-        await _check_state(c, "The node's own vote and one more are a majority "
-                           "of three.", role="leader", leader=1)
+        await _check_state(c, "The node's own vote and one more are a "
+                           "majority of three.", role="leader", leader=1)
     count = sum(one.to == 2 for one in heartbeats(c, 0))
     c.check(count == 1, expected="the new leader sends node 2 one heartbeat",
             observed=f"it sent {count}",
@@ -257,7 +257,7 @@ async def timer_keeps_running(c: Any) -> None:
 @_candidate("A deposed leader's timer runs again", needs="majority_wins",
             rule=FOLLOWERS + " 2")
 async def timer_resumes(c: Any) -> None:
-    """Node 1 leads for longer than any timeout, and then sees a higher term."""
+    """Node 1 leads for longer than any timeout, then sees a higher term."""
     two, three = await sit(c, 2, 3)
     term = term_of(await two.elect()) + 5
     await c.sleep(2 * c.config["election_max_ms"])

@@ -18,8 +18,9 @@ from .words import (DURABLE, KEEN, LEADERS, PROPOSE, SLOW, check_applied_are,
                     entries, next_appends, stored, take_over, until_applied,
                     until_led)
 
-_check = functools.partial(test, part="B", points=0, graded=False, peers=[2, 3],
-                           config=KEEN, needs="commits", rule=PROPOSE)
+_check = functools.partial(test, part="B", points=0, graded=False,
+                           peers=[2, 3], config=KEEN, needs="commits",
+                           rule=PROPOSE)
 
 
 async def _idle_leader(c: Any) -> list[Follower]:
@@ -65,7 +66,8 @@ async def candidate_refuses(c: Any) -> None:
     two, three = await follow(c, 2, 3)
     two.votes = three.votes = False
     await c.until(lambda: two.vote_requests, what="node 1 starts an election")
-    _check_outcome(c, await c.log.propose(1, b"a", within_ms=20), "CLUSTERDOWN",
+    _check_outcome(c, await c.log.propose(1, b"a", within_ms=20),
+                   "CLUSTERDOWN",
                    "Return PROPOSED_NOT_LEADER unless the role is LEADER.")
 
 

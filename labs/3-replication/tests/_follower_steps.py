@@ -67,7 +67,8 @@ async def term_is_durable(c: Any) -> None:
                 hint="Set answer.term for every request, after "
                      "election_saw_term.")
         await _check_term_survives(c, reply["term"], "Set answer.term, and "
-                                   "then call await_durable for every request.")
+                                   "then call await_durable for every "
+                                   "request.")
         await c.restart(1)
         two, three = await sit(c, 2, 3)
 
@@ -80,8 +81,8 @@ async def term_sync_fails(c: Any) -> None:
     c.may_give_up(1)
     await two.send_append(2)
     await c.sleep(200)
-    c.check(not any(one.type == "REPLY" and one.msg and one.msg.get("term") == 2
-                    for one in c.frames),
+    c.check(not any(one.type == "REPLY" and one.msg
+                    and one.msg.get("term") == 2 for one in c.frames),
             expected="no reply with term 2", observed="node 1 sent one",
             hint="Call node_fatal unless await_store_sync returns OK.")
 
@@ -104,14 +105,15 @@ async def candidate_yields(c: Any) -> None:
 @_check("A sync outlives its request", config=SLOW_STORE,
         rule="labs/3-replication/replica.h, await_durable")
 async def sync_outlives_request(c: Any) -> None:
-    """A request's deadline passes during a sync. The node must keep running."""
+    """A request's deadline passes in a sync. The node must keep running."""
     two, _ = await sit(c, 2, 3)
     await two.send_append(2)
     await two.send(Method.APPEND_ENTRIES, budget_ms=20, term=2, leader=2)
     c.note("a heartbeat with a deadline of 20 ms waits for a sync of 300 ms")
     c.may_give_up(1)
     await c.sleep(400)
-    c.check(c.alive(1), expected="node 1 keeps running, because its disk works",
+    c.check(c.alive(1),
+            expected="node 1 keeps running, because its disk works",
             observed="node 1 stopped",
             hint="Call co_use(NULL) before await_store_sync.")
 
@@ -142,7 +144,8 @@ async def only_conflicts_truncate(c: Any) -> None:
     log = entries(1, "a") + entries(2, "b", "c")
     await two.give(3, entries=log)
     await _check_entry(c, two, 3, 3, 2, True,
-                       "Store each entry with its own term, not the request's.")
+                       "Store each entry with its own term, not the "
+                       "request's.")
     await two.append(3, entries=log[:1])
     await _check_entry(c, two, 3, 3, 2, True, "A late request without a "
                        "conflict must leave the later entries alone.")
@@ -203,7 +206,8 @@ async def applier_reports(c: Any) -> None:
     await c.until(waiter.done, limit_s=2,
                   what="a coroutine that waits on raft.progress learns that "
                        "entry 1 is applied",
-                  hint="Call applier_wake after you advance raft.last_applied.")
+                  hint="Call applier_wake after you advance "
+                       "raft.last_applied.")
 
 
 @_check("A request may start in the compacted part of the log", rule=APPEND_2)

@@ -90,8 +90,8 @@ async def heartbeats_last_one_term(c: Any) -> None:
             c.check(8 <= count <= 12, observed=f"it received {count}",
                     expected=f"node {seat.id} receives about ten requests in "
                              "ten heartbeat intervals",
-                    hint="Send one request every heartbeat_ms, without waiting "
-                         "for its reply.")
+                    hint="Send one request every heartbeat_ms, without "
+                         "waiting for its reply.")
         two.votes = three.votes = False
         await take_over(c, two)
         await c.sleep(10)
@@ -132,7 +132,8 @@ async def no_op_in_log(c: Any) -> None:
         await take_over(c, two, index, term, commit=index)
         found = await _log_end(c, two)
         c.check(found == (index, term),
-                expected=f"node 1's log ends with entry {index} of term {term}",
+                expected=f"node 1's log ends with entry {index} of term "
+                         f"{term}",
                 observed="it ends with entry {} of term {}".format(*found),
                 hint="Set lead.term, and then append exactly one entry.")
         size = (await until_applied(c, 1, index))[index - 1].size
@@ -183,7 +184,8 @@ async def sent_until_stored(c: Any) -> None:
                        "and only up to its match_index.")
     await next_appends(c, two, 2)
     await _check_idle(c, two, _NO_OP_INDEX,
-                      "After a success, raise match and set next to match + 1.")
+                      "After a success, raise match and set next to "
+                      "match + 1.")
     for index, hint in ((9, "Limit match_index to sent->last."),
                         (1, "Never lower match.")):
         two.holding = True
@@ -226,8 +228,8 @@ async def logs_repaired(c: Any) -> None:
     two, three = await follow(c, 2, 3, logs={3: [(1, b"")] * 5})
     term = await until_led(c, two, three)
     for seat in two, three:
-        await _until_no_op(c, seat, term, "Pass a rejection to progress_fails, "
-                           "and move next back.")
+        await _until_no_op(c, seat, term, "Pass a rejection to "
+                           "progress_fails, and move next back.")
     await next_appends(c, two, 2)
     two.log.clear()
     c.note("node 2 now rejects every request")
@@ -273,7 +275,8 @@ async def old_entries_wait(c: Any) -> None:
         config=dict(SLOW, store_sync_ms=400), rule=DURABLE)
 async def unsynced_copy_waits(c: Any) -> None:
     """Two of three followers store the no-op, and the leader's disk is slow.
-    The leader crashes. If it has committed the no-op, it must still have it."""
+    The leader crashes. If it has committed the no-op, it must still have it.
+    """
     two, _, four = seats = await follow(c, 2, 3, 4, logs=_SAME_LOGS)
     four.holding = True
     await until_led(c, *seats)

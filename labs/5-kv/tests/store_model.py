@@ -127,7 +127,8 @@ class Model:
             return -2 if pair is None else -1
         return range(
             max(0, int(pair.goes_ms - self.until_ms) - TOLERANCE_MS),
-            int(pair.goes_ms - self.now_ms + self.late_ms()) + TOLERANCE_MS + 1)
+            int(pair.goes_ms - self.now_ms + self.late_ms())
+            + TOLERANCE_MS + 1)
 
     def _set(self, key: str, value: bytes, _: str = "",
              life_ms: Optional[int] = None) -> bytes:

@@ -48,8 +48,8 @@ def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
                 one.request.to == call.request.to and one.result
                 and not one.fate() for one in known) or any(
                 one.node == call.request.frm and
-                known[-1].request.time_us < one.began_us <= call.request.time_us
-                for one in run.commands):
+                known[-1].request.time_us < one.began_us
+                <= call.request.time_us for one in run.commands):
             known = latest[call.request.frm] = []
             rounds.append(known)
         known.append(call)
