@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -133,8 +134,14 @@ class _Lab:
             # The grader runs only one test of an unchanged skeleton.
             (copy / path.name).write_text(
                 path.read_text() + "typedef int skeleton_was_edited;\n")
-        tests = self._grade("--submission", str(copy.parent),
-                            accepted=[0, 1])
+        try:
+            tests = self._grade("--submission", str(copy.parent),
+                                accepted=[0, 1])
+        except GraderError as error:
+            report = re.sub(rf"{re.escape(str(copy))}/(kits_)?",
+                            f"labs/{self._folder}/", str(error))
+            return "", [report, "The skeleton is generated from the markers "
+                        f"in solution/{self._folder}; correct it there."]
         return "gets no points", [
             f"{discover.defined_at(self._tests[test['name']])}: the skeleton "
             f"passes {test['name']}; a test must require something that "

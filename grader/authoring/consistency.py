@@ -43,8 +43,16 @@ def problems(root: pathlib.Path, course: Course) -> List[str]:
     return [*_names(root, directory), *_build_rules(root, directory, lab.name),
             *_labels(directory), *_tasks(root, directory, course),
             *_unassigned(directory, solution), *_points(directory, course),
-            *_questions(directory, solution), *_unawaited(directory),
+            *_questions(directory, solution), *_stubs(solution),
+            *_unawaited(directory),
             *_unawaited(root / "solution" / "hidden" / lab.folder)]
+
+
+def _stubs(solution: pathlib.Path) -> Iterator[str]:
+    for path in sorted(solution.glob("*.c")):
+        for where, _ in _matches(
+                path, r"BEGIN SOLUTION:[^/\n]*[\w)\]] *(/\*.*\*/)?$"):
+            yield f"{where}: this stub must end with a semicolon"
 
 
 def _unawaited(directory: pathlib.Path) -> Iterator[str]:
