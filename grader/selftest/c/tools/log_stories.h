@@ -154,6 +154,8 @@ static const struct story log_stories[] = {
      "commit-own-term: Figure 8, an entry of an earlier term is counted",
      "append 1 2 4 0 0 0 2=a; deliver; sync 2; synced 2; yes 2 1 4 1; deliver; "
      "append 1 2 4 1 2 1"},
+    {NULL, 0, "an index beyond the leader's log is no entry of an earlier term",
+     ONE_ENTRY "append 1 3 1 98 0 0; append 1 2 1 1 1 1"},
     {"match-kept", 2,
      "match-kept: a follower loses an entry that it acknowledged",
      ONE_ENTRY "end 2; start 2; append 1 2 1 1 1 0; deliver; no 2 1 1"},
