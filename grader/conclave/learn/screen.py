@@ -103,11 +103,12 @@ def header(session: Session) -> List[Line]:
     # The bar keeps its last state while the lab is checked again.
     done = bar.count("#") + sum(_state(progress, one) == "done" for one
                                 in progress.steps if one.lab != step.lab)
-    found = [f"{path}:{line}  {name}"
-             for path, line, name in places(progress, step)]
+    every = places(progress, step)
+    found = [f"{path}:{line}  {name}" for path, line, name in every]
     if len(found) > _MAX_PLACES:
         found[_MAX_PLACES - 1:] = ["and " + ", ".join(
-            one.rpartition("  ")[2] for one in found[_MAX_PLACES - 1:])]
+            f"{name} ({pathlib.PurePath(path).name}:{line})"
+            for path, line, name in every[_MAX_PLACES - 1:])]
     return [
         Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
              f"{len(bar)} done ({done}/{len(progress.steps)} in all "
