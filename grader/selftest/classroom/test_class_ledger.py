@@ -253,6 +253,11 @@ class Posting(Course):
         self.assertIn("had 90 and would get 9", self.do(POST, 1))
         self.do(f"{POST} --scale")
 
+    def test_a_new_missing_grade_is_compared_with_the_accepted_one(self):
+        self.do(f"{self.require_accept('scale = on')} --accept")
+        self.assertIn("the missing grade was empty and is now 5", self.do(
+            f"{REPORT} --canvas export.csv --missing 5", 1))
+
     def test_a_review_outlasts_rewording_but_not_other_facts(self):
         self.do("lab1 --lab rpc")
         self.do("--term --out term.csv --reviewed a081d6")  # kit 1.6's code

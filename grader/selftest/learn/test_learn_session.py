@@ -9,7 +9,7 @@ import unittest
 from unittest import mock
 
 from conclave.course.course_file import CourseFile
-from conclave.learn import screen, task_page
+from conclave.learn import scheduler, screen, task_page
 from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
 from conclave.learn.session import Session
@@ -124,6 +124,27 @@ class Verdicts(WithLabs):
         session.saved()
         self.assertTrue(settle(session, {*passing, "election/5a"}))
 
+    def test_a_later_report_of_the_earlier_steps_replaces_a_pass(self):
+        self.save(LAB, Tasks(ROOT / "solution" / LAB).after("3"))
+        session = self.start()
+        session.go_to(session.progress.of_lab(session.step)[2])
+        session.finish(session.job(), Outcome({"election/3": True}))
+        session.finish(session.job(), Outcome({"election/1": True}))
+        session.finish(session.job(), Outcome({"election/2": False},
+                                              problem=["the reason"]))
+        self.assertIn("the reason", str(screen.result(session)))
+
+    @mock.patch.object(scheduler, "Check", lambda _: mock.Mock(has_ended=0))
+    def test_a_failure_is_checked_again_only_for_another_width(self):
+        session = self.start()
+        checks = scheduler.Scheduler(session)
+        checks.schedule(100)
+        session.finish(session.job(), Outcome({session.step.id: False},
+                                              problem=["the reason"]))
+        for columns in 100, 100, 60:
+            checks.schedule(columns)
+            self.assertEqual(session.is_outdated, columns != 100)
+
     def test_a_verdict_lasts_until_something_that_it_depends_on_changes(self):
         def restarted():
             progress = Progress(self.top, self.labs, CourseFile())
@@ -164,6 +185,18 @@ class Code(WithLabs):
         self.assertTrue(has_lesson())
         self.save("1-rpc", Tasks(ROOT / "solution/1-rpc").sources)
         self.assertFalse(has_lesson())
+
+    def test_a_type_is_shown_with_its_fields_and_its_contract(self):
+        self.assertRegex(str(task_page.lines(self.start("4-persistence"), 99)),
+                         r"struct bytes \{.*size_t len;.*a borrowed span")
+
+    def test_each_function_of_a_step_is_shown_with_its_place(self):
+        session = self.start()
+        for step in session.progress.steps:
+            session.go_to(step)
+            header = str(screen.header(session))
+            for path, line, _ in screen.places(session.progress, step):
+                self.assertIn(f"{pathlib.PurePath(path).name}:{line}", header)
 
     def test_an_unwritten_earlier_lab_is_named(self):
         def result():

@@ -66,7 +66,9 @@ class Learn(unittest.TestCase):
         page = re.search(r"browser: (\S+)", screen.wait_for("browser: "))[1]
         self.assertTrue((self.work.home / page).is_file())
         screen.press("g")
-        self.assertRegex(screen.wait_for("Total"), r"Total +[1-9]\d?/100")
+        text = screen.wait_for("Total")
+        self.assertRegex(text, r"Total +[1-9]\d?/100")
+        self.assertNotIn("Step 2 of", text)
         screen.quit("q")
 
     def test_slips(self):
