@@ -23,6 +23,7 @@ from .words import (CALM, DAMAGE, DISK, DURABLE, FULL, GROUP, SLOW_US,
                     has_book)
 
 _HEADER = struct.Struct("<4sIQQQI")  # of a batch in the suggested format
+_PARTIAL_BYTES = 300_000
 _test = functools.partial(test, part="A", points=0, graded=False, nodes=2,
                           peers=[2], config=FILES, rule=DURABLE)
 
@@ -350,6 +351,23 @@ async def waiters_of_failed_sync(c: Any) -> None:
             observed=f"term {term} after a restart",
             expected="node 1 remembers term 5, in which it granted a vote",
             hint="Test for an earlier failure after every wait.")
+
+
+@_test("A full disk leaves no partial segment", rule=FULL)
+async def partial_segment_removed(c: Any) -> None:
+    """The free space holds only a part of the segment for a large entry."""
+    two, = await sit(c, 2)
+    await _store(two, [b"first"])
+    before = await c.disk.files(1)
+    c.may_give_up(1)
+    await c.disk.set(1, room=_PARTIAL_BYTES, through=1)
+    await _acknowledges(c, two, 1, b"x" * 3 * _PARTIAL_BYTES)
+    await c.sleep(500)
+    for name, data in (await c.disk.image(1)).items():
+        c.check(name in before or any(data) or len(data) < _PARTIAL_BYTES // 4,
+                expected="a segment that could not be made is removed",
+                observed=f"{name} remains, with {len(data)} bytes of zeros",
+                hint="Remove the file after any failure in await_segment_make.")
 
 
 @_test("The log continues when the disk has space again", rule=FULL,

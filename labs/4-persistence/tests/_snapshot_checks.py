@@ -337,16 +337,27 @@ async def last_segment_stays(c: Any) -> None:
 @_follower_test("One partial file does not hide another", rule=ANY_STEP)
 async def both_leftovers_removed(c: Any) -> None:
     """The node starts with each of the suggested temporary files, and then
-    with both. A name that it never removes is not one of its own."""
+    with both, before and after its first snapshot. A name that it never
+    removes is not one of its own."""
     await c.disk.set(1, through=1)
     removed: Set[str] = set()
-    for names in [_TEMPORARY], [_RECEIVED], [_TEMPORARY, _RECEIVED]:
-        await _start_with(c, names)
-        await c.sleep(500)
-        left = set(await _holding(c, _LEFTOVER))
-        c.check(not left & removed, expected="both partial files are removed",
-                observed=f"{' and '.join(sorted(left))} remained")
-        removed |= set(names) - left
+    remained: Dict[str, str] = {}
+    for when in "before", "after":
+        for names in [_TEMPORARY], [_RECEIVED], [_TEMPORARY, _RECEIVED]:
+            two = await _start_with(c, names)
+            await c.sleep(500)
+            left = set(await _holding(c, _LEFTOVER))
+            removed |= set(names) - left
+            remained = {**dict.fromkeys(left, when), **remained}
+            for name in sorted(removed.intersection(remained)):
+                c.check(False, expected="every start removes each partial file",
+                        observed=f"{name} remained at a start {remained[name]} "
+                                 "the node's first snapshot",
+                        hint="Remove both files first, whether or not the "
+                             "other file or a snapshot exists.")
+        if when == "before":
+            await _apply(c, two, commands("entry ", 2))
+            await take_snapshot(c)
 
 
 @_alone_test("A failed snapshot leaves no file, and can be repeated",

@@ -146,11 +146,10 @@ async def check_kept(c: Any, two: Any,
     """All entries but the last are there; that one whole, or not at all."""
     last = len(book) - 1
     msg = await two.append(2, last, 1, commit=last)
-    c.check(msg["success"], expected=f"the log has entries 1 to {last}, which "
-                                     "were acknowledged and are not part of "
-                                     "the last write",
-            observed="some of "
-            "these entries are missing",
+    c.check(msg["success"], expected="node 1 starts only if its log has "
+            f"entries 1 to {last}, which were acknowledged and are not part of "
+            "the last write",
+            observed="it started, and some of these entries are missing",
             rule=TAIL)
     await check_applied(c, book[:-1])
 
