@@ -247,24 +247,32 @@ def names(steps: List[Step]) -> str:
 def _milestone(session: Session) -> List[Line]:
     """What to say when the last task of a lab, or of the course, is done."""
     progress, step = session.progress, session.step
+    at = progress.steps.index(step)
+    # A new session passes over a finished lab, and opens the next one.
+    if at and progress.position(step) == 1 and not session.shows_failure:
+        last = progress.steps[at - 1]
+        return _lab_end(progress, last) * progress.is_done(last)
     if not session.is_done or session.job():
         return []
-    lines = []
-    if all(progress.verdict(one).passed for one in progress.of_lab(step)):
-        lines.append(Line(
-            f"This lab's code is done. Fill in labs/{step.folder}/answers.md, "
-            "then run: make submission", GREEN))
-        optional = [one.label for one in tasks.of_lab(
-            progress.root / "labs" / step.folder) if one.optional]
-        if optional:
-            lines.append(Line(f"Optional tasks in {readme(step)}: "
-                              f"{', '.join(optional)}"))
+    lines = _lab_end(progress, step)
     if session.following() is None:
         left = [one for one in progress.steps
                 if not progress.verdict(one).passed]
         lines.append(Line(f"Only skipped steps are left: {names(left)}."
                           if left else "You have done every step.", GREEN))
     return lines
+
+
+def _lab_end(progress: Progress, step: Step) -> List[Line]:
+    """What is left to do in a step's lab, if all of its steps pass."""
+    if not all(progress.verdict(one).passed for one in progress.of_lab(step)):
+        return []
+    optional = [one.label for one in tasks.of_lab(
+        progress.root / "labs" / step.folder) if one.optional]
+    return [Line(f"The code of {step.folder} is done. Fill in its answers.md, "
+                 "then run: make submission", GREEN),
+            *[Line(f"Optional tasks in {readme(step)}: {', '.join(optional)}")]
+            * bool(optional)]
 
 
 def task_list(progress: Progress, marked: Step

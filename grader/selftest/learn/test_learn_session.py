@@ -124,6 +124,15 @@ class Verdicts(WithLabs):
         session.saved()
         self.assertTrue(settle(session, {*passing, "election/5a"}))
 
+    def test_a_finished_lab_is_announced_at_the_start_of_the_next(self):
+        cuts = Tasks(ROOT / "solution" / LAB)
+        for missing in 1, 0:
+            self.save(LAB, cuts.after(cuts.labels[-1]), f"// {missing}")
+            session = self.start("3-replication")
+            settle(session, [one.id for one in cuts.tasks][missing:])
+            self.assertEqual(f"{LAB} is done" in str(screen.status(session)),
+                             not missing)
+
     def test_a_later_report_of_the_earlier_steps_replaces_a_pass(self):
         self.save(LAB, Tasks(ROOT / "solution" / LAB).after("3"))
         session = self.start()
