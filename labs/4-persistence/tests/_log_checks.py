@@ -367,7 +367,7 @@ async def partial_segment_removed(c: Any) -> None:
         c.check(name in before or any(data) or len(data) < _PARTIAL_BYTES // 4,
                 expected="a segment that could not be made is removed",
                 observed=f"{name} remains, with {len(data)} bytes of zeros",
-                hint="Remove the file after any failure in await_segment_make.")
+                hint="In await_segment_make, remove the file after a failure.")
 
 
 @_test("The log continues when the disk has space again", rule=FULL,

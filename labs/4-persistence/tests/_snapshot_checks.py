@@ -350,9 +350,9 @@ async def both_leftovers_removed(c: Any) -> None:
             removed |= set(names) - left
             remained = {**dict.fromkeys(left, when), **remained}
             for name in sorted(removed.intersection(remained)):
-                c.check(False, expected="every start removes each partial file",
-                        observed=f"{name} remained at a start {remained[name]} "
-                                 "the node's first snapshot",
+                c.check(False, expected="every start removes partial files",
+                        observed=f"{name} remained at a start "
+                                 f"{remained[name]} the first snapshot",
                         hint="Remove both files first, whether or not the "
                              "other file or a snapshot exists.")
         if when == "before":
