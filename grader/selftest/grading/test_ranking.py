@@ -1,6 +1,8 @@
 """The ranking of suspect functions, and the parser that finds functions."""
 
+import pathlib
 import random
+import tempfile
 import unittest
 
 import last_screens
@@ -165,6 +167,12 @@ class Benchmark(unittest.TestCase):
                   "2-election/election.c:1 2-election/other.c:50")
         self.assertEqual(last_screens.named_functions(screen, solution),
                          {("election.c", "await_vote")})
+
+    def test_the_benchmark_can_instrument_the_grader(self):
+        with tempfile.TemporaryDirectory() as folder:
+            screen, _ = last_screens.grade(pathlib.Path(folder, "record"),
+                                           ["election", "--list"], False)
+        self.assertIn("election/", screen)
 
     def test_chance_is_that_of_a_random_screen(self):
         names = [("a.c", str(number)) for number in range(10)]
