@@ -177,6 +177,9 @@ class Older(Results):
     def test_kit_1_6(self):
         self.check_term("0bcb6f6b")
 
+    def test_kit_1_7(self):
+        self.check_term("06caabf1")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
