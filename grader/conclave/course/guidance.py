@@ -1,0 +1,28 @@
+"""How much help a lab gives. Tests and points are the same at each level.
+
+    guided   a step shows its goal and its recipe at once
+    goals    a step shows its goal; hints and the recipe come on request
+    open     only goals: there are no hints, in steps or in reports
+
+The course file sets the level with the key `guidance`, in [course] or in a
+lab's section. Packages, workspaces and autograders carry it in their own
+course file.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Optional
+
+from . import course_file
+from .course_file import CourseFile
+
+GUIDED, GOALS, OPEN = LEVELS = course_file.GUIDANCE_LEVELS
+
+
+def level(root: pathlib.Path, plan: Optional[CourseFile], folder: str) -> str:
+    """Returns the level of the lab in labs/FOLDER, such as "2-election".
+    Without a plan, reads the course file of the kit at `root`."""
+    plan = plan or course_file.find(root)
+    lab = plan.labs.get(folder.partition("-")[2])
+    return lab and lab.guidance or plan.guidance or GOALS
