@@ -7,9 +7,9 @@ import shutil
 import tempfile
 import unittest
 
-import c_edits
+from authoring import c_edits
 import step_mutants
-from c_edits import BadEdit, words
+from authoring.c_edits import BadEdit, words
 from conclave.course import discover
 from paths import ROOT
 from task_cuts import MAX_LINES, Tasks

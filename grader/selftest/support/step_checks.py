@@ -13,7 +13,7 @@ import shutil
 from typing import Dict, List, Optional, Sequence
 from unittest import mock
 
-from c_edits import BadEdit, Files, words
+from authoring.c_edits import BadEdit, Files, words
 from conclave import cli
 from conclave.common.failure import NOT_BUILT
 from conclave.course import discover, tasks

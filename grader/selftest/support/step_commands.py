@@ -26,7 +26,7 @@ import tempfile
 from typing import Iterator, List, Optional, Sequence
 
 import step_mutants
-from c_edits import BadEdit
+from authoring.c_edits import BadEdit
 from conclave.bugs import planted
 from conclave.command import names
 from conclave.common.failure import GraderError

@@ -15,11 +15,12 @@ import pathlib
 import re
 from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-import c_edits
-from c_edits import BadEdit, Files
+from authoring import c_edits
+from authoring.c_edits import BadEdit, Files
+from authoring.partial import rules_in
 from conclave.bugs import planted
 from step_checks import Checker
-from task_cuts import Tasks, rules_in
+from task_cuts import Tasks
 
 
 class Mutant(NamedTuple):

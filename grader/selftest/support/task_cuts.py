@@ -1,53 +1,26 @@
-"""The reference solution as it would be before and after each task.
+"""What each task adds to the reference solution.
 
-Tasks are undone from last to first. To undo one:
-
-1. Its rules in solution/N-name/tasks are applied in order. A rule is the
-   task's label and an edit (c_edits.py); an indented line continues it.
-
-       7 serve.c cut_text: return text;
-       9 execute.c proposed == PROPOSED_LOST => false
-
-2. Each function that no earlier task lists becomes the skeleton's again.
-3. The helpers, types and fields that nothing uses any more are removed.
+grader/authoring/partial.py explains how the tasks are undone, and the format of
+solution/N-name/tasks.
 """
 
 from __future__ import annotations
 
 import difflib
 import functools
-import pathlib
 import re
 import shutil
 import subprocess
-from typing import Iterator, List, Sequence, Set, Tuple
+from typing import Iterator, List, Set, Tuple
 
-import c_edits
-from c_edits import BadEdit, Files, Item, functions_in, items
+from authoring import c_edits
+from authoring.c_edits import Item, functions_in, items
+from authoring.partial import Partial, code_in
 from conclave.common import c_source
-from conclave.course import contracts, tasks
+from conclave.course import contracts
 from paths import ROOT
-from skeleton import make_skeleton
 
 MAX_LINES = 40
-_MARKER = re.compile(r"^ *// (?:BEGIN SOLUTION|END SOLUTION|\|).*\n", re.M)
-
-
-def rules_in(path: pathlib.Path, labels: Sequence[str]
-             ) -> List[Tuple[str, str]]:
-    """The label and the rest of each rule. Raises BadEdit."""
-    text = path.read_text(encoding="utf-8") if path.exists() else ""
-    rules = [one.strip().partition(" ")[::2] for one in re.split(
-        r"\n(?=\S)", re.sub(r"(?m)^#.*", "", text)) if one.strip()]
-    for label, _ in rules:
-        if label not in labels:
-            raise BadEdit(f"{path}: there is no task {label}")
-    return rules
-
-
-def _code(source: str) -> List[Tuple[str, ...]]:
-    return [one.code for one in items(source)
-            if one.code[:2] != ("@", "include")]
 
 
 @functools.lru_cache(maxsize=None)
@@ -61,54 +34,8 @@ def _lines(source: str) -> List[str]:
     return [line for line in text.splitlines() if line]
 
 
-class Tasks:
-    """One lab's reference solution, divided into tasks. Raises BadEdit."""
-
-    def __init__(self, directory: pathlib.Path):
-        self.directory = directory
-        self.lab = directory.parents[1] / "labs" / directory.name
-        self.tasks = tasks.of_lab(self.lab)
-        self.labels = [one.label for one in self.tasks]
-        self.sources = {path.name: path.read_text(encoding="utf-8")
-                        for path in sorted(directory.glob("*.c"))}
-        self._skeletons = {file: make_skeleton(text, file)
-                           for file, text in self.sources.items()}
-        self._rules = rules_in(directory / "tasks", self.labels)
-        self._states = [self.sources]
-        for at in reversed(range(len(self.tasks))):
-            try:
-                self._states.insert(0, self._undo(at, self._states[0]))
-            except BadEdit as error:
-                raise BadEdit(f"{directory}/tasks: task {self.labels[at]}: "
-                              f"{error}") from None
-
-    def _undo(self, at: int, after: Files) -> Files:
-        task, files = self.tasks[at], dict(after)
-        for label, rule in self._rules:
-            if label == task.label:
-                files = c_edits.apply(files, rule)
-        earlier = {one for other in self.tasks[:at] for one in other.code}
-        for file, name in set(task.code) - earlier:
-            text, given = files.get(file, ""), self._skeletons.get(file, "")
-            old, new = (functions_in(one).get(name) for one in (text, given))
-            if not (old and new):
-                raise BadEdit(f"the skeleton of {file} has no {name}")
-            files[file] = text[:old.start] + given[new.start:new.end] + \
-                text[old.end:]
-        for file, given in self._skeletons.items():
-            if files[file] != after[file]:
-                text = c_edits.without_unused(_MARKER.sub("", files[file]),
-                                              given)
-                files[file] = given if _code(text) == _code(given) else text
-        return files
-
-    def before(self, label: str) -> Files:
-        """The text of each file when only the earlier tasks are done."""
-        return dict(self._states[self.labels.index(label)])
-
-    def after(self, label: str) -> Files:
-        """The text of each file when this task is done too."""
-        return dict(self._states[self.labels.index(label) + 1])
+class Tasks(Partial):
+    """Also measures and checks the code of each task. Raises BadEdit."""
 
     def _changes(self, label: str) -> List[Tuple[str, str, str]]:
         return [(file, old, new) for file, old in self.before(label).items()
@@ -127,12 +54,12 @@ class Tasks:
     def faults(self) -> Iterator[str]:
         """Where the tasks' code is not what their screens announce."""
         for file, given in self._skeletons.items():
-            for code in set(_code(self._states[0][file])) - set(_code(given)):
+            for code in set(code_in(self._states[0][file])) - set(code_in(given)):
                 yield f"no task writes this in {file}: {' '.join(code)[:150]}"
         for task in self.tasks:
             edited: Set[Tuple[str, str]] = set()
             for file, old, new in self._changes(task.label):
-                same = set(_code(old)) & set(_code(new))
+                same = set(code_in(old)) & set(code_in(new))
                 others = set()
                 for text in old, new:
                     changed = {one for one in items(text)
