@@ -1,15 +1,20 @@
 """The grader's reader of C source: comments, tokens and definitions.
 
-It accepts any text in any layout, in linear time. It expands no macro, and the
-only condition that it evaluates is `#if 0`. Removed text becomes spaces, so
-all offsets and line numbers are those of the source.
+It accepts any text in any layout, in linear time. It expands no macro. A branch
+of an `#if` is removed if it is certainly not compiled, or if it is presumably
+not compiled and its brackets do not match (c_conditions.py). Removed text
+becomes spaces, so all offsets and line numbers are those of the source.
 """
 
 from __future__ import annotations
 
+import bisect
+import itertools
 import re
-from dataclasses import dataclass
-from typing import Dict, Iterator, List, Optional, Tuple
+from dataclasses import dataclass, replace
+from typing import Callable, Dict, Iterator, List, Optional, Tuple
+
+from .c_conditions import CERTAIN, UNKNOWN, Answer, Preprocessor
 
 GIVEN = "given"      # complete in the skeleton, and unchanged
 STUB = "stub"        # left for the student to write, and unchanged
@@ -33,6 +38,8 @@ _NOT_EXPORTED = re.compile(r"\b(?:static|extern|typedef)\b")
 _TAG = re.compile(r"\b(?:struct|union|enum)\s+\w+")
 _TO_DO = "Your code here"
 
+Headers = Callable[[str], str]  # the text of a header by its name, or ""
+
 
 @dataclass(frozen=True)
 class Function:
@@ -46,6 +53,7 @@ class Function:
     code: str       # without comments, strings and white space
     is_static: bool
     is_to_do: bool  # a comment asks the student for code
+    is_compiled: bool = True  # False if `#if` makes that doubtful
 
 
 def _blank(text: str) -> str:
@@ -56,26 +64,55 @@ def without_comments(source: str) -> str:
     return _COMMENT.sub(lambda one: one[1] or _blank(one[0]), source)
 
 
-def _compiled(source: str) -> str:
-    """The text without comments, directives and code under `#if 0`."""
+def _no_header(name: str) -> str:
+    return ""
+
+
+def _branches(text: str, headers: Headers) -> List[Tuple[int, Answer]]:
+    """Each offset at which it may change whether the text is compiled. The
+    text has no comments."""
+    directives = list(_DIRECTIVE.finditer(text))
+    reader = Preprocessor(
+        lambda name: _DIRECTIVE.findall(without_comments(headers(name))))
+    found = [(0, reader.is_compiled)]
+    if any(one[1].startswith("if") for one in directives):
+        for one in directives:
+            reader.read(one[1], one[2])
+            if one[1].startswith(("if", "el", "endif")):
+                found.append((one.end(), reader.is_compiled))
+    return found
+
+
+def _is_balanced(text: str) -> bool:
+    depth = 0
+    for mark in re.findall(r"[(){}]", _LITERAL.sub("", text)):
+        depth += 1 if mark in OPEN else -1
+        if depth < 0:
+            break
+    return depth == 0
+
+
+def _compiled(source: str, headers: Headers = _no_header) -> str:
+    """The text without comments, directives and removed branches."""
     text = without_comments(source)
-    pieces = []
-    at = skipping = 0  # the depth of conditionals, from an `#if 0` on
-    for one in _DIRECTIVE.finditer(text):
-        before = text[at:one.start()]
-        pieces += [_blank(before) if skipping else before, _blank(one[0])]
-        at = one.end()
-        if one[1].startswith("if") and (skipping or one[2].strip() == "0"):
-            skipping += 1
-        elif skipping and one[1] == "endif" or (
-                skipping == 1 and one[1] in ("else", "elif")):
-            skipping -= 1
-    return "".join([*pieces, text[at:]])
+    starts, answers = zip(*_branches(text, headers))
+    text = _DIRECTIVE.sub(lambda one: _blank(one[0]), text)
+    pieces = [text[start:end]
+              for start, end in zip(starts, [*starts[1:], len(text)])]
+    # A branch that contains another `#if` has several pieces.
+    for is_compiled, run in itertools.groupby(
+            range(len(pieces)), lambda at: bool(answers[at][0])):
+        skipped = [] if is_compiled else list(run)
+        is_whole = all(_is_balanced(pieces[at]) for at in skipped)
+        for at in skipped:
+            if answers[at][1] == CERTAIN or not is_whole:
+                pieces[at] = _blank(pieces[at])
+    return "".join(pieces)
 
 
-def code_of(source: str) -> str:
+def code_of(source: str, headers: Headers = _no_header) -> str:
     """The text without comments, strings and directives."""
-    return _LITERAL.sub(lambda one: _blank(one[0]), _compiled(source))
+    return _LITERAL.sub(lambda one: _blank(one[0]), _compiled(source, headers))
 
 
 def tokens_in(source: str) -> List[re.Match[str]]:
@@ -96,9 +133,10 @@ def paired(tokens: List[str]) -> Dict[int, int]:
     return partner
 
 
-def _top_level(source: str) -> Iterator[Tuple[int, str, str]]:
+def _top_level(source: str, headers: Headers = _no_header
+               ) -> Iterator[Tuple[int, str, str]]:
     """Yields (offset, head, tail) of each item; a tail is ";" or a block."""
-    code = _ATTRIBUTE.sub(lambda one: _blank(one[0]), code_of(source))
+    code = _ATTRIBUTE.sub(lambda one: _blank(one[0]), code_of(source, headers))
     depth = start = body = 0
     for mark in re.finditer(r"[{};]", code):
         body = body if depth else mark.start()
@@ -121,21 +159,32 @@ def _function_name(head: str) -> Optional[re.Match[str]]:
     return name
 
 
-def functions_in(source: str) -> Dict[str, Function]:
-    """The functions that a file defines, by name."""
-    found = {}
+def functions_in(source: str, headers: Headers = _no_header
+                 ) -> Dict[str, Function]:
+    """The functions that a file defines, by name. Of several definitions, it
+    has the one that is compiled."""
+    found: Dict[str, Function] = {}
+    starts, answers = zip(*_branches(without_comments(source), headers))
     line, counted = 1, 0
-    for start, head, tail in _top_level(source):
+    for start, head, tail in _top_level(source, headers):
         name = _function_name(head) if tail[0] == "{" else None
         if name:
             line += source.count("\n", counted, start + name.start())
             counted, body = start + name.start(), start + len(head)
             text, end = head[name.start():] + tail, body + len(tail)
-            found[name[1]] = Function(
+            is_compiled, sure = answers[bisect.bisect(starts, counted) - 1]
+            one = Function(
                 line, line + text.count("\n"), start, body, end,
                 "".join(text.split()),
                 "static" in re.findall(r"\w+", head[:name.start()]),
-                _TO_DO in source[body:end])
+                _TO_DO in source[body:end],
+                bool(is_compiled) or sure == UNKNOWN)
+            if name[1] not in found:
+                found[name[1]] = one
+            elif sure == UNKNOWN:  # Only the compiler can choose.
+                found[name[1]] = replace(one, is_compiled=False)
+            elif is_compiled:
+                found[name[1]] = one
     return found
 
 
