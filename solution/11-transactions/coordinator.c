@@ -1,6 +1,8 @@
 /*
  * coordinator.c - Elective, parts B and C: see transactions.h.
- *
+ */
+// BEGIN SOLUTION
+/*
  *     Prepare  shard 3 (home), then 7, then 12: all lock in the same order, so
  *              nobody waits in a circle
  *     End      at home: this is the decision, and nobody knows better
@@ -9,6 +11,7 @@
  * A coordinator may die after any of these. Whoever then meets a lock asks home
  * to abort, and learns whether it is too late for that.
  */
+// END SOLUTION
 #include <stdlib.h>
 
 #include "co.h"

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (rules, at_once, cancelled, cluster, coordinator,
+from . import (_steps, rules, at_once, cancelled, cluster, coordinator,
                deaths, orders, progress, shard)
 from .messages import MESSAGES
 
@@ -26,4 +26,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (shard, orders, coordinator, deaths, cancelled, at_once, progress,
-         cluster)
+         cluster, _steps)

@@ -18,7 +18,7 @@ from .words import sent as sent_for
 # Of each shard, the node that serves it.
 AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
       SPREAD[2]: 3}
-TASK_7 = "labs/11-transactions/README.md, Task 7"
+TASK_7C = "labs/11-transactions/README.md, Task 7c"
 FATES = (commit, abort, commit, None)   # one after the other
 Key = Tuple[int, str]   # its shard, and its name
 
@@ -122,7 +122,7 @@ async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
     attempts = [told for _, step, told in sent(c) if name in step.rest
                 and (step.act, step.shard) == (PREPARE, home)]
     c.check(not attempts or attempts[-1].get((END, home), UNTOLD) != UNTOLD
-            or refuses and len(keys) == 1, rule=TASK_7,
+            or refuses and len(keys) == 1, rule=TASK_7C,
             expected="the client gets its reply only after the home shard has "
             "decided",
             observed=f"EXEC returned {reply!r}, but shard {home} has not "

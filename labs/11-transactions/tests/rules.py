@@ -69,7 +69,7 @@ def one_stamp(c: Any) -> Optional[Breach]:
     return None
 
 
-@rule(source="labs/11-transactions/README.md, Task 7",
+@rule(source="labs/11-transactions/README.md, Task 7b",
       hint="Check that the coordinator has a reply to each step before it "
            "sends the next one. A call that the coordinator abandoned may "
            "still have been executed.")
