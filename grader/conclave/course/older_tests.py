@@ -60,7 +60,7 @@ class OlderTests:
         # A test that replaced several older ones was no prerequisite then.
         merged = set(self._successors.get(lab.name, {}).values())
         return [dataclasses.replace(
-                    one, kit=number,
+                    one.for_kit(number),
                     points=one.points if is_kept else points[one.name],
                     own_labs=one.own_labs and (
                         is_kept or kit_order(number) >= kit_order("1.4")),

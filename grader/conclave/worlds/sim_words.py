@@ -12,6 +12,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Dict, List, NamedTuple, Sequence, Tuple
 
+from ..common import wraps
 from ..language.disk_settings import setting_text
 
 _CONFIG = "# config "  # begins lines of the configuration
@@ -49,6 +50,13 @@ class Schedule:
         return next(int(line.split(" ")[1])
                     for line in self.config.splitlines()
                     if line.startswith(name + " "))
+
+    def clock_notes(self) -> List[str]:
+        """A note for the report if a node's clock starts high."""
+        return [wraps.note(f"the clock of node {node}", int(uptime_us))
+                for name, node, uptime_us in (
+                    one.order.split(" ") for one in self.actions
+                    if one.order.startswith("uptime "))][:1]
 
     def logs(self) -> Dict[int, str]:
         """Node -> terms of the log that it starts with: "1,1,2"."""
@@ -229,6 +237,8 @@ _TELLS = {
                          f"{float(rest[1]) / 1000:+.1f} s",
     "jitter": lambda rest: f"timers of {_node(rest[0])} fire up to "
                            f"{int(rest[1]) / 1000:g} ms late",
+    "uptime": lambda rest: f"the clock of {_node(rest[0])} "
+                           + wraps.describe(int(rest[1])),
     "disk": _disk,
     "clients": _clients,
     "readers": lambda rest: f"the clients are replaced by {rest[0]} that only "

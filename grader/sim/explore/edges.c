@@ -10,6 +10,7 @@
 #include "swarm.h"
 
 #define EDGES_CHANCE  0x65646765 /* names the random stream */
+#define UPTIME_CHANCE 0x757074   /* and that of the clocks */
 #define FIRST_SLOT_US (1000 * MS)
 #define SLOT_US       (1600 * MS)
 #define RESTART_US    (600 * MS) /* enough for recovery and an election */
@@ -92,4 +93,21 @@ void edges_draw(struct schedule *schedule, enum trial_kind kind, uint64_t seed,
         silence(&s);
         strike_end(&s, clients.order);
     }
+}
+
+void edges_draw_uptimes(struct schedule *schedule, uint64_t seed, int nodes)
+{
+    /* grader/conclave/common/wraps.py has the same list. */
+    static const unsigned long long wraps_us[] = {1ull << 31, 1ull << 32,
+                                                  1000ull << 31, 1000ull << 32};
+    struct rng chance;
+
+    if (seed % 3 != 0)
+        return;
+    rng_init(&chance, seed, UPTIME_CHANCE, 0, 0);
+    unsigned long long wrap_us = wraps_us[seed / 3 % 4];
+
+    for (int id = 1; id <= nodes; id++)
+        schedule_add(schedule, 0, "uptime %d %llu", id,
+                     wrap_us - MS * rng_below(&chance, SWARM_TROUBLE_US / MS));
 }

@@ -9,6 +9,7 @@
  *
  * Kit 1.5 added them. They have their own stream of random numbers, so with
  * edges=0 (explore.h) a seed has the schedule that it had in earlier kits.
+ * Kit 1.8 added clocks that wrap, which wraps=1 turns on.
  */
 #ifndef CONCLAVE_SIM_EDGES_H
 #define CONCLAVE_SIM_EDGES_H
@@ -31,5 +32,10 @@ int edges_shrink(enum trial_kind kind, uint64_t seed, int nodes);
 /* Adds edge cases to a schedule that swarm_draw has generated. */
 void edges_draw(struct schedule *schedule, enum trial_kind kind, uint64_t seed,
                 int nodes);
+
+/* In a third of the seeds, each node's clock passes 2^31 or 2^32 microseconds or
+ * milliseconds at some time of the faults. Call it before the nodes' starts are
+ * added to the schedule. */
+void edges_draw_uptimes(struct schedule *schedule, uint64_t seed, int nodes);
 
 #endif

@@ -55,6 +55,9 @@ void plan_draw(const struct plan *plan, uint64_t seed,
         schedule_copy(schedule, &plan->fixed);
         return;
     }
+    if (plan->has_wraps && !trial_is_of_points(plan->kind) &&
+        !trial_has_peers(plan->kind))
+        edges_draw_uptimes(schedule, seed, nodes);
     if (trial_is_of_points(plan->kind))
         crashes_draw(plan->crashes, seed, schedule);
     else if (trial_has_peers(plan->kind))
@@ -182,6 +185,8 @@ static bool read_word(struct plan *plan, const char *word)
         plan->is_operated = n != 0;
     else if (strncmp(word, "edges=", 6) == 0)
         plan->has_edges = n != 0;
+    else if (strncmp(word, "wraps=", 6) == 0)
+        plan->has_wraps = n != 0;
     else if (strncmp(word, "show=", 5) == 0)
         plan->is_shown = n != 0;
     else if (strncmp(word, "stop=", 5) == 0)

@@ -101,7 +101,9 @@ static bool is_pinned(const struct shrinking *s, size_t at)
     if (!is_of_the_end(s->failure.rule) || !is_healing(order) ||
         trial_has_peers(s->plan->kind))
         return false;
-    for (size_t i = at + 1; i < s->best.count && at > 0; i++)
+    if (&s->best.actions[at] == schedule_find(&s->best, "start"))
+        return true;
+    for (size_t i = at + 1; i < s->best.count; i++)
         if (strcmp(s->best.actions[i].order, order) == 0)
             return false;
     return true;

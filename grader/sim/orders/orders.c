@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define MAX_UPTIME_US 1e15 /* 31 years, which a double holds exactly */
+
 bool order_refuse(const struct order *order, const char *format, ...)
 {
     va_list args;
@@ -158,7 +160,8 @@ static bool obey_clock(const struct order *order)
     if (!order_id(order, order->words[1], &chosen))
         return false;
     if (sscanf(order->words[2], "%lf%c", &value, &rest) != 1 ||
-        (order->words[0][0] == 'r' && !(value >= 0.1 && value <= 10)))
+        (order->words[0][0] == 'r' && !(value >= 0.1 && value <= 10)) ||
+        (order->words[0][0] == 'u' && !(value >= 0 && value <= MAX_UPTIME_US)))
         return order_refuse(order, "'%.40s' is not a valid clock setting",
                             order->words[2]);
     for (int i = 0; i < count; i++) {
@@ -168,6 +171,8 @@ static bool obey_clock(const struct order *order)
             world_set_rate(order->world, ids[i], value);
         else if (order->words[0][0] == 'w')
             world_jump_wall(order->world, ids[i], (int64_t)(value * 1000));
+        else if (order->words[0][0] == 'u')
+            world_set_uptime(order->world, ids[i], (uint64_t)value);
         else
             world_set_jitter(order->world, ids[i], (uint32_t)value);
     }
@@ -198,6 +203,7 @@ static const struct {
     {"rate", 3, 3, obey_clock},
     {"wall", 3, 3, obey_clock},
     {"jitter", 3, 3, obey_clock},
+    {"uptime", 3, 3, obey_clock},
     {"disk", 3, ORDER_MAX_WORDS, order_disk},
 };
 

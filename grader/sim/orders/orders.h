@@ -15,13 +15,14 @@
  *     crash ID send|write|sync|synced|apply N     it dies at the N-th from now
  *                                   on; 0: it does not
  *     rate ID R    wall ID MS    jitter ID US        its clocks
+ *     uptime ID US                  its clock at time 0, from its next start on
  *     disk ID key=value ...         its disk (disk_set in disk.h); also
  *          flip=FILE,OFFSET,BIT     of what is durable, while ID is down
  *
  * In place of an id there may stand `leader`: who was last seen to lead, the
  * first node if nobody was; or `other:K`: the K-th (from 0) of the rest. FROM,
- * TO and the ID of resume, start, rate, jitter and disk may be `*`: all. A set
- * may hold `rest`: all that no set names.
+ * TO and the ID of resume, start, rate, jitter, uptime and disk may be `*`: all.
+ * A set may hold `rest`: all that no set names.
  */
 #ifndef CONCLAVE_SIM_ORDERS_H
 #define CONCLAVE_SIM_ORDERS_H

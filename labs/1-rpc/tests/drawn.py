@@ -98,6 +98,7 @@ async def exactly_once(c):
 
 @cluster_test("Updates execute at most once under random faults",
               part="B", points=3, nodes=3, seeds=14, rule=ONCE, needs="echo",
+              wraps_ms=400,
               hint="Run the replay command to see which frames were lost, "
                    "duplicated or delayed. Follow the client number and "
                    "sequence of one session through those frames.")

@@ -120,14 +120,15 @@ async def _check_drain_time(c: Any, seat: Seat) -> None:
            needs=("group_first", "keepalive"),
            behind=("makes_room", "leaves_in_time", "even_sizes"),
            config={**CALM, "once_max": 1, "once_keep_ms": KEEP_MS,
-                   "drain_ms": DRAIN_MS})
+                   "drain_ms": DRAIN_MS}, wraps_ms=KEEP_MS // 2)
 async def at_limits(c: Any) -> None:
     """Timeouts, a request's budget, once_keep_ms and drain_ms must end neither
     early nor late. A group has no members, one member and MAX_NODES members,
     and a quorum needs all of them or one more."""
     seats = await around(c, 1, *PEERS)
-    await check_timeouts(c, seats[0])
-    await check_budget(c, seats[0])
-    await check_keep_time(c, seats[0])
+    checks = [check_timeouts, check_budget, check_keep_time]
+    # The table compares times itself, so the clock wraps during its check.
+    for check in checks[::-1] if c.kit_at_least("1.8") else checks:
+        await check(c, seats[0])
     await check_group_sizes(c, *seats)
     await _check_drain_time(c, seats[0])

@@ -149,7 +149,7 @@ async def burst(c: Any, seat: Seat) -> int:
 @peer_test("Requests beyond serve_rate are refused",
            part="C", points=1, ids=[1, 2],
            peers=[2], needs="health", config={**CALM, "serve_rate": 20},
-           clocks={1: 10.0}, rule=f"{SERVICE}, admission",
+           clocks={1: 10.0}, wraps_ms=1750, rule=f"{SERVICE}, admission",
            hint="Keep a bucket of serve_rate tokens. When a request arrives, "
                 "add the tokens that have accumulated since the previous "
                 "request.")

@@ -144,6 +144,7 @@ async def warmup_retry(c):
 
 @test("await_ticks stays on schedule after a slow tick", part="warmup",
       points=2, nodes=1, rule=f"{WARMUP}, await_ticks", clocks=_FAST_CLOCK,
+      wraps_ms=1000,
       hint="Tick k is due at start + k * period_ms. Sleep until that time, "
            "not for one period. Times are unsigned, so compare them before "
            "you subtract.")

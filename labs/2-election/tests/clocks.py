@@ -33,7 +33,8 @@ async def split_votes(c):
 
 @test("A healthy cluster keeps its leader and sends no extra messages",
       part="C", points=3,
-      nodes=5, config=BRISK, needs="first_leader", rule=FOLLOWERS + " 2")
+      nodes=5, config=BRISK, needs="first_leader", rule=FOLLOWERS + " 2",
+      wraps_ms=1200)
 async def quiet_reign(c):
     """No faults are injected. A node that hears from the leader must not start
     an election (every test checks this). Candidates must stay within the
