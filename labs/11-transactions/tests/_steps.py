@@ -70,10 +70,11 @@ async def abort_restores(c: Any) -> None:
             before[key] = (await ask(c, 1, "GETM", name(key)))[:2]
     c.note("these keys exist: " + ", ".join(map(name, old)))
     await votes_yes(
-        c, 3, 1, ["APPEND", name("twice"), "1"], ["APPEND", name("twice"), "2"],
-        ["DEL", name("long"), name("deleted")],
+        c, 3, 1, ["APPEND", name("twice"), "1"],
+        ["APPEND", name("twice"), "2"], ["DEL", name("long"), name("deleted")],
         ["SET", name("twice-too"), "new", "PX", HOUR_MS],
-        *(["SET", name(key), "new"] for key in ("missing", "lasting", "brief")))
+        *(["SET", name(key), "new"]
+          for key in ("missing", "lasting", "brief")))
     await c.sleep(2000)
     await says(c, 1, b"OK", "SET", key_in(4), "x")
     highest = (await ask(c, 1, "GETM", key_in(4)))[1]
@@ -112,7 +113,7 @@ def _pair_text(pair: List[Any]) -> str:
 @_step("2b", "A refusal carries only the refused command's reply")
 async def refusal_alone(c: Any) -> None:
     """The second of three commands increments a word."""
-    first, word, last = (key_in(3, name) for name in ("first", "word", "last"))
+    first, word, last = (key_in(3, one) for one in ("first", "word", "last"))
     await says(c, 1, b"OK", "SET", word, "word")
     reply = await prepare(c, 3, 1, ["SET", first, "new"], ["INCR", word],
                           ["SET", last, "new"])
@@ -133,7 +134,7 @@ async def exact_locks(c: Any) -> None:
     name = f"{{{key_in(3)}}}".__add__
     await votes_yes(c, 3, 1, ["GET", name("ab")], ["SETNX", name("c"), "x"],
                     home=2)
-    with c.hint("The vote gives the holder's ID, its shard and its home shard."):
+    with c.hint("The vote gives the holder's ID, shard and home shard."):
         for counter, command in enumerate((
                 ["SET", name("ab"), "x"], ["SETNX", name("c"), "y"],
                 ["MGET", name("free"), name("ab")]), 2):
@@ -198,7 +199,7 @@ async def one_shard(c: Any) -> None:
                [b"1", b"2", b"2"], c.spec.rule)
 
 
-@_step("7b", "A transaction in three shards waits only for the home shard's End")
+@_step("7b", "A coordinator waits only for the home shard's End")
 async def several_shards(c: Any) -> None:
     """The client lists the highest shard first. In a second transaction, the
     middle shard is unreachable for a long time after its Yes."""
@@ -223,7 +224,7 @@ async def several_shards(c: Any) -> None:
 
 
 async def _hold(c: Any, keys: List[str], *values: Optional[bytes]) -> None:
-    """Checks that the keys of groups 1, 2 and 3 are unlocked, and their values."""
+    """Checks that the keys of groups 1 to 3 are free and have these values."""
     for group, (key, value) in enumerate(zip(keys, values), 1):
         with c.hint("A key stays locked until its shard gets the outcome."):
             await gets(c, asked(c, group, "GET", key),
@@ -233,8 +234,8 @@ async def _hold(c: Any, keys: List[str], *values: Optional[bytes]) -> None:
 
 @_step("7c", "A refusal by any shard aborts the transaction in all shards")
 async def refused_anywhere(c: Any) -> None:
-    """Each of three shards in turn refuses a command, first after writes in the
-    other shards and then after reads. The home shard's replies are slow."""
+    """Each of three shards in turn refuses a command, first after writes in
+    all shards and then after reads. The home shard's replies are slow."""
     keys = await spread(c)
     words = [key_in(shard, "word") for shard in SPREAD]
     for group, word in enumerate(words, 1):
@@ -242,7 +243,8 @@ async def refused_anywhere(c: Any) -> None:
     await c.link(1, 4, delay_ms=100)
     for other, word in ((a, b) for a in ("INCR", "GET") for b in words):
         ends = len(sent(c, 4, END, SPREAD[0]))
-        task = transacting(c, 4, *([other, key] for key in keys), ["INCR", word])
+        task = transacting(c, 4, *([other, key] for key in keys),
+                           ["INCR", word])
         await c.until(task.done, what="EXEC returns")
         c.check(word_of(task.result()) == "ERR", observed=repr(task.result()),
                 expected="EXEC returns the error of INCR on a word")
@@ -263,12 +265,14 @@ async def waits_for_locks(c: Any) -> None:
     earlier = sent(c, 4, PREPARE, SPREAD[2])
     # This ID is just above the last one, and so below the node's next one.
     counter, writer = earlier[-1].stamp
-    await votes_yes(c, SPREAD[2], counter, ["INCR", keys[2]], writer=writer + 1)
+    await votes_yes(c, SPREAD[2], counter, ["INCR", keys[2]],
+                    writer=writer + 1)
     task = transacting(c, 4, *(["INCR", key] for key in keys))
     await c.sleep(6000)
     c.check(not task.done(), expected="EXEC waits for the lock",
             observed=f"it returned {task.done() and task.result()!r}")
-    stamps = {one.stamp for one in sent(c, 4, PREPARE, SPREAD[2])[len(earlier):]}
+    later = sent(c, 4, PREPARE, SPREAD[2])[len(earlier):]
+    stamps = {one.stamp for one in later}
     c.check(len(stamps) == 1, expected="the waiting transaction keeps its ID",
             observed=f"the locked shard got Prepares with {len(stamps)} IDs")
     await commit(c, SPREAD[2], counter, writer=writer + 1)
