@@ -68,7 +68,8 @@ class Tables(unittest.TestCase):
             self.assertCountEqual([name for _, name in first],
                                   stubs(directory.name))
             for (_, name), task in first.items():
-                self.assertIn(f"`{name}`", task.text, task.id)
+                self.assertIn(f"`{name}`", task.text
+                              + tasks.recipe(directory, task), task.id)
 
     def test_each_function_is_found_in_the_skeleton(self):
         for directory, task in TASKS:
@@ -91,19 +92,48 @@ class Tables(unittest.TestCase):
 
 
 class Hints(unittest.TestCase):
-    def test_each_core_task_has_two_that_quote_only_given_names(self):
+    def test_each_core_task_has_an_idea_and_then_more_help(self):
         given = "".join(path.read_text() for pattern in (
             "labs/*/*.[ch]", "labs/*/README.md", "handout/[rt]*/*.h")
             for path in ROOT.glob(pattern))
+        given += " ".join(tasks.recipe(*one) for one in TASKS)
         words = set(re.findall(r"\w+", given))
         for _, directory in LABS[:5]:
             for task in tasks.of_lab(directory):
                 hints = tasks.hints(directory, task)
-                self.assertEqual(len(hints), 2, task.id)
+                self.assertEqual(
+                    len(hints) + bool(tasks.recipe(directory, task)), 2,
+                    task.id)
                 self.assertNotRegex("".join(hints), r"```|[{}=]|\w\(", task.id)
                 for name in re.findall(r"`([^`]*)`", "".join(hints)):
                     self.assertLessEqual(set(re.split(r"[.\s]", name)),
                                          words, task.id)
+
+    def test_a_goal_needs_none_of_the_private_code_of_labs_2_and_3(self):
+        """At the level `open`, these labs have only their public functions."""
+        public = "".join(path.read_text() for path in (
+            *ROOT.glob("handout/r*/*.h"), *ROOT.glob("labs/1-rpc/*.h"),
+            ROOT / "labs/2-election/election.h",
+            ROOT / "labs/3-replication/replication.h"))
+        for directory in ROOT.glob("labs/[23]-*"):
+            private = {name for path in directory.glob("*.c")
+                       for name in c_source.functions_in(path.read_text())
+                       if not re.search(rf"\b{name}\(", public)}
+            self.assertGreater(len(private), 5)
+            for task in tasks.of_lab(directory):
+                self.assertEqual(
+                    private & set(re.findall(r"`(\w+)", task.text)), set(),
+                    task.id)
+
+
+class Headings(unittest.TestCase):
+    def test_a_heading_shows_the_position_and_the_label(self):
+        for _, directory in LABS:
+            lines = (directory / "README.md").read_text().split("\n")
+            steps = [one for one in tasks.of_lab(directory) if not one.optional]
+            for number, task in enumerate(steps, 1):
+                self.assertRegex(lines[task.line - 1], rf"^### Step {number} "
+                                 rf"of {len(steps)}: .* \({task.id}\)$")
 
 
 class Names(unittest.TestCase):
