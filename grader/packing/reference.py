@@ -14,6 +14,7 @@ import pathlib
 import subprocess
 from typing import Dict
 
+from conclave.course import starters
 from conclave.course.discover import Course
 from conclave.submissions import architecture, reference
 from conclave.submissions.build import build_word
@@ -36,9 +37,11 @@ def package(root: pathlib.Path, course: Course, form: str) -> Files:
         raise Trouble(f"{folder} contains no C file")
     top = f"{reference.HANDED_OUT}/{lab.folder}"
     if form == SOURCE:
-        return {f"{top}/{name}":
-                Entry(clean((folder / name).read_text()).encode())
-                for name in names}
+        # A student with another design lacks these headers, or has others.
+        private = [root / "labs" / lab.folder / name
+                   for name in starters.private_headers(lab.folder)]
+        return {f"{top}/{path.name}": Entry(clean(path.read_text()).encode())
+                for path in [*private, *(folder / name for name in names)]}
     files: Dict[str, Entry] = {}
     for target in architecture.targets("the compiled reference solution"):
         files.update(_objects(root, course, target.below(top), target))

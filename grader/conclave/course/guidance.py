@@ -23,6 +23,5 @@ GUIDED, GOALS, OPEN = LEVELS = course_file.GUIDANCE_LEVELS
 def level(root: pathlib.Path, plan: Optional[CourseFile], folder: str) -> str:
     """Returns the level of the lab in labs/FOLDER, such as "2-election".
     Without a plan, reads the course file of the kit at `root`."""
-    plan = plan or course_file.find(root)
-    lab = plan.labs.get(folder.partition("-")[2])
-    return lab and lab.guidance or plan.guidance or GOALS
+    return (plan or course_file.find(root)).guidance_of(
+        folder.partition("-")[2])

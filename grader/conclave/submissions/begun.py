@@ -2,7 +2,8 @@
 
 A stage whose C files are all as they were handed out is nobody's work: it is
 not run, and gives no points. labs/.skeletons, which each copy of the kit has,
-holds the digests of the files as they were handed out.
+holds the digests of the files as they were handed out. The starting files of the
+level `open` count too, because official grading has only the skeletons.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import hashlib
 import pathlib
 from typing import Dict, FrozenSet, List, Mapping
 
+from ..course import starters
 from ..course.spec import Lab
 from .submission import BadSubmission, Submission
 
@@ -43,7 +45,9 @@ def untouched(root: pathlib.Path, submission: Submission, lab: Lab
 
 def is_skeleton(root: pathlib.Path, name: str, content: bytes) -> bool:
     """Whether a file, such as "1-rpc/frame.c", is as it was handed out."""
-    return _line(content, name) in _record(root)
+    return _line(content, name) in _record(root) or (
+        content.replace(b"\r\n", b"\n")
+        == starters.files(root, name.partition("/")[0]).get(name))
 
 
 def _files(submission: Submission, lab: Lab) -> Dict[str, bytes]:

@@ -3,7 +3,7 @@ belong.
 
 A stage without one of its files does not link, and what the linker names are
 those who call: the wrong place to look. Where a function belongs, the kit's own
-skeletons say (kit.originals).
+skeletons say (kit.originals), unless the lab has its own design (design.py).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Dict, List, Mapping, Optional
 
 from ..common import c_source
-from ..course import kit
+from . import design
 
 # What `sim check` says of an object, and the linkers of a program.
 NOTHING, SIMULATORS = "nothing defines it", "it belongs to the simulator"
@@ -36,6 +36,7 @@ class _Home:
     file: str = ""         # "replication.c" of the kit's, if one defines them
     is_there: bool = True  # the submission has it
     caller: str = ""       # who calls them, if no file of the kit's does
+    is_own: bool = False   # the design is the student's: any file will do
 
     @property
     def path(self) -> str:
@@ -81,6 +82,10 @@ def _in_words(home: _Home, names: List[str]) -> str:
     if more:
         what = (f"{names[0]}() and {more} more function{'s' * (more > 1)} are "
                 "missing")
+    if home.is_own:
+        return (f"{what}: the lab's interface requires {it}, but no file in "
+                f"{home.stage}/ defines {it}. Check the spelling, or add the "
+                "definition")
     if not home.is_there:
         return (f"{what}: {home.path} should define {it}, but the submission "
                 "has no such file. Add your version, or the kit's skeleton "
@@ -97,9 +102,11 @@ class _Kit:
 
     def __init__(self, root: pathlib.Path, stages: Stages):
         self._stages = stages
+        self._own = {stage for stage, folder in stages.items()
+                     if design.is_own(root, stage, folder)}
         self._functions = {
             name: c_source.exported_functions(content.decode(errors="replace"))
-            for name, content in kit.originals(root).items()
+            for name, content in design.originals(root, stages).items()
             if name.endswith(".c") and name.partition("/")[0] in stages}
 
     def home(self, name: str, caller: str) -> Optional[_Home]:
@@ -109,7 +116,8 @@ class _Kit:
             if name in names:
                 stage, _, file = path.partition("/")
                 return _Home(stage, file,
-                             (self._stages[stage] / file).is_file())
+                             (self._stages[stage] / file).is_file(),
+                             is_own=stage in self._own)
         for stage, folder in self._stages.items():
             if caller.startswith(f"{folder}/") or f"obj/{stage}/" in caller:
                 return _Home(stage, caller=f"{stage}/"

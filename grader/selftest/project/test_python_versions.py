@@ -80,7 +80,8 @@ class Versions(unittest.TestCase):
 
     def kit(self, path, version):
         files = {"VERSION": version,
-                 "grader/update.py": (ROOT / "grader/update.py").read_bytes()}
+                 **{name: (ROOT / name).read_bytes() for name in (
+                     "grader/update.py", "grader/update_news.py")}}
         files[update.MANIFEST] = update.manifest_text(files).encode()
         (path / "grader").mkdir(parents=True)
         for name, content in files.items():
