@@ -1,5 +1,6 @@
 """Checks one lab: its files, and then what grader/grade says about its
-solution, its skeleton, its seeded bugs and its correct variants."""
+solution, its skeleton, its partial solutions, its seeded bugs and its correct
+variants."""
 
 from __future__ import annotations
 
@@ -16,10 +17,13 @@ from typing import Any, Dict, List, Sequence, Tuple
 from conclave.bugs import planted
 from conclave.command import names
 from conclave.common.failure import PASSED, GraderError
-from conclave.course import discover
+from conclave.course import discover, tasks
+from conclave.course.spec import SIM
 from skeleton import Skeletons
 
 from . import consistency
+from .c_edits import BadEdit, Files
+from .partial import RULES, Partial
 
 _Outcome = Tuple[str, List[str]]  # what holds, unless there are problems
 
@@ -31,12 +35,12 @@ def check(root: pathlib.Path, name: str, options: Sequence[str]) -> bool:
         print(f"Regenerated labs/{changed}")
     with tempfile.TemporaryDirectory(prefix="cv-lab-") as directory:
         lab = _Lab(root, folder, options, pathlib.Path(directory))
-        for step in (lab.files, lab.solution, lab.skeleton, lab.bugs,
-                     lab.variants):
+        for step in (lab.files, lab.solution, lab.skeleton, lab.steps,
+                     lab.bugs, lab.variants):
             print(f"{step.__name__:<10}", end="", flush=True)
             try:
                 summary, problems = step()
-            except GraderError as error:
+            except (GraderError, BadEdit) as error:
                 problems = [str(error)]
             if problems:
                 print("FAILED\n" + textwrap.indent("\n".join(problems), "  "))
@@ -95,13 +99,14 @@ class _Lab:
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         return done.returncode, done.stdout.rstrip()
 
-    def _grade(self, *args: str, accepted: Sequence[int]
-               ) -> List[Dict[str, Any]]:
-        """Runs every test, including hidden ones and those without points.
-        Raises GraderError with the report, unless its status is accepted."""
+    def _grade(self, *args: str, accepted: Sequence[int],
+               only: Sequence[str] = ()) -> List[Dict[str, Any]]:
+        """By default runs every test, also hidden ones and those without
+        points. Raises GraderError with the report, unless its status is
+        accepted."""
         path = self._scratch / "results.json"
         status, report = self._run(
-            *self._tests, *args, "--hidden", str(self._hidden),
+            *(only or self._tests), *args, "--hidden", str(self._hidden),
             "--no-memory-checks", "--json", str(path))
         if status not in accepted:
             raise GraderError(report)
@@ -127,25 +132,90 @@ class _Lab:
         return (f"gets all {points - hidden} public and {hidden} hidden "
                 "points"), []
 
-    def skeleton(self) -> _Outcome:
-        copy = self._scratch / "skeleton" / self._folder
+    def _grade_code(self, files: Files, name: str, *args: str,
+                    only: Sequence[str] = ()) -> List[Dict[str, Any]]:
+        """Grades one version of the lab's C files. Raises GraderError."""
+        copy = self._scratch / name / self._folder
         copy.mkdir(parents=True)
-        for path in (self._root / "labs" / self._folder).glob("*.c"):
+        for file, text in files.items():
             # The grader runs only one test of an unchanged skeleton.
-            (copy / path.name).write_text(
-                path.read_text() + "typedef int skeleton_was_edited;\n")
+            (copy / file).write_text(
+                text + "typedef int skeleton_was_edited;\n")
+        if any(self._tests[test].own_labs for test in only):
+            for below in self._courses:
+                if below.lab.name in self._course.lab.stages[:-1]:
+                    shutil.copytree(self._root / "solution" / below.lab.folder,
+                                    copy.with_name(below.lab.folder))
         try:
-            tests = self._grade("--submission", str(copy.parent),
-                                accepted=[0, 1])
+            return self._grade("--submission", str(copy.parent), *args,
+                               accepted=[0, 1], only=only)
         except GraderError as error:
-            report = re.sub(rf"{re.escape(str(copy))}/(kits_)?",
-                            f"labs/{self._folder}/", str(error))
-            return "", [report, "The skeleton is generated from the markers "
-                        f"in solution/{self._folder}; correct it there."]
+            raise GraderError(re.sub(
+                rf"{re.escape(str(copy))}/(kits_)?", f"labs/{self._folder}/",
+                str(error))) from None
+
+    def skeleton(self) -> _Outcome:
+        paths = (self._root / "labs" / self._folder).glob("*.c")
+        try:
+            tests = self._grade_code(
+                {path.name: path.read_text() for path in paths}, "skeleton")
+        except GraderError as error:
+            return "", [str(error), "The skeleton is generated from the "
+                        f"markers in solution/{self._folder}; correct it "
+                        "there."]
         return "gets no points", [
             f"{discover.defined_at(self._tests[test['name']])}: the skeleton "
             f"passes {test['name']}; a test must require something that "
             "students write" for test in tests if test["status"] == PASSED]
+
+    def steps(self) -> _Outcome:
+        """Grades the solution as it is after each task but the last."""
+        partial = Partial(self._root / "solution" / self._folder)
+        label, function = (partial.inseparable() or [("", "")])[-1]
+        first = partial.labels.index(label) if label else 0
+        for task, following in zip(partial.tasks[first:],
+                                   partial.tasks[first + 1:]):
+            problems = self._step(partial, task, following)
+            if problems:
+                return "", problems
+        if label:
+            return (f"are not checked before task {label}, which extends "
+                    f"{function}; add a rule that undoes it to solution/"
+                    f"{self._folder}/{RULES}"), []
+        return "pass without the later ones" if partial.tasks else "none", []
+
+    def _step(self, partial: Partial, task: tasks.Task, following: tasks.Task
+              ) -> List[str]:
+        lab = self._course.lab
+        own, later = ([discover.test_id(lab, test) for test in tasks.tests_of(
+            partial.lab, one, lab.with_checks(self._course.tests))]
+            for one in (task, following))
+        later *= bool(following.code)
+        if not own + later:
+            return []
+        is_simulated = all(SIM in self._tests[one].worlds
+                           for one in own + later)
+        state = f"the solution without the tasks after task {task.label}"
+        try:
+            results = self._grade_code(
+                partial.after(task.label), f"after-{task.label}", "--world",
+                SIM if is_simulated else "both", only=own + later)
+        except GraderError as error:
+            return [str(error), f"This is {state}."]
+        failed = {one["name"]: one["observed"] for one in results
+                  if one["status"] != PASSED}
+        problems = [
+            f"{discover.defined_at(self._tests[name])}: {name} checks task "
+            f"{task.label}, but fails on {state}: {failed[name]}. List it "
+            "under the last task that it needs" for name in own
+            if name in failed]
+        if later and not failed.keys() & later:
+            problems.append(
+                f"{tasks.listed_at(partial.lab, following.label, 'tests')}: "
+                f"the check of task {following.label} passes before students "
+                "start that task; the skeleton has its answer, or its tests "
+                "do not need it")
+        return problems
 
     def bugs(self) -> _Outcome:
         return self._planted(planted.Bug, "bugs", "caught")

@@ -16,6 +16,8 @@ from conclave.course.discover import Course
 from conclave.demo import lab as demo
 from conclave.language.cluster import Cluster
 
+from . import c_edits, steps
+
 
 def _text(path: pathlib.Path) -> str:
     return path.read_text(errors="replace") if path.is_file() else ""
@@ -40,9 +42,13 @@ def problems(root: pathlib.Path, course: Course) -> List[str]:
         return missing
     if (directory / demo.FILE).exists():
         demo.find(directory.parent, lab.name)
+    slips = steps.problems(directory)
+    if slips:  # Everything else would be read from the wrong steps.
+        return [*slips, *_labels(directory)]
     return [*_names(root, directory), *_build_rules(root, directory, lab.name),
             *_labels(directory), *_tasks(root, directory, course),
-            *_unassigned(directory, solution), *_points(directory, course),
+            *_unassigned(directory, solution), *answered(directory, solution),
+            *_points(directory, course),
             *_questions(directory, solution), *_stubs(solution),
             *_unawaited(directory),
             *_unawaited(root / "solution" / "hidden" / lab.folder)]
@@ -111,7 +117,7 @@ def _labels(directory: pathlib.Path) -> Iterator[str]:
     for where, found in (*sections,
                          *_matches(directory / tasks.HINTS, r"^## Task (.*)")):
         if found[1] not in labels:
-            yield f"{where}: README.md has no **Task {found[1]}: Title.**"
+            yield f"{where}: README.md has no step with the label {found[1]}"
     lines = _text(readme).split("\n")
     for task, end in zip(every, [*(one.line for one in every[1:]), None]):
         where = place(readme, task.line)
@@ -166,6 +172,22 @@ def _unassigned(directory: pathlib.Path, solution: pathlib.Path
                     c_source.origin(name, function, given) == c_source.WRITTEN:
                 yield (f"{place(path, function.first)}: students write "
                        f"{name}, but no task in {tasks.TABLE} lists it")
+
+
+def answered(directory: pathlib.Path, solution: pathlib.Path) -> Iterator[str]:
+    """Finds the functions of tasks that the skeleton already has in full."""
+    def code(path: pathlib.Path, name: str) -> Tuple[str, ...]:
+        text = _text(path)
+        found = c_edits.functions_in(text).get(name)
+        return c_edits.words(text[found.body:found.end]) if found else ()
+
+    for task in tasks.of_lab(directory):
+        for file, line, name in tasks.locations(task, solution):
+            if code(solution / file, name) == code(directory / file, name):
+                yield (f"{place(solution / file, line)}: the skeleton has the "
+                       f"answer to {task.id}, because its {name} is the "
+                       "solution's; put the code that students write between "
+                       "// BEGIN SOLUTION and // END SOLUTION")
 
 
 def _points(directory: pathlib.Path, course: Course) -> Iterator[str]:

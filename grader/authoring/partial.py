@@ -59,6 +59,7 @@ class Partial:
         self._skeletons = {file: make_skeleton(text, file)
                            for file, text in self.sources.items()}
         self._rules = rules_in(directory / RULES, self.labels)
+        self._has_rules = (directory / RULES).exists()
         self._states = [self.sources]
         for at in reversed(range(len(self.tasks))):
             try:
@@ -81,7 +82,7 @@ class Partial:
             files[file] = text[:old.start] + given[new.start:new.end] + \
                 text[old.end:]
         for file, given in self._skeletons.items():
-            if files[file] != after[file] and (self.directory / RULES).exists():
+            if files[file] != after[file] and self._has_rules:
                 text = c_edits.without_unused(_MARKER.sub("", files[file]),
                                               given)
                 is_same = code_in(text) == code_in(given)
@@ -97,8 +98,8 @@ class Partial:
         return dict(self._states[self.labels.index(label) + 1])
 
     def inseparable(self) -> List[Tuple[str, str]]:
-        """Returns (label, function) for each task that extends a function of an
-        earlier task, and has no rule that undoes it."""
+        """Returns (label, function) for each task that extends a function of
+        an earlier task, and has no rule that undoes it."""
         ruled = {label for label, _ in self._rules}
         return [(task.label, code[1]) for at, task in enumerate(self.tasks)
                 for code in task.code if task.label not in ruled

@@ -1,11 +1,13 @@
 """Each slip in a new lab's files is reported with its file and line."""
 
 import pathlib
+import re
 import shutil
 import tempfile
 import unittest
 
 from authoring import consistency, new_lab
+from authoring.partial import Partial
 from conclave.bugs import planted
 from conclave.command import names
 from conclave.common.failure import GraderError
@@ -21,10 +23,27 @@ SLIPS = (
     (LAB + "tasks.ini", "= keeps_highest", "= fetches", "also in the check"),
     (LAB + "tasks.ini", "bid_place", "bid_put", "does not define bid_put"),
     (LAB + "tasks.ini", "get_u64", "get_u63", "no header declares"),
-    (LAB + "tasks.ini", "[2]", "[3]", "has no **Task 3"),
-    (LAB + "hints.md", "Task 2", "Task 4", "has no **Task 4"),
-    (LAB + "README.md", "**Task 2", "**Task 5", "no section [5]"),
-    (LAB + "README.md", "**Task 2", "**Task 1", "two tasks"),
+    (LAB + "tasks.ini", "[2]", "[3]", "no step with the label 3"),
+    (LAB + "hints.md", "Task 2", "Task 4", "no step with the label 4"),
+    (LAB + "hints.md", "## Task 2", "## Step 2", "as '## Task LABEL'"),
+    (LAB + "hints.md", "## Task 2", "### Task 2", "as '## Task LABEL'"),
+    (LAB + "hints.md", "## Task 2", "## Task 1", "already has a section"),
+    (LAB + "hints.md", "1. The node", "- The node", "numbered list"),
+    (LAB + "hints.md", "### Recipe", "## Recipe", "as '### Recipe'"),
+    (LAB + "hints.md", "### Recipe", "**Recipe:**", "as '### Recipe'"),
+    (LAB + "hints.md", "### Recipe", "### Recipe\n## Task 3", "has no text"),
+    (LAB + "hints.md", "2. If the", "### Recipe\n2. If", "its own section"),
+    (LAB + "README.md", "A peer may", "### Recipe\nA", "move the recipe"),
+    (LAB + "README.md", "(bids/2)", "(bids/5)", "no section [5]"),
+    (LAB + "README.md", "(bids/2)", "(bids/1)", "two tasks"),
+    (LAB + "README.md", "(bids/2)", "(bid/2)", "must be: ### Step 2 of 2"),
+    (LAB + "README.md", "2 of 2", "2 of 3", "must be: ### Step 2 of 2"),
+    (LAB + "README.md", " (bids/2)", "", "write this heading as"),
+    (LAB + "README.md", "(bids/2)", "(bids/2).", "write this heading as"),
+    (LAB + "README.md", "### Step 2", "## Step 2", "write this heading as"),
+    (LAB + "README.md", "### Step 2", "### Task 2", "write this heading as"),
+    (LAB + "README.md", "Step 2 of 2", "Optional step", "optional = yes"),
+    (LAB + "README.md", "(bids/2)", "(bids/2)\nCheck:", "step's goal"),
     (LAB + "README.md", "(10 points)", "(11 points)", "worth 10 points"),
     (LAB + "README.md", "## Questions", "## Questions\n0. Why?", "2 quest"),
     (LAB + "lab.mk", ":= rpc", ":= rcp", "depends on rcp"),
@@ -83,6 +102,38 @@ class NewLab(unittest.TestCase):
                     "\n".join(one for one in found if message in one),
                     rf"{name}:{line}\b")
             path.write_text(text)
+
+    def edit(self, name, pattern, new):
+        path = self.root / name
+        text, count = re.subn(pattern, new, path.read_text())
+        self.assertTrue(count)
+        path.write_text(text)
+
+    def test_a_test_must_not_need_one_of_a_later_task(self):
+        self.edit(LAB + "tasks.ini", "tests = (.*)", lambda one: "tests = " + (
+            "keeps_highest" if one[1] == "fetches" else "fetches"))
+        problem, = self.problems()
+        self.assertRegex(problem, r"tests\.py:25: fetches needs "
+                         "keeps_highest, which belongs to a later task")
+
+    def test_a_function_without_markers_is_found(self):
+        self.edit("solution/50-bids/bids.c",
+                  r".*RPC_FAILED.*\n((?s:.*))    // END SOLUTION\n", r"\1")
+        problem, = self.problems()
+        self.assertRegex(problem, r"bids\.c:27: .* answer to bids/2")
+
+    def test_a_lab_with_bold_titles_keeps_its_freedom(self):
+        self.edit(LAB + "README.md", r"### Step.*: (.*) \(bids/(.)\)",
+                  r"### Step \2: Read\n\n**Task \2: \1.**")
+        self.edit(LAB + "hints.md", "### Recipe", "## Recipe")
+        self.assertEqual(self.problems(), [])
+
+    def test_a_task_that_extends_a_function_needs_a_rule(self):
+        self.edit(LAB + "tasks.ini", "c = await", "c = bid_place await")
+        solution = self.root / "solution/50-bids"
+        self.assertEqual(Partial(solution).inseparable(), [("2", "bid_place")])
+        (solution / "tasks").write_text("2 bids.c if (amount > highest) =>\n")
+        self.assertEqual(Partial(solution).inseparable(), [])
 
     def test_a_bad_or_taken_name_creates_nothing(self):
         before = sorted(self.root.rglob("*"))

@@ -65,10 +65,11 @@ class NewLab(unittest.TestCase):
 
     def test_the_template_passes_its_check_and_faulty_labs_do_not(self):
         check = "make", "-s", "check-lab", "LAB=bids"
-        self.assertEqual(self.run_it(*check).splitlines()[:5], [
+        self.assertEqual(self.run_it(*check).splitlines()[:6], [
             "files     are consistent",
             "solution  gets all 10 public and 2 hidden points",
             "skeleton  gets no points",
+            "steps     pass without the later ones",
             "bugs      1 of 1 caught",
             "variants  1 of 1 passed"])
         path = self.kit / "labs/50-bids/tests.py"
@@ -76,9 +77,13 @@ class NewLab(unittest.TestCase):
                 ("c.kill", "c.kil", r"solution  FAILED.*tests\.py:36"),
                 ("await check_highest(c, 1, 8)", "pass",
                  r"skeleton  FAILED.*tests\.py:16"),
+                ("await check_highest(c, 1, 8)",
+                 "await check_highest(c, 1, 8); await c.sleep(500); "
+                 "c.check(await c.cmd(1, 'FETCH', 2) == b'OK', 'OK', 'no')",
+                 r"steps     FAILED.*tests\.py:16.*checks task 1"),
                 ("3, 8, 5", "3, 8", "bugs      FAILED.*keeps-last-bid")):
             text = path.read_text()
-            path.write_text(text.replace(old, new))
+            path.write_text(text.replace(old, new).replace("nodes=1", "nodes=2"))
             try:
                 self.assertRegex(self.run_it(*check, "ARGS=--world sim", fine=(2,)),
                                  f"(?s){wanted}")

@@ -1,7 +1,7 @@
 """What each task adds to the reference solution.
 
-grader/authoring/partial.py explains how the tasks are undone, and the format of
-solution/N-name/tasks.
+grader/authoring/partial.py explains how the tasks are undone, and the format
+of solution/N-name/tasks.
 """
 
 from __future__ import annotations
@@ -54,7 +54,8 @@ class Tasks(Partial):
     def faults(self) -> Iterator[str]:
         """Where the tasks' code is not what their screens announce."""
         for file, given in self._skeletons.items():
-            for code in set(code_in(self._states[0][file])) - set(code_in(given)):
+            for code in set(code_in(self._states[0][file])).difference(
+                    code_in(given)):
                 yield f"no task writes this in {file}: {' '.join(code)[:150]}"
         for task in self.tasks:
             edited: Set[Tuple[str, str]] = set()

@@ -1,0 +1,106 @@
+"""Finds slips in a lab's step headings, goals, hints and recipes.
+
+A lab whose tasks all have the bold titles of kit 1.7 is not held to these
+rules.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Iterator, List, Tuple
+
+from conclave.common.tracebacks import place
+from conclave.course import tasks
+
+_BOLD_TASK = re.compile(r"^\*\*Task \d", re.MULTILINE)
+_NAMES_STEP = re.compile(r"(?i)#+ *(?:optional )?(?:step|task)\b *(?:\d|:)")
+_HAS_LABEL = re.compile(rf"(?:#|\*\*Step|Step ).*\([\w-]+/{tasks.LABEL}\)\W*")
+_RECIPE = re.compile(r"(?i)(?:#+ *recipes?\b.*|\*\*recipe\W*|recipe:? *)")
+
+
+def problems(directory: pathlib.Path) -> List[str]:
+    readme = directory / "README.md"
+    text = readme.read_text(errors="replace")
+    has_headings = bool(tasks.STEP_HEADING.search(text))
+    is_older = not has_headings and bool(
+        _BOLD_TASK.search(text) or not (directory / tasks.TABLE).exists())
+    lab = directory.name.partition("-")[2]
+    malformed = [
+        f"{where}: write this heading as '### Step 1 of 2: Title ({lab}/1)' "
+        f"or '### Optional step: Title ({lab}/1)'"
+        for where, line in _lines(readme)
+        if not tasks.STEP_HEADING.match(line) and not is_older
+        and (_HAS_LABEL.fullmatch(line) or _NAMES_STEP.match(line))]
+    if malformed or not has_headings:
+        return malformed
+    return [*_headings(directory, text), *_help(directory / tasks.HINTS), *(
+        f"{where}: move the recipe below the step's hints in {tasks.HINTS}; "
+        "students see all of README.md at every level of guidance"
+        for where, line in _lines(readme) if _RECIPE.fullmatch(line))]
+
+
+def _lines(path: pathlib.Path) -> Iterator[Tuple[str, str]]:
+    """Yields "FILE:LINE" and the text of each line outside code blocks."""
+    is_code = False
+    text = path.read_text(errors="replace") if path.is_file() else ""
+    for number, line in enumerate(text.split("\n"), 1):
+        is_code ^= line.lstrip().startswith("```")
+        if not is_code and line.strip():
+            yield place(path, number), line
+
+
+def _headings(directory: pathlib.Path, text: str) -> Iterator[str]:
+    every, lines = tasks.of_lab(directory), text.split("\n")
+    required = [task for task in every if not task.optional]
+    for task in every:
+        where = place(directory / "README.md", task.line)
+        found = tasks.STEP_HEADING.match(lines[task.line - 1])
+        if not found:
+            continue
+        if bool(found["optional"]) != task.optional:
+            yield (f"{where}: an optional step needs both the heading "
+                   "'### Optional step:' and the line 'optional = yes' in "
+                   f"[{task.label}] of {tasks.TABLE}")
+            return
+        position = "Optional step" if task.optional else \
+            f"Step {required.index(task) + 1} of {len(required)}"
+        wanted = f"### {position}: {found['title']} ({task.id})"
+        if found[0].rstrip() != wanted:
+            yield f"{where}: this heading must be: {wanted}"
+        if not task.text:
+            yield f"{where}: state this step's goal before its Check: line"
+
+
+def _help(path: pathlib.Path) -> Iterator[str]:
+    seen: List[str] = []
+    state = "preamble"  # then "task", "hints" or "recipe" in each section
+    empty_recipe = ""
+    for where, line in (*_lines(path), ("", "## Task end")):
+        is_recipe = _RECIPE.fullmatch(line)
+        if not is_recipe and (line.startswith("## ")
+                              or _NAMES_STEP.match(line)):
+            if empty_recipe:
+                yield f"{empty_recipe}: this recipe has no text"
+            if where and not re.fullmatch(rf"## Task {tasks.LABEL}", line):
+                yield (f"{where}: write this heading as '## Task LABEL', such "
+                       "as '## Task 2a', with nothing after the label")
+            elif line in seen:
+                yield f"{where}: this task already has a section"
+            seen.append(line)
+            state, empty_recipe = "task", ""
+        elif is_recipe:
+            if line != tasks.RECIPE_HEADING:
+                yield (f"{where}: write this heading as "
+                       f"'{tasks.RECIPE_HEADING}', with nothing after it")
+            elif state in ("preamble", "recipe"):
+                yield (f"{where}: each recipe must be in its own section "
+                       "'## Task LABEL'")
+            state, empty_recipe = "recipe", where
+        elif state == "task":
+            if not re.match(r"\d+\. ", line):
+                yield (f"{where}: students never see this text; write hints "
+                       "as a numbered list, such as '1. Check the term.'")
+            state = "hints"
+        else:
+            empty_recipe = ""
