@@ -62,14 +62,15 @@ class Kind(NamedTuple):
 
     title: str
     zipped: bool               # one zip file, or a folder
-    make: Callable[[pathlib.Path, Asked, float], Files]
+    make: Callable[[Files, Asked, float], Files]  # wraps its contents()
     minutes: int               # it waits for a grader, unless told otherwise
     most: int                  # minutes that it can be told to wait
     is_public: bool = False    # whoever likes can read the package
 
 
-def make(root: pathlib.Path, name: str, asked: Asked) -> Files:
-    """A package. Trouble says what its system does not allow."""
+def contents(root: pathlib.Path, name: str, asked: Asked) -> Files:
+    """The copy of the kit inside a package. Trouble says what the package's system
+    does not allow."""
     kind = KINDS[name]
     if asked.minutes > kind.most:
         raise Trouble(f"{kind.title} allows at most {kind.most} minutes; use "
@@ -78,7 +79,21 @@ def make(root: pathlib.Path, name: str, asked: Asked) -> Files:
         raise Trouble(f"a package for {kind.title} is public, so it must not "
                       "contain the secret; omit SECRET, and compute official "
                       "grades on your machine with grader/grade-class")
-    return kind.make(root, asked, asked.minutes or kind.minutes)
+    minutes = asked.minutes or kind.minutes
+    if not kind.is_public:
+        return tree(root, asked, minutes)
+    files = dict(package(root, [one for one in asked.courses if one.lab.stages],
+                         plan=asked.plan))
+    if name == "classroom50":
+        files.update(_read(root, lambda name: name.startswith(_DRIVER)))
+        files[SETTINGS] = _settings(asked, minutes)
+    return files
+
+
+def make(root: pathlib.Path, name: str, asked: Asked, inside: Optional[Files] = None) -> Files:
+    """A package around `inside`, which is its contents()."""
+    kind = KINDS[name]
+    return kind.make(inside or contents(root, name, asked), asked, asked.minutes or kind.minutes)
 
 
 def version_of(files: Files) -> str:
@@ -136,11 +151,6 @@ def _read(root: pathlib.Path, wanted: Callable[[str], bool]) -> Dict[str, Entry]
             for name in tracked(root) if wanted(name)}
 
 
-def _for_students(root: pathlib.Path, asked: Asked) -> Dict[str, Entry]:
-    return dict(package(root, [one for one in asked.courses if one.lab.stages],
-                        plan=asked.plan))
-
-
 def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
     """The part of this tree that grading needs."""
     files = _read(root, lambda name: bool(
@@ -159,15 +169,15 @@ def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
     return files
 
 
-def gradescope(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
+def gradescope(inside: Files, asked: Asked, minutes: float) -> Files:
     """A zip as Gradescope's "Configure Autograder" takes it."""
-    files = tree(root, asked, minutes)
+    files = dict(inside)
     files["setup.sh"] = _template("gradescope-setup.sh", True)
     files["run_autograder"] = _template("gradescope-run_autograder", True)
     return files
 
 
-def autolab(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
+def autolab(inside: Files, asked: Asked, minutes: float) -> Files:
     """The two files of an Autolab assessment."""
     nothing = json.dumps({"scores": {one.lab.name: 0
                                      for one in asked.graded()}})
@@ -175,13 +185,13 @@ def autolab(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
     return {"autograde-Makefile":
             Entry(text.replace("@NOTHING@", nothing).encode()),
             "autograde.tar":
-            Entry(tar_bytes(tree(root, asked, minutes), "conclave"))}
+            Entry(tar_bytes(inside, "conclave"))}
 
 
-def prairielearn(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
+def prairielearn(inside: Files, asked: Asked, minutes: float) -> Files:
     """Folders to copy into a course."""
     files = {f"serverFilesCourse/conclave/{name}": entry
-             for name, entry in tree(root, asked, minutes).items()}
+             for name, entry in inside.items()}
     files["serverFilesCourse/conclave/run.sh"] = \
         _template("prairielearn-run.sh", True)
     for name in ("Containerfile", ".gitattributes"):
@@ -205,23 +215,20 @@ def prairielearn(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
     return files
 
 
-def classroom50(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
+def classroom50(inside: Files, asked: Asked, minutes: float) -> Files:
     """A bundle, which goes to CLASSROOM/autograders/ASSIGNMENT/. It is
     published: it holds what students have."""
-    kit_files = _for_students(root, asked)
-    kit_files.update(_read(root, lambda name: name.startswith(_DRIVER)))
-    kit_files[SETTINGS] = _settings(asked, minutes)
     return {"autograder.py": _template("classroom50-autograder.py"),
-            "kit.tar.gz": Entry(tar_gz_bytes(kit_files))}
+            "kit.tar.gz": Entry(tar_gz_bytes(inside))}
 
 
-def classroom(root: pathlib.Path, asked: Asked, minutes: float) -> Files:
+def classroom(inside: Files, asked: Asked, minutes: float) -> Files:
     """A template repository: the students' package, and a workflow that grades
     each push."""
     text = _template("classroom.yml").content.decode()
     text = text.replace("@LABS@ ", "".join(f"{one} " for one in asked.labs))
     text = text.replace("@MINUTES@", f"{minutes:g}")
-    return {**_for_students(root, asked),
+    return {**inside,
             ".github/workflows/classroom.yml": Entry(text.encode())}
 
 

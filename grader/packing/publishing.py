@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import datetime
 import math
-from typing import List, Optional, Sequence
+from typing import List, Optional, Sequence, Tuple
 
 from classroom.common import trouble
 from classroom.marks import lateness
@@ -23,9 +23,10 @@ from .tracked import Trouble
 _NEVER_DAYS = 3650  # A policy that allows more late days never closes a lab.
 
 
-def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
-    """When the lab closes for its last student; None if it never does.
-    Raises trouble.Trouble for an invalid input file."""
+def _last_deadline(plan: CourseFile, lab: str
+                   ) -> Optional[Tuple[datetime.datetime, lateness.Late]]:
+    """A lab's deadline for its last student, and its late policy. Raises
+    trouble.Trouble for an invalid input file."""
     policy = plan.late_policy(lab)
     if policy is None:
         return None
@@ -38,14 +39,24 @@ def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
         deadlines += [late.due, *late.extensions.values(), *(
             times.from_iso(one.meta["until"]) for one in grades.rows
             if one.meta.get("until"))]
+    last = max(times.latest(one, late.zone) for one in deadlines)
+    return last.astimezone(late.zone), late
+
+
+def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
+    """When the lab closes for its last student; None if it never does.
+    Raises trouble.Trouble for an invalid input file."""
+    found = _last_deadline(plan, lab)
+    if found is None:
+        return None
+    last, late = found
     days = late.closed_after_days
     if late.percent_a_day and late.most_percent == 100:
         days = min(days,
                    math.ceil(100 / late.percent_a_day) - 1 + late.free_days)
     if days > _NEVER_DAYS:
         return None
-    last = max(times.latest(one, late.zone) for one in deadlines)
-    return last.astimezone(late.zone) + max(
+    return last + max(
         int(days) * lateness.DAY, late.grace_minutes * lateness.MINUTE)
 
 
@@ -72,12 +83,22 @@ def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
             "submit" for lab in labs for why in [why_open(plan, lab)] if why]
 
 
-def closed_labs(plan: CourseFile) -> List[str]:
-    """Raises Trouble if there is none."""
-    reasons = {lab: why_open(plan, lab) for lab in plan.labs}
-    if all(reasons.values()):
+def past_labs(plan: CourseFile) -> List[str]:
+    """The closed labs. A lab that never closes counts after its last deadline,
+    because course files need not set closed_after_days. Raises Trouble if
+    there is none."""
+    def is_past(lab: str) -> bool:
+        try:
+            found = _last_deadline(plan, lab)
+        except trouble.Trouble:
+            return False
+        return found is not None and (closes(plan, lab) or found[0]) < \
+            datetime.datetime.now(found[0].tzinfo)
+
+    labs = list(filter(is_past, plan.labs))
+    if not labs:
         raise Trouble("\n  ".join([
             "no lab is closed for all students, so no seeds were written. To "
             "publish a lab's seeds anyway, name it, such as LAB=1.",
-            *reasons.values()]))
-    return [lab for lab, why in reasons.items() if not why]
+            *(why_open(plan, lab) for lab in plan.labs)]))
+    return labs

@@ -23,9 +23,13 @@ title = {title}
 
 [build]
 create-missing = false
+# They would run directives such as #include in the labs' files.
+use-default-preprocessors = false
 
 [output.html]
 additional-css = ["site.css"]
+additional-js = ["site.js"]
+playground.runnable = false
 no-section-label = true
 smart-punctuation = false
 input-404 = ""
@@ -58,7 +62,8 @@ def build(package: Files, name: str) -> Tuple[Files, List[str]]:
                      top / "package")
         book = Book(top / "package", download)
         write_folder(book.sources, top / "src")
-        shutil.copy(TEMPLATES / "site.css", top)
+        for addition in "site.css", "site.js":
+            shutil.copy(TEMPLATES / addition, top)
         (top / "book.toml").write_text(_SETTINGS.format(
             title=json.dumps(book.title, ensure_ascii=False)), "utf-8")
         done = subprocess.run(
@@ -67,6 +72,17 @@ def build(package: Files, name: str) -> Tuple[Files, List[str]]:
                  if not key.startswith("MDBOOK_")})
         if done.returncode:
             raise Trouble(f"mdbook failed:\n{done.stderr.strip()}")
-        return {str(path.relative_to(top / "book")): Entry(path.read_bytes())
-                for path in (top / "book").rglob("*")
-                if path.is_file()}, book.labs
+        pages = {str(path.relative_to(top / "book")): path.read_bytes()
+                 for path in (top / "book").rglob("*") if path.is_file()}
+    return {name: Entry(_with_skip_link(content) if name.endswith(".html")
+                        and name not in book.sources else content)
+            for name, content in pages.items()}, book.labs
+
+
+def _with_skip_link(page: bytes) -> bytes:
+    if b"<main>" not in page:
+        return page
+    return page.replace(
+        b"<body>", b'<body><a class="skip" href="#page-start">Skip to the '
+        b"content</a>", 1).replace(
+        b"<main>", b'<main><div id="page-start" tabindex="-1"></div>', 1)

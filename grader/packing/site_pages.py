@@ -13,7 +13,7 @@ import re
 import urllib.parse
 from typing import Callable, Dict, List
 
-from conclave.course import kit, tasks
+from conclave.course import course_file, guidance, kit, tasks
 
 from .archive import Entry
 
@@ -22,10 +22,11 @@ _FIRST_TOUR = "![A first election](docs/images/tour-first-election.svg)"
 _COPIED = (".svg", ".png", ".jpg", ".jpeg", ".gif", ".pdf", ".html", ".gz")
 _LANGUAGES = {".h": "c", ".c": "c", ".py": "python", ".js": "javascript",
               ".mk": "makefile", ".ini": "ini", ".sh": "bash"}
-# Code comes first, because it may look like a link.
+# Code and escaped characters come first, because they may look like a link.
 _LINK = re.compile(
-    r"(?P<ticks>`+).*?(?P=ticks)|(?P<image>!?)"
-    r"\[(?P<text>(?:[^\[\]`]|`[^`]*`)*)\]\((?P<url>[^()\s]+)\)", re.DOTALL)
+    r"\\.|(?P<ticks>`+).*?(?P=ticks)|(?P<image>!?)\[(?P<text>"
+    r"(?:\\.|[^\[\]`\\]|`[^`]*`)*)\]\((?P<url>[^()\s]+)\)", re.DOTALL)
+_ESCAPED = re.compile(r"\\([^\w\s]|_)")
 _FIGURE = re.compile(r"docs/images/tour-([\w-]+)\.svg")
 _CHECK = re.compile(r"^Check:.*(?:\n.+)*", re.MULTILINE)
 
@@ -43,6 +44,9 @@ class Book:
     def __init__(self, package: pathlib.Path, download: str):
         """`package` is the unpacked package, with the file `download`."""
         self._package, self._download = package, download
+        path = package / course_file.NAME
+        self._plan = course_file.read(path, package) if path.exists() else \
+            course_file.CourseFile()
         self._labs = re.findall(r"^\| \[.*?\]\((labs/[^/]+/README\.md)\)",
                                 self._read(HOME), re.MULTILINE)
         self._titles: Dict[str, str] = {}
@@ -55,8 +59,8 @@ class Book:
             self._titles[name] = heading[1] if heading else name
             self.sources[chapter(name)] = Entry(
                 _LINK.sub(lambda one: self._link(name, one), text).encode())
-        self.title = self._titles[HOME]
-        self.labs = [self._titles[name] for name in self._labs]
+        self.title, *self.labs = (_ESCAPED.sub(r"\1", self._titles[name])
+                                  for name in (HOME, *self._labs))
         self.sources["SUMMARY.md"] = Entry(self._summary().encode())
 
     def _read(self, name: str) -> str:
@@ -72,10 +76,10 @@ class Book:
         if name == HOME:
             return self._home(text)
         if path.name == HOME:
-            return _with_hints(text, path.parent)
+            return self._with_help(text, path.parent)
         if path.name == tasks.HINTS:
             return text.partition("\n## ")[0] + "".join(
-                f"\n\n## {task.title}{_folded_hints(path.parent, task)}"
+                f"\n\n## {task.title}{self._help(path.parent, task)}"
                 for task in tasks.of_lab(path.parent))
         if path.suffix == ".md":
             return text
@@ -128,7 +132,7 @@ class Book:
         rest = [one for one in self._found[1:] if one not in self._labs]
 
         def item(name: str, indent: str = "") -> str:
-            title = re.sub(r"[\[\]]", r"\\\g<0>", self._titles[name])
+            title = re.sub(r"(?<!\\)[\[\]]", r"\\\g<0>", self._titles[name])
             return f"{indent}- [{title}](<{chapter(name)}>)"
 
         def take(belongs: Callable[[str], object]) -> List[str]:
@@ -146,21 +150,27 @@ class Book:
                   *(item(one, "  ") for one in sorted(rest))]
         return "\n".join(lines) + "\n"
 
+    def _help(self, lab: pathlib.Path, task: tasks.Task) -> str:
+        """A task's hints and its recipe, each folded. The package has neither
+        at the level `open`."""
+        is_guided = guidance.level(self._package, self._plan,
+                                   lab.name) == guidance.GUIDED
+        folds = [("", f"Hint {number}", hint)
+                 for number, hint in enumerate(tasks.hints(lab, task), 1)]
+        folds.append((" open" * is_guided, "Recipe: one way to do it",
+                      tasks.recipe(lab, task)))
+        return "".join(
+            f"\n\n<details{state}><summary>{title}</summary>\n\n{text}\n\n"
+            "</details>" for state, title, text in folds if text)
 
-def _folded_hints(lab: pathlib.Path, task: tasks.Task) -> str:
-    return "".join(
-        f"\n\n<details><summary>Hint {number}</summary>\n\n{hint}\n\n"
-        "</details>" for number, hint in enumerate(tasks.hints(lab, task), 1))
-
-
-def _with_hints(text: str, lab: pathlib.Path) -> str:
-    """Puts each task's hints after its check."""
-    ending = ""
-    for task in reversed(tasks.of_lab(lab)):
-        own = text.split("\n", task.line - 1)[-1]
-        text = text.removesuffix(own)
-        check = _CHECK.search(own)
-        end = check.end() if check else len(own.partition("\n#")[0])
-        ending = "".join([own[:end], _folded_hints(lab, task), "\n\n",
-                          own[end:], ending])
-    return text + ending
+    def _with_help(self, text: str, lab: pathlib.Path) -> str:
+        """Puts each task's help after its check."""
+        ending = ""
+        for task in reversed(tasks.of_lab(lab)):
+            own = text.split("\n", task.line - 1)[-1]
+            text = text.removesuffix(own)
+            check = _CHECK.search(own)
+            end = check.end() if check else len(own.partition("\n##")[0])
+            ending = "".join([own[:end], self._help(lab, task), "\n\n",
+                              own[end:], ending])
+        return text + ending

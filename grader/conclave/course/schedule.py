@@ -8,7 +8,7 @@ from __future__ import annotations
 import datetime
 import math
 import pathlib
-from typing import Dict, List, Optional
+from typing import Dict, List, Optional, Union
 
 from . import discover
 from .course_file import BadCourse, CourseFile
@@ -50,23 +50,28 @@ def order(root: pathlib.Path, plan: CourseFile) -> List[str]:
     not among them, because its parts come before different labs."""
     labs = root / "labs"
     folders = {name.partition("-")[2]: name for name in sorted(
-        (path.parent.name for path in labs.glob("[0-9]*-*/lab.mk")),
+        discover.by_precedence(sorted(
+            path.parent.name for path in labs.glob("[0-9]*-*/lab.mk"))),
         key=_number)}
     return list(dict.fromkeys(
         folders[below] for name in assigned(plan) or folders if name in folders
         for below in discover.stages_of(labs, folders[name])))
 
 
-def released(root: pathlib.Path, plan: CourseFile, last: Optional[int]
-             ) -> List[str]:
-    """order() up to the lab with the number `last`; None is the whole course.
-    If the course lacks that lab, this includes every lower number."""
+def released(root: pathlib.Path, plan: CourseFile,
+             last: Union[int, str, None]) -> List[str]:
+    """order() up to the lab with the number or the directory `last`; None is
+    the whole course. If the course lacks that lab, this includes every lower
+    number."""
     folders = order(root, plan)
     if last is None:
         return folders
-    numbers = list(map(_number, folders))
-    end = numbers.index(last) if last in numbers else max(
-        (at for at, number in enumerate(numbers) if number < last), default=-1)
+    number = _number(str(last))
+    named = [one for one in discover.by_precedence(folders)
+             if last in (one, _number(one))]
+    end = folders.index(named[0]) if named else max(
+        (at for at, one in enumerate(folders) if _number(one) < number),
+        default=-1)
     return folders[:end + 1]
 
 

@@ -10,12 +10,13 @@ import io
 import re
 from typing import Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
+from ..common.controls import escaped
 from .byte_text import quoted
 
 FIRST_METHOD = 32768
 _LAST_METHOD = 65535
 _DECLARATION = re.compile(r"\S+ +n\d+ +t\d+ +message +(\d{5}) "
-                          r"(name(?==\w{1,24}$)|request|reply)=([ -~]{0,400})")
+                          r"(name(?==\w{1,24}$)|request|reply)=(.{0,400})")
 _TOKEN = re.compile(r"(\w+)(?::(\w+)|(\*?\[))|[^\s,]+?")
 _BYTES = {"u8": 1, "u16": 2, "u32": 4, "u64": 8, "i64": 8, "span": 4}
 _COUNTED, _TO_THE_END = "[", "*["
@@ -37,7 +38,7 @@ def declare(line: str) -> bool:
     found = _DECLARATION.fullmatch(line)
     if not found or not FIRST_METHOD <= int(found[1]) <= _LAST_METHOD:
         return False
-    _declared[int(found[1]), found[2]] = found[3]
+    _declared[int(found[1]), found[2]] = escaped(found[3])
     return True
 
 

@@ -148,7 +148,8 @@ class Packages(WithCalendar):
                                     plan=self.plan())
         self.assertIn("lab register accepts work", warning)
         page = pathlib.Path("labs/2-election/README.md")
-        self.assertEqual((alone / page).read_text(), (ROOT / page).read_text())
+        self.assertNotIn("official maximum", (alone / page).read_text())
+        self.assertNotIn("hidden", (alone / "README.md").read_text())
         self.assertIn("official maximum", (taught / page).read_text())
         self.assertEqual(sorted(os.listdir(taught / "reference")),
                          ["1-rpc", "7-register"])

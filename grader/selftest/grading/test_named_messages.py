@@ -38,6 +38,8 @@ class NamedMessages(unittest.TestCase):
                                ("a[b:u8", "a ] is missing"),
                                ("a*[]", "cannot read ']'"),
                                ("a[b:u8]", "the body ends inside 'a'"),
+                               ("größe:u8", "bytes are left"),
+                               ("a\x1b:u8", "cannot read 'a?:u8'"),
                                ("a:u8", "bytes are left")):
             self.assertIn(f"31 bytes (message_fields: {reason}",
                           shown(fields, BODY))

@@ -5,6 +5,7 @@ import html
 import http.server
 import os
 import pathlib
+import random
 import re
 import shutil
 import subprocess
@@ -16,13 +17,16 @@ import urllib.parse
 from unittest import mock
 
 import browser
-from conclave.course import tasks
-from packing import leaks, site
+from conclave.course import kit, tasks
+from packing import assignments, leaks, site
 from packing.archive import Entry
 from packing.tracked import Trouble
 from paths import ROOT
 
 SLOW = 30
+DIRECTIVE = "{{#include hints.md}} {{#title Other}}"
+MARKUP = ("<Fall>", "*a*", "_b_", "[c](d)", "`e`", "f|g", "&amp;", "~~h~~",
+          "\\(", "{#i}", "#", '"j"', "é", "{{#include README.md}}", "--")
 COURSE = """\
 [course]
 name = Systèmes "répartis" & more
@@ -120,6 +124,7 @@ class Site(unittest.TestCase):
             page = (whole / "labs" / lab / "index.html").read_text()
             self.assertEqual(page.count("<details>"), sum(
                 len(tasks.hints(directory, one))
+                + bool(tasks.recipe(directory, one))
                 for one in tasks.of_lab(directory)), lab)
             self.assertNotIn("images/tour-", page)
         (whole / "docs/runtime.html").unlink()
@@ -152,6 +157,59 @@ class Site(unittest.TestCase):
             self.assertEqual(found[0].partition(":")[0], name)
             (top / "index.html").write_text("")
 
+    def small_site(self, name, level):
+        """The pages of a package with one lab, whose title is `name`."""
+        title = assignments.literal(name)
+        return {path: one.content.decode() for path, one in site.build({
+            path: Entry(text.encode()) for path, text in {
+                **{f"docs/{one}.md": "# D" for one in kit.PAGES},
+                "course.ini": f"[course]\nguidance = {level}\n",
+                "README.md": f"# {title}\n\nB\n\n| Lab |\n|---|\n"
+                             f"| [{title}](labs/1-a/README.md) |\n",
+                "labs/1-a/README.md":
+                    f"# {title}\n\n### Step 1 of 1: A (a/1)\n\n{DIRECTIVE}"
+                    "\n\nCheck: `grader/grade a/1`\n",
+                "labs/1-a/hints.md": "# H\n\n## Task 1\n\n1. Think.\n\n"
+                                     "### Recipe\n\nType.\n"}.items()},
+            "small")[0].items() if path.endswith(".html")}
+
+    def test_text_is_shown_as_typed(self):
+        rng = random.Random(1)
+        for _ in range(3):
+            name = " ".join(rng.sample(MARKUP, len(MARKUP)))
+            pages = self.small_site(name, "goals")
+            for page, pattern in (
+                    ("index.html", "<title>Start - (.*?)</title>"),
+                    ("index.html", "<main>.*?<h1.*?>(.*?)</h1>"),
+                    ("index.html", "<td>(.*?)</td>"),
+                    ("toc.html", 'href="labs/1-a/index.html".*?>(.*?)</a>'),
+                    ("labs/1-a/index.html", "<main>.*?<h1.*?>(.*?)</h1>")):
+                shown = re.search(pattern, pages[page], re.DOTALL)[1]
+                self.assertEqual(
+                    html.unescape(re.sub("<.*?>", "", shown)), name, pattern)
+            self.assertIn(DIRECTIVE, pages["labs/1-a/index.html"])
+
+    def test_a_recipe_is_folded_unless_the_lab_is_guided(self):
+        for level, tag in ("goals", "<details>"), ("guided", "<details open"):
+            self.assertRegex(
+                self.small_site("A", level)["labs/1-a/index.html"],
+                r"(?s)<details>\s*<summary>Hint 1.*Think.*"
+                rf"{tag}[^<]*<summary>Recipe.*Type")
+
+    @unittest.skipUnless(browser.find(), "needs Chromium")
+    def test_a_phone_shows_the_skip_link_and_a_whole_tour(self):
+        with browser.Browser(375, 553) as page:
+            page.open(f"{self.top.as_uri()}/index.html")
+            for kind in "keyDown", "keyUp":
+                page.do("Input.dispatchKeyEvent", type=kind, key="Tab",
+                        windowsVirtualKeyCode=9)
+            self.assertEqual(page.run("document.activeElement.textContent"),
+                             "Skip to the content")
+            page.click(".skip")
+            page.until("document.activeElement.closest('main') !== null")
+            self.assertLessEqual(page.run(
+                "document.querySelector('.tour iframe').offsetHeight"), 500)
+
     def test_it_follows_the_course_file(self):
         top = self.build(COURSE.format(hints="off", register="2031-02-01"),
                          "LAB=election")
@@ -160,8 +218,9 @@ class Site(unittest.TestCase):
         self.assertEqual(broken_links(top), [])
         home = html.unescape((top / "index.html").read_text())
         self.assertIn('Systèmes "répartis" & more</title>', home)
-        self.assertIn("<td>151</td><td>2031-02-07 (Europe/Paris)", home)
-        self.assertNotIn("<details>",
+        self.assertIn("<td>2031-02-07 (Europe/Paris)", home)
+        self.assertRegex(home, r"<td>161 \(10 hidden\)</td>")
+        self.assertNotIn("<summary>Hint",
                          (top / "labs/1-rpc/index.html").read_text())
 
     @unittest.skipUnless(browser.find(), "needs Chromium")

@@ -1,0 +1,94 @@
+"""Prepares the labs' pages for students: one maximum, and no comments."""
+
+from __future__ import annotations
+
+import re
+from typing import Dict
+
+from conclave.course.discover import HIDDEN_PART, Course
+from conclave.course.maximum import Maximum
+
+from .archive import Entry
+from .tracked import Trouble
+
+_PART_HEADING = re.compile(
+    r"^(## (?:Parts? )?([\w-]+(?: and \w)?):.*\()[\d and]+( points?\))$", re.M)
+_PART_ROW = re.compile(r"^\| ([\w-]+) \| \d+ \| (.*) \|$", re.M)
+_PART_TABLE = re.compile(
+    r"^(\| Part \| Points \| Subject \|\n\|[-|]+\n)((?:\|.*\n)+)", re.M)
+_TOTAL = re.compile(r"\b(Its|(?:lab|elective)\s+is\s+worth)\s+(\d+)\s+points")
+_SPECIAL = re.compile(r"[\\`*_\[\]<>|~{}]|&(?=#?\w+;)|(?<!\S)#")
+# Code comes first, because it may contain what looks like a comment.
+_COMMENT = re.compile(r"""
+    (?P<code>^[ ]*(?P<fence>```+|~~~+)[^`\n]*\n(?s:.*?)^[ ]*(?P=fence)
+    | \\. | (?<!`)(?P<ticks>`+)(?!`)(?:.|\n(?!\s*\n))+?(?<!`)(?P=ticks)(?!`))
+    | ^[ \t]*<!--(?:(?!-->)(?s:.))*-->[ \t\r]*\n
+    | <!--(?s:.*?)-->
+    | ^\[(?://|comment)\]:[ ]*(?:\#|<>).*\n?
+    | (?P<unclosed><!--)""", re.MULTILINE | re.VERBOSE)
+
+
+def literal(text: str) -> str:
+    """Returns Markdown that displays the text as typed."""
+    return _SPECIAL.sub(r"\\\g<0>", text)
+
+
+def drop_comments(files: Dict[str, Entry]) -> None:
+    """Edits the labs' pages. An author does not see a comment in a preview,
+    but students read the source. Raises Trouble."""
+    for name in files:
+        if re.fullmatch(r"labs/.*\.md", name):
+            text = files[name].content.decode(errors="surrogateescape")
+            files[name] = Entry(_without_comments(name, text).encode(
+                errors="surrogateescape"))
+
+
+def _without_comments(name: str, text: str) -> str:
+    def kept(found: re.Match[str]) -> str:
+        if found["unclosed"]:
+            start = text[found.start():].partition("\n")[0][:40]
+            raise Trouble(f"{name}: the comment '{start}' is not closed, so "
+                          "students would get its text; end it with -->")
+        return found["code"] or ""
+
+    return _COMMENT.sub(kept, text)
+
+
+def part_named(label: str) -> str:
+    """Returns the name that the tests use for "A" or "Warm-up"."""
+    return label if len(label) == 1 else label.replace("-", "").lower()
+
+
+def with_points_in_headings(text: str, points: Dict[str, int]) -> str:
+    """Updates headings such as "## Part A: The voter (26 points)"."""
+    def heading(found: re.Match[str]) -> str:
+        parts = [part_named(label) for label in found[2].split(" and ")]
+        if not points.keys() >= set(parts):
+            return found[0]
+        return found[1] + " and ".join(
+            str(points[part]) for part in parts) + found[3]
+
+    return _PART_HEADING.sub(heading, text)
+
+
+def with_official_points(text: str, original: Course, graded: Course) -> str:
+    """Replaces the points of the kit's public tests, in the headings, the
+    table of parts and the totals. `graded` includes the hidden tests."""
+    points = {**dict.fromkeys(original.points(), 0), **graded.points()}
+
+    def table(found: re.Match[str]) -> str:
+        rows = {part_named(label): (label, subject)
+                for label, subject in _PART_ROW.findall(found[2])}
+        rows[HIDDEN_PART] = "Hidden", "tests that only official grading runs"
+        return found[1] + "".join(
+            f"| {label} | {number} | {subject} |\n"
+            for part, number in points.items() for label, subject in [rows.get(
+                part, (part, literal(graded.lab.parts.get(part, ""))))])
+
+    def total(found: re.Match[str]) -> str:
+        if int(found[2]) != Maximum.of(original).total:
+            return found[0]
+        return f"{found[1]} {Maximum.of(graded).text('points')}"
+
+    return _TOTAL.sub(total, _PART_TABLE.sub(
+        table, with_points_in_headings(text, points)))

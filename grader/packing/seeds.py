@@ -1,0 +1,89 @@
+"""`make seeds`: the seeds with which students repeat their official runs."""
+
+from __future__ import annotations
+
+import collections
+import hashlib
+import pathlib
+from dataclasses import replace
+from typing import Counter, List, NamedTuple, Sequence
+
+from classroom.results import store
+from conclave.course import kit, official
+from conclave.course.course_file import CourseFile
+from conclave.course.discover import Course
+
+from . import course
+from .tracked import Trouble
+
+
+class Seeds(NamedTuple):
+    kit: str
+    text: str
+    notes: List[str]
+
+
+def publish(root: pathlib.Path, plan: CourseFile, courses: Sequence[Course],
+            labs: Sequence[str], secret: pathlib.Path) -> Seeds:
+    """Seeds follow from a secret and a kit's number. Both must be those that
+    graded the class, as far as its results show. Raises Trouble."""
+    number = (plan.kit or kit.number(root)).partition("+")[0]
+    kits: Counter[str] = collections.Counter()
+    notes = []
+    for lab in labs:
+        results = plan.labs[lab].results if lab in plan.labs else \
+            root / f"{lab}-results"
+        rows = [one for one in store.each(results) if one.labs] \
+            if (results / store.STUDENTS).is_dir() else []
+        same = [one for one in rows if _used_secret(one, secret)]
+        if rows and not same:
+            raise Trouble(
+                f"the grades in {results} were not computed with the secret "
+                f"in {secret}, so its seeds would not repeat them. Nothing "
+                "was written. Name the secret that graded the class with "
+                "SECRET=FILE, or grade the class again")
+        if len(same) < len(rows):
+            notes.append(f"warning: {len(rows) - len(same)} of {len(rows)} "
+                         f"grades in {results} did not use this secret")
+        if not rows and lab in plan.labs:
+            notes.append(f"note: {results} has no grades, so check yourself "
+                         "that this secret graded the class")
+        kits.update(_kit_of(one) or number for one in same)
+    if kits and number not in kits:
+        number = kits.most_common(1)[0][0]
+        notes.append(f"note: these are the seeds of kit {number}, which "
+                     "graded the class")
+    notes += [f"warning: kit {other} computed {count} of the grades, with "
+              "other seeds" for other, count in kits.items()
+              if other != number]
+    # Students may have a package from before a test was dropped, or from
+    # before the course chose its kit.
+    tests = [one for version in dict.fromkeys([None, plan.kit, number])
+             for one in course.graded(
+                 root, replace(plan, labs={}, kit=version), courses, False)
+             if one.lab.name in labs]
+    seeds = official.SecretSeeds(official.read_secret(secret), number)
+    return Seeds(number, official.publish(seeds, number, [
+        Course(one.lab, one.lab.with_checks(one.tests)) for one in tests]),
+        notes)
+
+
+def _setting(row: store.Graded, name: str) -> str:
+    return next((one.removeprefix(f"{name} ")
+                 for one in str(row.meta.get("options")).split(", ")
+                 if one.startswith(f"{name} ")), "")
+
+
+def _kit_of(row: store.Graded) -> str:
+    return (_setting(row, "kit") or str(row.meta.get("kit") or "")
+            ).partition("+")[0]
+
+
+def _used_secret(row: store.Graded, secret: pathlib.Path) -> bool:
+    """Results hold a digest of the whole file, whose final line break does
+    not affect the seeds."""
+    bare = official.read_secret(secret)
+    return bool(_setting(row, "published seeds")) or \
+        _setting(row, "secret") in (
+            hashlib.sha256(content).hexdigest()[:8] for content in (
+                secret.read_bytes(), bare, bare + b"\n", bare + b"\r\n"))
