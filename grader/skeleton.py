@@ -25,7 +25,8 @@ A stub of several lines stands behind bars, below the first mark:
     // END SOLUTION
 
 labs/.skeletons records what was made last, so that a skeleton somebody has
-worked in is never written over unasked.
+worked in is never written over unasked. solution/edited-skeletons has the
+digests of those that a course edited on purpose; they are left as they are.
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ from typing import Dict, List, Optional, Sequence
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECORD = ".skeletons"
+EDITS = "solution/edited-skeletons"
 
 BEGIN = re.compile(r"^(\s*)// BEGIN SOLUTION(?::|\s*$)(.*)$")
 BAR = re.compile(r"^\s*// \|( (.*))?$")
@@ -134,6 +136,11 @@ class Skeletons:
             name = master.relative_to(root / "solution").as_posix()
             self.made[name] = make_skeleton(
                 master.read_text(encoding="utf-8"), f"solution/{name}")
+        edits = (root / EDITS).read_text() if (root / EDITS).exists() else ""
+        for name in self.made:
+            text = self.present(name) or ""
+            if f"{digest(text)}  {name}" in edits.splitlines():
+                self.made[name] = text
         self.record = self.read_record()  # name -> digest of the last one made
 
     def read_record(self) -> Dict[str, str]:
