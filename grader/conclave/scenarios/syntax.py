@@ -8,6 +8,7 @@ import re
 import shlex
 from typing import Any, Dict, Iterable, List, Tuple
 
+from ..common.controls import escaped
 from ..common.failure import GraderError
 from ..common.layout import DEFAULTS
 from ..common.sides import split_sides
@@ -100,7 +101,7 @@ def parse(text: str, lab: str = DEFAULT_LAB, file: str = "") -> Scenario:
         lab, re.split(r"\r\n|\r|\n", text.lstrip("\ufeff"))))
     for number, line in enumerate(parser.scenario.lines, 1):
         try:
-            parser.add(number, line.strip())
+            parser.add(number, escaped(line.strip()))
         except ValueError as error:
             raise BadScenario(str(error), number, file) from None
     return parser.scenario
