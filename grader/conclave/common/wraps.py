@@ -27,7 +27,7 @@ def uptime_us(seed: int, wraps_ms: int) -> Optional[int]:
 
 
 def describe(uptime: int) -> str:
-    """Completes "the clock ..." for a machine with this uptime in microseconds."""
+    """Completes "the clock ..." for an uptime in microseconds."""
     moment = min((one for one in _NAMES if one >= uptime), default=None)
     if moment is None:
         return f"starts at {uptime} microseconds"

@@ -31,26 +31,31 @@ class Edges(unittest.TestCase):
             self.assertEqual(set(stops) != {"6000000"}, bool(edges))
 
     def test_clocks_pass_the_moments_that_the_reports_name(self):
-        self.assertNotIn("uptime", self.simulate("explore", "seeds=12", "show=1"))
-        text = self.simulate("explore", "seeds=12", "show=1", "wraps=1")
-        told = {re.fullmatch(r"the clock of node \d starts [0-6]\.\d+ s short of (.*)",
-                             sim_words.words(order))[1]
-                for order in re.findall(r"^0 (uptime .*)", text, re.MULTILINE)}
-        self.assertEqual(told, {wraps.describe(wraps.uptime_us(seed, 0)).split(" of ")[1]
+        words = "explore", "seeds=12", "show=1"
+        self.assertNotIn("uptime", self.simulate(*words))
+        told = set()
+        for order in re.findall(r"^0 (uptime .*)",
+                                self.simulate(*words, "wraps=1"), re.M):
+            gap, moment = sim_words.words(order).split(" s short of ")
+            self.assertLess(float(gap.split()[-1]), 6)
+            told.add(f"starts 0.000 s short of {moment}")
+        self.assertEqual(told, {wraps.describe(wraps.uptime_us(seed, 0))
                                 for seed in range(2, wraps.SEEDS + 1)})
 
     def test_a_high_clock_changes_the_alarms_and_nothing_else(self):
         def acts(uptime_us):
             text = self.with_schedule(
-                "tell", f"0 uptime * {uptime_us}\n0 start *\n0 clients 2 50\n",
-                "900000 mend\n", words=["acts=1", "until=900000"])
-            return [line.split() for line in text.splitlines() if line[:2] == "A "]
+                "tell", f"0 uptime * {uptime_us}\n0 start *\n",
+                "0 clients 2 50\n900000 mend\n",
+                words=["acts=1", "until=900000"])
+            return [line.split() for line in re.findall("(?m)^A .*", text)]
 
         low_us, high_us = 1_000_000, (1000 << 32) - 500_000
         low, high = acts(low_us), acts(high_us)
         self.assertEqual([one[:4] for one in low], [one[:4] for one in high])
-        self.assertEqual({int(late[4]) - int(early[4]) for early, late in zip(low, high)
-                          if early[3] == "alarm"} - {0}, {high_us - low_us})
+        shifts = {int(late[4]) - int(early[4])
+                  for early, late in zip(low, high) if early[3] == "alarm"}
+        self.assertEqual(shifts - {0}, {high_us - low_us})
 
     def test_the_reference_passes_with_every_size(self):
         for nodes in 1, 2, 4:

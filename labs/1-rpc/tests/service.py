@@ -18,7 +18,9 @@ VITAL = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT)
 
 async def ask_vital(seat: Seat) -> List[int]:
     """Sends a request of each method that is never refused: the call ids."""
-    return [await seat.ask(method) for method in VITAL]
+    senders = "candidate", "leader", "leader"
+    return [await seat.ask(method, **{sender: seat.id})
+            for method, sender in zip(VITAL, senders)]
 
 
 async def check_vital(c: Any, seat: Seat, calls: List[int], when: str) -> None:
@@ -75,7 +77,7 @@ async def cancelled_makes_room(c):
                            "all four handlers are stopped")
         check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
                      "number of requests being served")
-    await seat.ask(Service.ECHO, budget_ms=0)
+    await seat.ask(Service.ECHO, budget_ms=1 if c.kit_at_least("1.8") else 0)
     await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=50)
     for method in Service.FAIL, 999:
         await seat.call(method)

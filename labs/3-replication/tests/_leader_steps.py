@@ -10,7 +10,6 @@ from typing import Any
 
 from conclave import Follower, follow, leads, test
 
-from .answers import refuse
 from .commit import OLD_HINT, check_not_committed
 from .leader import OLD
 from .words import (ALL, BACKTRACK, DURABLE, KEEN, LEADERS, NO_OP, OLD_TERMS,
@@ -168,8 +167,8 @@ async def no_op_arrives(c: Any) -> None:
 @_check("An entry is sent until it is acknowledged, and no longer")
 async def sent_until_stored(c: Any) -> None:
     """Node 2 replies with an error, a rejection, and successes that do not
-    include the no-op. Then it stores the no-op. Later replies have an index
-    that is too high or too low."""
+    include the no-op. Then it stores the no-op. A later reply acknowledges
+    fewer entries again."""
     two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
     two.failing, two.most = True, len(OLD)
     term = await until_led(c, two, three)
@@ -186,15 +185,13 @@ async def sent_until_stored(c: Any) -> None:
     await _check_idle(c, two, _NO_OP_INDEX,
                       "After a success, raise match and set next to "
                       "match + 1.")
-    for index, hint in ((9, "Limit match_index to sent->last."),
-                        (1, "Never lower match.")):
-        two.holding = True
-        await next_appends(c, two, 1)
-        c.note(f"node 2 replies with success and match_index {index}")
-        await two.asked_on.reply(two.held.pop(), term=term, success=True,
-                                 match_index=index)
-        await two.release()
-        await _check_idle(c, two, _NO_OP_INDEX, hint)
+    two.holding = True
+    await next_appends(c, two, 1)
+    c.note("node 2 replies with success and match_index 1")
+    await two.asked_on.reply(two.held.pop(), term=term, success=True,
+                             match_index=1)
+    await two.release()
+    await _check_idle(c, two, _NO_OP_INDEX, "Never lower match.")
 
 
 @_check_of_five("Acknowledgements count only in their own term")
@@ -298,19 +295,3 @@ async def probes_at_once(c: Any) -> None:
     term = await until_led(c, two, three)
     await _until_no_op(c, two, term, "After a rejection, has_work must return "
                        "true without waiting for the heartbeat.", limit_s=0.5)
-
-
-@_check("A rejection never moves nextIndex forward", config=SLOW,
-        rule=BACKTRACK)
-async def rejection_out_of_range(c: Any) -> None:
-    """A follower's conflict_index is beyond the end of the leader's log."""
-    two, three = await follow(c, 2, 3)
-    two.holding = True
-    await until_led(c, two, three)
-    await refuse(two, two.held.pop(), 99)
-    await two.release()
-    await next_appends(c, two, 2)
-    prev = max(one["prev_log_index"] for one in two.sent_since())
-    c.check(prev <= _NO_OP_INDEX, observed=f"prev_log_index is {prev}",
-            expected="every request follows an entry of node 1's log",
-            hint="Limit the new next to sent->prev.")

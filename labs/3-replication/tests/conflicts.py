@@ -22,12 +22,13 @@ async def heard_by_its_term(c):
 
     async def campaigns(seat: Any, term: int, index: int) -> int:
         """While a seat sends heartbeats."""
-        await seat.append(term, index, term)
+        prev_term = 0 if index == 0 and c.kit_at_least("1.8") else term
+        await seat.append(term, index, prev_term)
         before = len(c.frames)
         for _ in range(10 * c.config["election_max_ms"]
                        // c.config["heartbeat_ms"]):
             await c.sleep(c.config["heartbeat_ms"])
-            await seat.send_append(term, index, term)
+            await seat.send_append(term, index, prev_term)
         return sum(one.type == "REQUEST" and one.method == Method.REQUEST_VOTE
                    and one.frm == 1 for one in c.frames[before:])
 

@@ -43,8 +43,8 @@ NOT_SENT = ("Call await_snapshot_send for a peer whose next index is at or "
 
 async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
                      hint: str = NOT_SENT) -> Any:
-    """The next InstallSnapshot; AppendEntries are told that nothing is there,
-    and votes are not given."""
+    """The next InstallSnapshot; The peer's log stays empty, and it grants no
+    vote."""
     for _ in range(200):
         frame = await seat.asked()
         if frame.method == Method.INSTALL_SNAPSHOT:
@@ -53,7 +53,8 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
             if frame.msg["entries"] and not frame.msg["prev_log_index"]:
                 hint = ("Node 1 still sends entry 1, which its snapshot "
                         "covers. Check that a snapshot compacts the log.")
-            await seat.reply(frame, success=False, conflict_index=1)
+            fits = c.kit_at_least("1.8") and not frame.msg["prev_log_index"]
+            await seat.reply(frame, success=fits, conflict_index=int(not fits))
     c.check(False, expected=f"InstallSnapshot from byte {wanted}, because the "
                             "follower's next entry has been compacted",
             observed="node 1 sent 200 other requests instead",
