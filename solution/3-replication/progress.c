@@ -7,7 +7,9 @@
  *     "If successful: update nextIndex and matchIndex for follower."
  *     "If AppendEntries fails because of log inconsistency: decrement nextIndex
  *     and retry."
- *
+ */
+// BEGIN SOLUTION:
+/*
  * match is knowledge, and entries are committed by it: it rises, and only to
  * what a reply of this term confirms. next is a guess: a wrong one costs a
  * rejection, as long as
@@ -34,6 +36,7 @@
  * An epoch begins whenever next is guessed anew. Replies of older epochs raise
  * match, and say nothing about next.
  */
+// END SOLUTION
 #include "progress.h"
 
 #include "host.h"
