@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import voter, leader, reads, cluster
+from . import voter, leader, reads, cluster, _steps
 
 LAB = Lab(
     title="Elective: Leases", hours="6-9",
@@ -20,4 +20,4 @@ LAB = Lab(
     replaces=("confirmed",))  # a lease needs no round
 
 # In the order of the parts.
-FILES = (voter, leader, reads, cluster)
+FILES = (voter, leader, reads, cluster, _steps)

@@ -34,7 +34,7 @@ async def no_messages(c):
     for _ in range(100):
         await kv.get("x")
     beats = 2 + (c.now_ms() - began_ms) / c.config["heartbeat_ms"]
-    # Task 4 changes labs 3 and 5, so their own code is checked here.
+    # The lease depends on labs 3 and 5, so their own code is checked here.
     with own_stages() if c.kit_at_least("1.3") else nullcontext():
         for node in others(c, one):
             sent = [frame for frame in appends(c, since) if frame.to == node]
@@ -44,7 +44,7 @@ async def no_messages(c):
                     observed=f"{len(sent)} AppendEntries were sent to node "
                              f"{node}",
                     hint="Check that lab 5 calls lease_holds, and that lab 3 "
-                         "sends AppendEntries with await_call (task 4).")
+                         "sends AppendEntries with await_call.")
 
 
 @test("A partitioned leader returns no stale value", part="C", points=2,

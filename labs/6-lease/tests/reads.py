@@ -18,7 +18,7 @@ ONLY_THE_ROUND = ("labs/6-lease/lease.h, lease_holds: a lease replaces only "
 _HINT = ("These reads were correct without a lease. A lease shows that no "
          "other node leads, but not that this node's state is current. Call "
          "lease_holds in place of await_leadership only, and keep every other "
-         "wait (Task 4).")
+         "wait.")
 
 
 class LeasedStalls(Stalls):

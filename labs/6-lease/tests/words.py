@@ -154,14 +154,15 @@ class Read:
         self.task.cancel()
 
 
-async def check_held(c: Any, why: str, value: bytes = b"1") -> None:
+async def check_held(c: Any, why: str, value: bytes = b"1",
+                     hint: Optional[str] = None) -> None:
     """A read is answered though nobody answers the leader."""
     one = Read(c)
     await one.within(READ_MS)
     c.check(one.done, expected=f"the lease holds: {why}",
             observed="a read waited for a round of messages",
             rule=NO_ROUND, node=1,
-            hint="lease_holds must count this node, and each peer that "
+            hint=hint or "lease_holds must count this node, and each peer that "
                  "replied to an AppendEntries that was sent recently and in "
                  "the current term.")
     reply = await one.reply()
@@ -198,8 +199,8 @@ async def check_no_round(c: Any, seats: Sequence[Follower], why: str) -> None:
                 rule=NO_ROUND, node=1,
                 hint="Check that lease_holds counts this node and every "
                      "peer, whatever their IDs are. If there is never a "
-                     "lease, check task 4: await_kv must call lease_holds "
-                     "before await_leadership, and your lab 3 code must send "
+                     "lease, check the earlier labs: await_kv must call "
+                     "lease_holds before await_leadership, and lab 3 must send "
                      "its requests with await_call, so that interceptors see "
                      "them.")
 

@@ -1,0 +1,119 @@
+"""Leases: checks without points.
+
+Each check needs only the code up to its step in tasks.ini. The voter's checks
+ask for a vote only when the voter's term is durable. The leader's checks allow
+no clock drift, so the lease is as long as the promise.
+"""
+
+from __future__ import annotations
+
+import functools
+from typing import Any
+
+from conclave import Method, sit, test
+
+from . import leader, voter
+from .words import (ENDS, LEASE, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
+                    WATCH, check_over, granted, led, refused, silence,
+                    until_ms)
+
+_voter = functools.partial(test, part="A", points=0, graded=False,
+                           peers=[2, 3], config=WATCH, worlds=("sim",),
+                           needs="refuses", rule=PROMISE)
+_leader = functools.partial(_voter, part="B", needs="no_round", rule=LEASE,
+                            config=dict(LED, clock_drift_percent=0))
+
+
+@_voter("A promise lasts election_min_ms, and a vote starts none", rule=ENDS)
+async def promise_expires(c: Any) -> None:
+    """The leader sends one heartbeat. The voter's wall clock jumps forward, and
+    later backward."""
+    two, three = await sit(c, 2, 3)
+    heard_ms = c.now_ms()
+    await two.append(3)
+    answered_ms = c.now_ms()
+    await c.jump_wall(1, voter.HOUR_MS)
+    for term, after_ms in (3, 100), (9, PROMISE_MS - NEAR_MS):
+        await until_ms(c, heard_ms + after_ms)
+        await refused(c, three, term, f"node 1 heard from the leader "
+                      f"{after_ms} ms ago, whatever the wall clock shows")
+    await c.jump_wall(1, -3 * voter.HOUR_MS)
+    await until_ms(c, answered_ms + PROMISE_MS + NEAR_MS)
+    await granted(c, three, 9, "the leader has been silent for longer than "
+                  "election_min_ms")
+    await granted(c, two, 10, "granting a vote does not start a promise")
+
+
+@_voter("Every kind of request from the leader starts or renews the promise")
+async def any_request_promises(c: Any) -> None:
+    """The leader sends each kind of request, one second after a heartbeat.
+    Then a new leader sends a heartbeat. Finally, a candidate asks while the
+    voter is still syncing an entry."""
+    two, three = await sit(c, 2, 3)
+    await two.give(7, 0, 0, [(6, b"")], commit=1)
+    for what, term in (*((one, 7) for one in (
+            voter.APPENDS[2], voter.SNAPSHOT, voter.LAST, voter.KNOWN)),
+            (voter.APPENDS[0], 8)):
+        await two.append(7)
+        await c.sleep(1000)
+        sent_ms = c.now_ms()
+        await two.outcome_of(await voter.speaks(two, what, term))
+        await until_ms(c, sent_ms + PROMISE_MS - 2 * NEAR_MS)
+        await refused(c, three, 20, f"the leader of term {term} sent {what} "
+                      f"{PROMISE_MS - 2 * NEAR_MS} ms ago")
+    await c.sleep(LONG_MS)
+    await granted(c, three, 30, "the leader has been silent for longer than "
+                  "election_min_ms")
+    await c.disk.set(1, sync_us=20_000)
+    await three.send_append(30, 1, 6, [(30, b"x")])
+    await c.sleep(5)
+    await refused(c, two, 40, "the leader's entry has arrived, even if node 1 "
+                  "has not replied yet", hint="Start the promise before you "
+                  "pass the request on, because its handler can wait.")
+
+
+@_voter("A candidate's promise outlasts its role and its term", config=LED)
+async def promise_outlasts_role(c: Any) -> None:
+    """Node 1 is a candidate, and node 2 wins that term. Node 3 replies late to
+    node 1's RequestVote with a higher term, and then requests a vote."""
+    two, three = await sit(c, 2, 3)
+    asked = await three.asked(Method.REQUEST_VOTE)
+    term = asked.msg["term"]
+    await two.append(term)
+    why = f"node 1 has just heard from the leader of term {term}"
+    await refused(c, three, term + 1, why)
+    await three.asked_on.reply(asked, term=term + 3, granted=False)
+    await c.sleep(NEAR_MS)
+    await two.append(term)  # Its rejection makes the new term durable.
+    await refused(c, three, term + 4, why)
+
+
+@_leader("Without drift, a lease ends with the promises")
+async def ends_without_drift(c: Any) -> None:
+    """The voters stop replying, later calls fail, and the wall clock jumps."""
+    await leader.lease_ends(c)
+
+
+@_leader("A slow reply does not make the lease outlast the promise")
+async def counted_from_sending(c: Any) -> None:
+    """The voter replies late to some requests, and out of order to others."""
+    await leader.from_sending(c)
+
+
+@_leader("A lease needs the promises of a majority of all voters",
+         ids=[0, 1, 7, 15], peers=[0, 7, 15])
+async def majority_promises(c: Any) -> None:
+    """Two of the three other nodes reply, and later only one."""
+    await leader.with_and_without(c, 0, 15, 7)
+
+
+@_leader("A lease ends on time, even if the leader's timers are late")
+async def timers_are_late(c: Any) -> None:
+    """The voters stop replying, and the leader's timers do not fire."""
+    began_ms = silence(c, *await led(c, 2, 3))
+    c.node(1).late_alarms(voter.HOUR_MS)
+    await until_ms(c, began_ms + PROMISE_MS + NEAR_MS)
+    read = await check_over(
+        c, f"no request sent in the last {PROMISE_MS} ms got a reply",
+        "Do not end the lease with a timer. Read the clock in lease_holds.")
+    read.drop()
