@@ -1,9 +1,9 @@
 """The grader's reader of C source: comments, tokens and definitions.
 
-It accepts any text in any layout, in linear time. It expands no macro. A branch
-of an `#if` is removed if it is certainly not compiled, or if it is presumably
-not compiled and its brackets do not match (c_conditions.py). Removed text
-becomes spaces, so all offsets and line numbers are those of the source.
+It accepts any text in any layout, in linear time. It expands no macro. A
+branch of an `#if` is removed if it is certainly not compiled, or if it is
+presumably not compiled and its brackets do not match (c_conditions.py).
+Removed text becomes spaces, so offsets and line numbers are the source's.
 """
 
 from __future__ import annotations

@@ -30,6 +30,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     if len(seen) == 1 and seen <= incomplete and submission == root / "labs":
         return "the task's other tests. Run: grader/grade " + seen.pop()
     progress = Progress(root, submission, plan)
+    progress.note_passed(seen - incomplete)
     # A grade of a lab or a part has no test of a task whose check gives no
     # points. Such a task counts as passed if the task after it does.
     for before, after in zip(progress.steps[-2::-1], progress.steps[::-1]):
@@ -45,4 +46,12 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     if step is None:
         return "pack your work. Run: make submission" \
             if submission == root / "labs" else ""
+    before = progress.steps[:progress.steps.index(step)][-1:]
+    code = progress.code(step.folder)
+    if code.is_started and code.has_own_design and seen and \
+            progress.verdict(step).passed is None and not any(
+                one.id in seen or one.id in progress.skipped
+                or progress.verdict(one).passed for one in before):
+        # Neither the code nor a check shows whether that step is open.
+        return f"find your next step. Run: {progress.command}"
     return f"{step.id} ({step.subject}). Run: {progress.command}"

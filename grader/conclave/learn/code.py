@@ -10,14 +10,13 @@ import contextlib
 import functools
 import hashlib
 import pathlib
-from typing import Dict, Iterable, List, Mapping, Set, Tuple
+from typing import Collection, Dict, Iterable, List, Mapping, Optional, Set
 
 from ..common import c_source
-from ..course import kit, releases
+from ..course import kit, releases, tasks
+from ..course.places import Function
 from ..submissions import begun
 from ..submissions.stage_files import BadFile, is_source, read_regular
-
-Function = Tuple[str, str]  # its file and its name
 
 
 @functools.lru_cache(maxsize=256)
@@ -28,7 +27,8 @@ def definitions(source: bytes) -> Mapping[str, str]:
 
     text = source.decode("utf-8-sig", "replace")
     found, rest, at = {}, [], 0
-    for name, one in c_source.functions_in(text).items():
+    for name, one in sorted(c_source.functions_in(text).items(),
+                            key=lambda item: item[1].start):
         found[name] = tokens(text[one.start:one.end])
         rest.append(text[at:one.start])
         at = one.end
@@ -72,51 +72,81 @@ def digest(value: object) -> str:
     return hashlib.sha256(ascii(value).encode()).hexdigest()[:24]
 
 
+def _find(files: Mapping[str, bytes], file: str, name: str) -> Optional[str]:
+    """The tokens of a function, which may have moved to another file."""
+    return next((definitions(files[one])[name] for one in (file, *files)
+                 if one in files and name in definitions(files[one])), None)
+
+
 class LabCode:
     """The source files of one lab at one moment."""
 
     def __init__(self, root: pathlib.Path, directory: pathlib.Path):
-        self._root, self._folder = root, directory.name
-        self._files: Dict[str, bytes] = {}
+        self._root, self._directory = root, directory
+        self._folder = directory.name
+        self.files: Dict[str, bytes] = {}
         for path in sorted(directory.glob("*")):
             if is_source(path.name):
                 with contextlib.suppress(BadFile, OSError):
-                    self._files[path.name] = read_regular(path) or b""
-        self.digest = digest(self._files)
+                    self.files[path.name] = read_regular(path) or b""
+        self.digest = digest(self.files)
         self.is_started = not all(
             begun.is_skeleton(root, f"{self._folder}/{name}", content)
-            for name, content in self._files.items() if name.endswith(".c"))
+            for name, content in self.files.items() if name.endswith(".c"))
+
+    @property
+    def _skeleton(self) -> Mapping[str, bytes]:
+        return skeletons(self._root, self._folder)
 
     @property
     def missing(self) -> List[str]:
-        return sorted(skeletons(self._root, self._folder).keys()
-                      - self._files.keys())
+        """The skeleton's files that the student's code cannot do without."""
+        absent = sorted(self._skeleton.keys() - self.files.keys())
+        return absent
 
-    def _differs(self, file: str, name: str) -> bool:
-        if not self.is_started or file not in self._files:
-            return False
-        given = skeletons(self._root, self._folder).get(file, b"")
-        return definitions(self._files[file]).get(name) != \
-            definitions(given).get(name)
+    @functools.cached_property
+    def has_own_design(self) -> bool:
+        """Whether so many of the functions that the lab's tasks name are
+        absent that the others say little about which tasks are done."""
+        named = {one for task in tasks.of_lab(
+            self._root / "labs" / self._folder) for one in task.code}
+        return 4 * sum(not self.has(*one) for one in named) > len(named)
+
+    def has(self, file: str, name: str) -> bool:
+        return _find(self.files, file, name) is not None
+
+    def has_dropped(self, name: str) -> bool:
+        """Whether the student's design lacks a function of the skeleton."""
+        return _find(self._skeleton, "", name) is not None and \
+            not self.has("", name)
 
     def is_outdated(self, file: str, name: str) -> bool:
         """Whether a function is not today's skeleton's, but an earlier kit's
         stub, or is absent as it was in those kits."""
-        if not self._differs(file, name):
+        if not self.is_started or file not in self.files:
             return False
-        code = definitions(self._files[file]).get(name)
+        code = _find(self.files, file, name)
+        if code == _find(self._skeleton, file, name):
+            return False
         stubs = _released_stubs(self._root).get(
             (f"{self._folder}/{file}", name))
         return digest(code) in stubs if stubs else code is None
 
     def has_edited(self, functions: Iterable[Function]) -> bool:
-        """Whether one of these functions differs from every skeleton's."""
-        return any(self._differs(*one) and not self.is_outdated(*one)
-                   for one in functions)
+        """Whether one of these functions exists, and differs from every
+        skeleton's. An absent function is no sign of work."""
+        return self.is_started and any(
+            _find(self.files, *one) not in (None, _find(self._skeleton, *one))
+            and not self.is_outdated(*one) for one in functions)
+
+    def has_only_stubs(self, functions: Collection[Function]) -> bool:
+        """Whether some of these functions exist, and none is edited."""
+        return any(self.has(*one) for one in functions) and \
+            not self.has_edited(functions)
 
     def digest_without(self, functions: Iterable[Function]) -> str:
         """Changes with all code outside these functions."""
-        ignored = set(functions)
-        return digest([tokens for file, content in self._files.items()
+        ignored = {name for _, name in functions}
+        return digest([tokens for content in self.files.values()
                        for name, tokens in definitions(content).items()
-                       if (file, name) not in ignored])
+                       if name not in ignored])

@@ -12,12 +12,12 @@ from typing import List, Optional, Sequence
 from ..command import names, watch
 from ..command.options import UsageError
 from ..common.failure import GraderError
-from ..course import course_file
+from ..course import course_file, guidance
 from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable
 from ..submissions.older import BadKit
-from . import screen, task_page, terminal
+from . import changes_page, hint_page, route, screen, task_page, terminal
 from .check import Check, Outcome
 from .interactive import Interactive
 from .progress import Progress
@@ -38,7 +38,21 @@ def parser() -> argparse.ArgumentParser:
     add("--submission", metavar="DIR", type=pathlib.Path,
         default=ROOT / "labs", help="your labs (default: labs/)")
     add("--hint", action="count", default=0,
-        help="show the task's first hint; repeat it for the second")
+        help="show a hint, as the key h does: that of a failed test, the "
+             "task's hints, and then its recipe; repeat it for the next")
+    add("--recipe", action="store_true",
+        help="show the task's hints and its recipe")
+    add("--guidance", choices=(guidance.GUIDED, guidance.GOALS),
+        help="from now on, show each recipe at once (guided) or on request "
+             "(goals)")
+    add("--check", action="store_true",
+        help="show the task's failure even if you have not started the task")
+    add("--changes", metavar="N", type=int, nargs="?", const=1,
+        help='print what has changed since the last "Done", or since '
+             "checkpoint N, and exit")
+    add("--restore", metavar="N", type=int, nargs="?", const=1,
+        help="save your current code as a checkpoint, undo those changes, "
+             "and exit")
     add("--list", action="store_true", help="print all tasks and exit")
     return made
 
@@ -48,9 +62,21 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         session = start(options.submission, options.name)
+        if options.guidance:
+            _print([Line(hint_page.switch(session, options.guidance)), Line()])
+        if options.changes is not None:
+            _print_changes(session, options)
+            return 0
+        if options.restore is not None:
+            _print([Line(changes_page.restore(session, options.restore))])
+            return 0
+        if session.step.task.optional:
+            return _print_optional(session, options)
+        if options.check:
+            session.wants_failure = True
         if options.list or not terminal.is_available():
             return _print_state(session, options)
-        session.hints_shown[session.step.id] = options.hint
+        _request_help(session, options)
         with terminal.Terminal() as opened:
             Interactive(session, opened).run()
         _print([*screen.header(session),
@@ -83,8 +109,12 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
     if not in_lab:
         raise UsageError(f"there is no task to do in labs/{folder or ''}")
     if not scope:
-        raise UsageError(f"{folder} has no graded task '{label}'; its tasks "
-                         f"are {', '.join(one.task.label for one in in_lab)}")
+        optional = route.optional(ROOT, in_lab[0], label.lower())
+        if optional is None:
+            raise UsageError(
+                f"{folder} has no graded task '{label}'; its tasks are "
+                + ", ".join(one.task.label for one in in_lab))
+        scope = [optional]
     return Session(progress, scope)
 
 
@@ -108,8 +138,8 @@ def _check_all(session: Session) -> Sequence[str]:
     warnings: Sequence[str] = ()
     files = watch.snapshot(progress.submission)
     progress.reread()
-    if not (progress.reached() or any(progress.code(one.folder).is_started
-                                      for one in progress.steps)):
+    if not (session.wants_failure or progress.reached() or any(
+            progress.code(one.folder).is_started for one in progress.steps)):
         return ()  # The first task is shown without a build.
     for job in iter(session.job, None):
         outcome = grade(progress, job.args)
@@ -123,6 +153,54 @@ def _check_all(session: Session) -> Sequence[str]:
     return warnings
 
 
+def _request_help(session: Session, options: argparse.Namespace) -> bool:
+    """Returns whether all that the options ask for exists."""
+    exists = all([hint_page.request(session) for _ in range(options.hint)])
+    if options.recipe:
+        hint_page.show_all(session)
+    return exists and not (options.recipe
+                           and not session.progress.recipe(session.step))
+
+
+def _help(session: Session, options: argparse.Namespace, was_found: bool,
+          command: str) -> List[Line]:
+    """Says how to get more help, or why there is none."""
+    kind = hint_page.upcoming(session)
+    if not was_found:
+        is_open = session.progress.level(session.step) == guidance.OPEN
+        return [Line("This step has no recipe." if options.recipe
+                     and not is_open else hint_page.why_none(session))]
+    if kind is None or session.is_done:
+        return []
+    more = "--recipe" if kind == hint_page.RECIPE else \
+        " ".join(["--hint"] * (options.hint + 1))
+    what = "a hint" if kind == hint_page.HINT else f"the {kind}"
+    more = "--check " * options.check + more
+    return [Line(f'For {what}, run: {command} ARGS="{more}"')]
+
+
+def _print_changes(session: Session, options: argparse.Namespace) -> None:
+    lines = changes_page.lines(session, options.changes)
+    if 1 <= options.changes <= changes_page.count(session):
+        command = session.progress.command + \
+            f" TASK={session.step.id}" * bool(options.name)
+        lines += [Line(), Line(f'To restore this checkpoint, run: {command} '
+                               f'ARGS="--restore {options.changes}"')]
+    _print(lines)
+
+
+def _print_optional(session: Session, options: argparse.Namespace) -> int:
+    step, width = session.step, terminal.DEFAULT_SIZE[0]
+    was_found = _request_help(session, options)
+    command = f"{session.progress.command} TASK={step.id}"
+    _print([Line(f"Optional step: {step.subject} ({step.id})"),
+            *screen.where_to_edit(session.progress, step), Line(),
+            *task_page.lines(session, width), *hint_page.lines(session, width),
+            Line(), Line("This step has no check, and gives no points."),
+            *_help(session, options, was_found, command)])
+    return 0
+
+
 def _print_state(session: Session, options: argparse.Namespace) -> int:
     first = session.step
     warnings = _check_all(session)
@@ -131,14 +209,14 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
         _print([line for _, line in screen.task_list(progress, step)])
         return 0
     width = terminal.DEFAULT_SIZE[0]
-    session.hints_shown[step.id] = options.hint
+    was_found = _request_help(session, options)
     lines = [*screen.header(session), *task_page.lines(session, width),
-             *screen.hints(session, width), *screen.result(session),
+             *hint_page.lines(session, width), *screen.result(session),
              *screen.own_failure(session), Line(), *screen.status(session)]
     if first is not step and progress.is_done(first):
         lines[:0] = [Line(f"Done: {first.subject} ({first.id})"),
                      *map(Line, warnings), Line()]
-    following, count = session.following(), len(progress.hints(step))
+    following = session.following()
     command = f"{progress.command} TASK={step.id}" if options.name else \
         progress.command
     if progress.broken():
@@ -146,14 +224,12 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
             f"No longer passing: {screen.names(progress.broken())}."))
     if not session.is_done:
         lines.append(Line(f"To check it, run: {command}"))
-        if options.hint < count:
-            more = " ".join(["--hint"] * (options.hint + 1))
-            lines.append(Line(f'For a hint, run: {command} ARGS="{more}"'))
+        if session.shows_failure and changes_page.count(session):
+            lines.append(Line(f'For your changes since the last "Done", run: '
+                              f'{command} ARGS=--changes'))
     elif following:
         lines.append(Line(f"Next: {following.id} ({following.subject})"))
-    if options.hint and not count:
-        lines.append(Line(screen.no_hint(progress)))
-    _print(lines)
+    _print(lines + _help(session, options, was_found, command))
     outcome = session.outcome
     return EXIT_GRADER if outcome and outcome.builds and not outcome.passed \
         else 0

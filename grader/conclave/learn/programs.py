@@ -23,7 +23,10 @@ def edit(path: str, line: int) -> str:
     editor = os.environ.get("VISUAL") or os.environ.get("EDITOR") or \
         shutil.which("nano")
     if not editor:
-        return f"Open {path} in your editor, or set the variable EDITOR."
+        return f"Open {path} at line {line} " + (
+            "in an editor on your own machine: the container has none."
+            if _is_in_container() else
+            "in your editor, or set the variable EDITOR.")
     try:
         program, *options = shlex.split(editor)
         name = os.path.basename(program)
@@ -33,6 +36,11 @@ def edit(path: str, line: int) -> str:
     except (OSError, ValueError) as error:
         return f"Cannot start the editor {editor}: {error}"
     return ""
+
+
+def _is_in_container() -> bool:
+    """grader/container sets the first variable, and its image the second."""
+    return any(map(os.environ.get, ("CONCLAVE_MAKE", "CONCLAVE_WORKSPACE")))
 
 
 def _run_in_foreground(command: Sequence[str]) -> None:

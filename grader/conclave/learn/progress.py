@@ -3,7 +3,7 @@
 A task is done if its check and its lab's earlier checks pass on the current
 code. The verdicts are cached in the build directory, each with a digest of its
 code. Without the cache, the edited functions show which checks to run again.
-Skipped tasks are the only other state; they are listed next to the labs, so
+The skipped tasks and the choice of `guided` are stored next to the labs, so
 that git keeps them.
 """
 
@@ -12,12 +12,14 @@ from __future__ import annotations
 import contextlib
 import functools
 import json
+import os
 import pathlib
 import shlex
-from typing import Dict, List, Mapping, NamedTuple, Optional, Sequence, Set
+from typing import (Collection, Dict, List, Mapping, NamedTuple, Optional,
+                    Sequence, Set)
 
 from ..common import contents
-from ..course import inputs, syllabus, tasks
+from ..course import guidance, inputs, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..course.results import replace_file
 from ..submissions.build import build_word
@@ -26,6 +28,7 @@ from .code import LabCode, digest
 from .route import Step
 
 SKIPPED = ".skipped"
+GUIDED = ".guided"  # exists while the student wants every recipe at once
 
 
 class Verdict(NamedTuple):
@@ -83,9 +86,32 @@ class Progress:
         return [one for one in self.of_lab(step)[:self.position(step) - 1]
                 if one.id not in self.skipped]
 
+    # Guidance
+
+    def course_level(self, step: Step) -> str:
+        return guidance.level(self.root, self.plan, step.folder)
+
+    def level(self, step: Step) -> str:
+        """The course's level, or `guided` if the student has chosen it."""
+        level = self.course_level(step)
+        return guidance.GUIDED if level == guidance.GOALS and \
+            os.path.exists(self.submission / GUIDED) else level
+
+    def set_guided(self, is_guided: bool) -> None:
+        """Raises OSError."""
+        if is_guided:
+            replace_file(self.submission / GUIDED,
+                         "make learn shows each recipe at once.\n")
+        else:
+            (self.submission / GUIDED).unlink(missing_ok=True)
+
     def hints(self, step: Step) -> Sequence[str]:
         return tasks.hints(self.root / "labs" / step.folder, step.task) \
-            if self.plan.hints else ()
+            if self.plan.hints and self.level(step) != guidance.OPEN else ()
+
+    def recipe(self, step: Step) -> str:
+        return tasks.recipe(self.root / "labs" / step.folder, step.task) \
+            if self.level(step) != guidance.OPEN else ""
 
     # The code
 
@@ -100,7 +126,7 @@ class Progress:
 
     def open(self, step: Step) -> None:
         """Notes that a task is shown, so that the next edit starts it."""
-        if self._opened[0] != step.id:
+        if self._opened[0] != step.id and step in self.steps:
             self._opened = step.id, self._own_code(step)
             self._save()
 
@@ -140,6 +166,15 @@ class Progress:
                     self._key(step), passed[step.id],
                     passed[step.id] or self.verdict(step).has_ever_passed)
         self._save()
+
+    def note_passed(self, passed: Collection[str]) -> None:
+        """Keeps the passes of an ordinary grade, to be checked again."""
+        news = [step for step in self.steps
+                if step.id in passed and not self.verdict(step).passed]
+        self._verdicts.update({step.id: Verdict("", True, True)
+                               for step in news})
+        if news:
+            self._save()
 
     def set_skipped(self, step: Step, is_skipped: bool) -> None:
         """Raises OSError."""
@@ -182,16 +217,26 @@ class Progress:
 
     def first_open(self, steps: Sequence[Step]) -> Optional[Step]:
         """The first of these tasks that is neither done nor skipped. Until it
-        is checked, an edited task that the student has left counts as done."""
-        left = self.reached()[:-1]
+        is checked, a task that the student seems to have left counts as done.
+        """
+        reached = self.reached()
         for step in steps:
-            passed, code = self.verdict(step).passed, self.code(step.folder)
-            if passed is None and step in left:
-                passed = not step.task.code or code.has_edited(
-                    step.new_code or step.task.code)
-            if not (passed and code.is_started or step.id in self.skipped):
+            passed = self.verdict(step).passed
+            if passed is None and step in reached[:-1]:
+                passed = self._seems_done(step, reached[reached.index(step):])
+            if not (passed and self.code(step.folder).is_started
+                    or step.id in self.skipped):
                 return step
         return None
+
+    def _seems_done(self, step: Step, later: Sequence[Step]) -> bool:
+        """`later` ends with the last task that shows signs of work."""
+        code = self.code(step.folder)
+        if code.has_own_design:
+            return later[-1].folder != step.folder or \
+                any(self.verdict(one).has_ever_passed for one in later)
+        return not step.task.code or \
+            code.has_edited(step.new_code or step.task.code)
 
     def broken(self) -> List[Step]:
         """The tasks that passed once, and fail on the current code."""

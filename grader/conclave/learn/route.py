@@ -8,9 +8,10 @@ from typing import List, Optional, Set, Tuple
 
 from ..course import discover, schedule, syllabus, tasks
 from ..course.course_file import CourseFile
+from ..course.places import Function
 from ..course.spec import SIM
 from ..submissions import older, reference
-from .code import Function, LabCode
+from .code import LabCode
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,6 +69,13 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                     one for one in task.code if one not in seen)))
                 seen.update(task.code)
     return found
+
+
+def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:
+    """The optional task with this label in another step's lab."""
+    return next((Step(task, of_lab.folder, of_lab.stack, ())
+                 for task in tasks.of_lab(root / "labs" / of_lab.folder)
+                 if task.optional and task.label == label), None)
 
 
 def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import pathlib
 import shlex
 import textwrap
-from dataclasses import replace
-from typing import Iterable, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Callable, Iterable, List, NamedTuple, Optional, Tuple
 
 from ..course import kit, tasks
+from ..course.places import Function, Place, to_edit
 from ..playground import tours
-from ..reports.explanation import printable, short_path
-from . import markdown
+from ..reports.explanation import LABEL_WIDTH, printable, short_path, wrap
 from .check import Outcome
-from .code import Function
 from .progress import Progress
 from .route import Step
 from .session import Session
@@ -23,6 +22,8 @@ PLAIN, BOLD, DIM, REVERSE, RED, GREEN, YELLOW, CYAN = \
     "0", "1", "2", "7", "1;31", "1;32", "33", "36"
 _MAX_PLACES = 5
 _MAX_NAMES = 4
+_MAX_CHANGED = 8
+_REPORT_COLUMNS = 80
 
 
 class Line(NamedTuple):
@@ -57,16 +58,15 @@ def tour(progress: Progress, step: Step
     return tours.tour_for(progress.root, step.id)
 
 
-def places(progress: Progress, step: Step) -> List[Tuple[str, int, str]]:
-    """The path, line and name of each function that the task asks for."""
+def places(progress: Progress, step: Step) -> List[Place]:
+    """The path, line and name of each function that the task asks for, as far
+    as the student's design has it."""
     directory = progress.submission / step.folder
-    task = replace(step.task,
-                   code=(*outdated(progress, step), *step.task.code))
-    lines = {(file, name): line
-             for file, line, name in tasks.locations(task, directory)}
-    return [(short_path(directory / file), lines.get((file, name), 1),
-             name if (file, name) in lines else f"({name} was not found)")
-            for file, name in dict.fromkeys([*lines, *task.code])]
+    older = outdated(progress, step)
+    return [(short_path(directory / file), line, name)
+            for functions, new in ((older, older),
+                                   (step.task.code, step.new_code))
+            for file, line, name in to_edit(directory, functions, new)]
 
 
 def outdated(progress: Progress, step: Step) -> List[Function]:
@@ -100,78 +100,106 @@ def header(session: Session) -> List[Line]:
     bar = "".join("#" if progress.verdict(one).passed
                   and not (one is step and is_held_back) else
                   ">" if one is step else "." for one in progress.of_lab(step))
-    # The bar keeps its last state while the lab is checked again.
-    done = bar.count("#") + sum(_state(progress, one) == "done" for one
-                                in progress.steps if one.lab != step.lab)
+    # The counts keep their last state while the labs are checked again.
+    others = [one for one in progress.steps
+              if one.lab != step.lab and progress.verdict(one).passed]
+    done = bar.count("#") + len(others)
+    return [
+        Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
+             f"{len(bar)} done ({done}/{len(progress.steps)} in all "
+             "labs)"), _being_checked(session, others),
+        Line(f"Step {progress.position(step)} of {len(bar)}: {step.subject} "
+             f"({step.id})", BOLD),
+        *where_to_edit(progress, step), Line()]
+
+
+def where_to_edit(progress: Progress, step: Step) -> List[Line]:
+    """The step's functions, or only its directory if none is known."""
     every = places(progress, step)
     found = [f"{path}:{line}  {name}" for path, line, name in every]
     if len(found) > _MAX_PLACES:
         found[_MAX_PLACES - 1:] = ["and " + ", ".join(
             f"{name} ({pathlib.PurePath(path).name}:{line})"
             for path, line, name in every[_MAX_PLACES - 1:])]
-    return [
-        Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
-             f"{len(bar)} done ({done}/{len(progress.steps)} in all "
-             "labs)"), Line(),
-        Line(f"Step {progress.position(step)} of {len(bar)}: {step.subject} "
-             f"({step.id})", BOLD),
-        *(Line(f"{'' if at else 'Edit':<6}{place}", YELLOW)
-          for at, place in enumerate(found)), Line()]
+    if step.task.code and not found:
+        found = [f"{short_path(progress.submission / step.folder)}/"]
+    return [Line(f"{'' if at else 'Edit':<6}{place}", YELLOW)
+            for at, place in enumerate(found)]
 
 
-def hints(session: Session, width: int) -> List[Line]:
-    step = session.step
-    texts = session.progress.hints(step)
-    return [line for number, text in enumerate(
-        texts[:session.hints_shown.get(step.id, 0)], 1) for line in (
-            Line(), Line(f"Hint {number} of {len(texts)}", BOLD),
-            *map(Line, markdown.render(text, readme(step), width)))]
-
-
-def no_hint(progress: Progress) -> str:
-    return "This step has no hints." if progress.plan.hints else \
-        "Your course has turned hints off."
+def _being_checked(session: Session, passed: List[Step]) -> Line:
+    """Says that the count includes verdicts on older code."""
+    labs = list(dict.fromkeys(one.lab for one in passed
+                              if not session.progress.is_checked(one)))
+    if not labs:
+        return Line()
+    which = ", ".join(labs) if len(labs) <= _MAX_NAMES else f"{len(labs)} labs"
+    return Line(f"Your finished steps of {which} " + (
+        "are being checked again." if session.job() else
+        "will be checked again once this step passes."), DIM)
 
 
 def result(session: Session) -> List[Line]:
     """Missing files, the compiler's errors or the failure, and warnings."""
-    lines, outcome = _missing_code(session), session.outcome
-    if session.earlier and session.blockers():
-        lines += _problem(session, session.earlier)
-    if outcome and (session.shows_failure or not outcome.passed):
+    lines = _missing_code(session)
+    for outcome in session.failures():
         # A warning may explain the failure, and must not scroll out of sight.
-        lines += _problem(session, outcome, outcome.warnings)
+        warnings = outcome.warnings if outcome is session.outcome else ()
+        lines += _problem(outcome, [
+            *map(Line, outcome.hint if session.shows_hint(outcome) else ()),
+            *_context(session, outcome),
+            *(Line(text, YELLOW) for text in warnings)])
     return [Line(one.text, DIM) for one in lines] if session.is_outdated \
         else lines
 
 
 def own_failure(session: Session) -> List[Line]:
     """The report of one of the student's own tests."""
-    return _problem(session, session.own_tests) if session.own_tests else []
+    own = session.own_tests
+    return _problem(own, [*map(Line, own.hint)]) if own else []
 
 
-def _problem(session: Session, outcome: Outcome, warnings: Sequence[str] = ()
-             ) -> List[Line]:
+def _problem(outcome: Outcome, remarks: List[Line]) -> List[Line]:
     texts = "\n".join(outcome.problem).strip("\n").splitlines()
     lines = [*(Line(text, PLAIN if at else RED)
                for at, text in enumerate(texts)),
-             *_owners(session, outcome.test),
-             *(Line(text, YELLOW) for text in warnings),
-             *map(Line, outcome.details)]
+             *remarks, *map(Line, outcome.details)]
     return [Line(), *lines] if lines else []
 
 
-def _owners(session: Session, test: str) -> List[Line]:
-    """Names the other steps whose code a failing test is about."""
+def _context(session: Session, outcome: Outcome) -> List[Line]:
+    """Two facts about a failed test, neither of which names a cause: the other
+    steps that it uses, and the code that is new since the last "Done"."""
+    if not outcome.test:
+        return []
     progress, step = session.progress, session.step
-    owners = tasks.owners(progress.root / "labs" / step.folder, test)
-    texts = [text for one in progress.of_lab(step)
-             if one.task in owners and one is not step and one.task.code
-             for text in (f"the code of {called(progress, one)}:", *(
-                 "  {}:{}  {}".format(*place)
-                 for place in places(progress, one)))]
-    return [Line(f"  {'' if at else 'it tests':<10}{text}", YELLOW)
-            for at, text in enumerate(texts)]
+    owners = tasks.owners(progress.root / "labs" / step.folder, outcome.test)
+    steps = progress.of_lab(step)
+    # A test that waits for a later step needs that step's code too.
+    checks = {dict(one.tests)[outcome.test.rpartition("/")[2]]
+              for one in owners}
+    used = [one for one in steps if one.task.code
+            and (one.task in owners or one.task.label in checks)]
+    lines = []
+    if len(used) > 1 or used and outcome is session.outcome \
+            and step not in used:
+        lines += _field("test uses", "; ".join(
+            "this step" if one is step else called(progress, one)
+            for one in used))
+    with contextlib.suppress(OSError):
+        for last in session.history.checkpoints(step)[:1]:
+            changed = [name for one in session.history.changes(last, step)
+                       for name in one.functions or [one.name]]
+            if changed and last.is_done:
+                lines += _field("changed", f"since {last.step} was done: "
+                                + _some(changed, _MAX_CHANGED))
+    return lines
+
+
+def _field(label: str, text: str) -> List[Line]:
+    """A row in the layout of a report."""
+    return [Line(f"  {'' if at else label:<10}{part}") for at, part
+            in enumerate(wrap(text, _REPORT_COLUMNS - LABEL_WIDTH))]
 
 
 def _missing_code(session: Session) -> List[Line]:
@@ -198,16 +226,29 @@ def _missing_code(session: Session) -> List[Line]:
 
 
 def status(session: Session) -> List[Line]:
-    """The verdicts on the current task and on the student's own tests."""
-    lines, own = [_verdict(session)], session.own_tests
+    """The verdict on the current task, and the notices below it."""
+    return [_verdict(session),
+            *(line for notice in NOTICES for line in notice(session))]
+
+
+def _warnings(session: Session) -> List[Line]:
+    lines = []
     if session.passes and session.outcome and session.outcome.warnings:
         lines.append(Line("Read the warnings above before you go on.", YELLOW))
-    if own:
+    if session.history_error:
         lines.append(Line(
-            f"Your own tests: {own.tally or 'they could not run'}."
-            + " The report is at the end of the page." * bool(own.problem),
-            YELLOW if own.problem else PLAIN))
-    return lines + _milestone(session)
+            f"Cannot save a checkpoint in "
+            f"{short_path(session.history.directory)}: "
+            f"{session.history_error}.", YELLOW))
+    return lines
+
+
+def _own_tests(session: Session) -> List[Line]:
+    own = session.own_tests
+    return [Line(
+        f"Your own tests: {own.tally or 'they could not run'}."
+        + " The report is at the end of the page." * bool(own.problem),
+        YELLOW if own.problem else PLAIN)] if own else []
 
 
 def _verdict(session: Session) -> Line:
@@ -230,7 +271,8 @@ def _verdict(session: Session) -> Line:
         if not outcome.passed:
             return Line("The check could not run; see above.", RED)
         if session.shows_failure:
-            return Line(f"Not yet: {outcome.tally}.", RED)
+            return Line(f"Not yet: {outcome.tally}; {outcome.reason} (see "
+                        "above).", RED)
     if session.shows_failure:
         return Line("Checking your code...", BOLD)
     if not session.step.task.code:
@@ -239,9 +281,12 @@ def _verdict(session: Session) -> Line:
 
 
 def names(steps: List[Step]) -> str:
-    more = len(steps) - _MAX_NAMES
-    return ", ".join(one.id for one in steps[:_MAX_NAMES]) + \
-        f" and {more} more" * (more > 0)
+    return _some([one.id for one in steps], _MAX_NAMES)
+
+
+def _some(items: List[str], limit: int) -> str:
+    more = len(items) - limit
+    return ", ".join(items[:limit]) + f" and {more} more" * (more > 0)
 
 
 def _milestone(session: Session) -> List[Line]:
@@ -271,8 +316,14 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
         progress.root / "labs" / step.folder) if one.optional]
     return [Line(f"The code of {step.folder} is done. Fill in its answers.md, "
                  "then run: make submission", GREEN),
-            *[Line(f"Optional tasks in {readme(step)}: {', '.join(optional)}")]
-            * bool(optional)]
+            *(Line(f"Optional steps: {', '.join(optional)}. To read one, run: "
+                   f"{progress.command} TASK={step.lab}/{label}")
+              for label in optional[:1])]
+
+
+# What the screen says below the verdict, with or without a terminal.
+NOTICES: List[Callable[[Session], List[Line]]] = [
+    _warnings, _own_tests, _milestone]
 
 
 def task_list(progress: Progress, marked: Step

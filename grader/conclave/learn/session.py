@@ -10,10 +10,11 @@ from __future__ import annotations
 
 import contextlib
 import re
-from typing import Dict, List, NamedTuple, Optional, Sequence
+from typing import Dict, List, NamedTuple, Optional, Sequence, Set
 
-from ..course import own_tests
+from ..course import guidance, own_tests
 from .check import PREPARE, Outcome
+from .history import History
 from .progress import Progress
 from .route import Step
 
@@ -53,11 +54,18 @@ class Session:
         self.own_tests: Optional[Outcome] = None
         self.wants_score = False
         self.score: Optional[Outcome] = None
-        self.hints_shown: Dict[str, int] = {}
+        self.hints_shown: Dict[str, int] = {}   # by task; see hint_page.py
+        self.tests_hinted: Set[str] = set()     # whose hints were asked for
+        self.history = History(progress)
+        self.history_error = ""
         # Until the student acts, each verdict may change the current task.
         self._scope = scope
-        self._wants_failure = False
+        self.wants_failure = False
         self.step = progress.first_open(scope) or scope[-1]
+        # The task whose next "Done" makes a checkpoint, if there is one.
+        self._worked_on = [self.step] * (
+            progress.verdict(self.step).passed is False
+            or not self.history.has_reached(self.step))
         progress.open(self.step)
 
     @property
@@ -72,7 +80,7 @@ class Session:
 
     @property
     def shows_failure(self) -> bool:
-        return self._wants_failure or self.progress.is_started(self.step)
+        return self.wants_failure or self.progress.is_started(self.step)
 
     def blockers(self) -> List[Step]:
         """The earlier tasks that keep a passing task from being done."""
@@ -80,6 +88,25 @@ class Session:
         return [one for one in progress.earlier(self.step) if self.passes
                 and progress.is_checked(one)
                 and not progress.verdict(one).passed]
+
+    def failures(self) -> List[Outcome]:
+        """The outcomes that the page reports: an earlier task's, if it blocks
+        the current task, and the current task's."""
+        found = [self.earlier] if self.earlier and self.blockers() else []
+        if self.outcome and (self.shows_failure or not self.outcome.passed):
+            found.append(self.outcome)
+        return found
+
+    def shows_hint(self, outcome: Outcome) -> bool:
+        """Whether a failure's report includes the test's hint."""
+        level = self.progress.level(self.step)
+        return level == guidance.GUIDED or level == guidance.GOALS and \
+            outcome.test in self.tests_hinted
+
+    def hides_hint(self, outcome: Outcome) -> bool:
+        """Whether the student may still ask for the test's hint."""
+        return bool(outcome.hint) and not self.shows_hint(outcome) and \
+            self.progress.level(self.step) != guidance.OPEN
 
     def broken(self) -> List[Step]:
         """The earlier tasks that no longer pass."""
@@ -99,11 +126,12 @@ class Session:
         self.progress.reread()
         self._scope, self.score, self.is_outdated = (), None, True
         self.earlier = self.own_tests = None
+        self._worked_on = [self.step]
 
     def explain(self) -> None:
         """Checks again, and shows a failure even if the task is untouched."""
         self.saved()
-        self._wants_failure = True
+        self.wants_failure = True
 
     def go_to(self, step: Step) -> None:
         self._scope = ()
@@ -115,7 +143,7 @@ class Session:
                 self.own_tests = None
             self.step = step
             self.outcome = self.earlier = self.score = None
-            self._wants_failure = False
+            self.wants_failure = False
             self.progress.open(step)
 
     # Checks
@@ -128,6 +156,8 @@ class Session:
             return Job(EXPLAIN if self.shows_failure else VERIFY, [self.step])
         if not self.outcome.passed:
             return None
+        if self.earlier is None and self.blockers():
+            return Job(EARLIER, self.blockers()[:1])  # for its report
         stale = self._stale()
         earlier = [one for one in self.progress.earlier(self.step)
                    if one in stale]
@@ -135,6 +165,7 @@ class Session:
             return Job(EARLIER, earlier)
         if self.own_tests is None and self._has_own_tests():
             return Job(OWN_TESTS, [self.step])
+        stale = stale or self._beyond()
         return Job(VERIFY, [one for one in stale if one.lab == stale[0].lab]) \
             if stale else None
 
@@ -168,6 +199,42 @@ class Session:
                  or progress.verdict(one).passed)),
             key=lambda one: one.lab != self.step.lab)
 
+    def _beyond(self) -> List[Step]:
+        """After "Done", later tasks are tried until one fails, because only a
+        check can tell how far code of any design has come."""
+        progress = self.progress
+        later = [one for one in progress.steps[
+            progress.steps.index(self.step) + 1:] if self.is_done
+            and one.id not in progress.skipped
+            and progress.code(one.folder).is_started]
+        if later and not later[0].task.code:
+            del later[0]  # It would pass, and the student would never see it.
+        for at, step in enumerate(later):
+            if not progress.is_checked(step):  # Each pass doubles the batch.
+                return [one for one in later[at:2 * at + 1]
+                        if not progress.is_checked(one)]
+            if not progress.verdict(step).passed:
+                break
+        return []
+
+    def _remember(self) -> None:
+        """Looking at a finished step must not replace its checkpoint, because
+        the code may have later, unfinished work."""
+        progress = self.progress
+        due = list(filter(progress.is_done, self._worked_on))
+        if due:
+            self._worked_on = []
+        else:  # A task may have been done without `make learn`.
+            due = [one for one in progress.earlier(self.step)[-1:]
+                   if progress.is_done(one)
+                   and not self.history.has_reached(one)]
+        try:
+            for step in due:
+                self.history.remember(step)
+                self.history_error = ""
+        except OSError as error:
+            self.history_error = error.strerror or str(error)
+
     def finish(self, job: Job, outcome: Outcome) -> None:
         """Takes the outcome of a job during which no file has changed."""
         if job.kind == SCORE:
@@ -184,6 +251,7 @@ class Session:
         else:  # If another lab does not build, its tasks do not pass.
             self.progress.record(outcome.passed
                                  or {one.id: False for one in job.steps})
+        self._remember()
         if self._scope:
             self._show(self.progress.first_open(self._scope)
                        or self._scope[-1])

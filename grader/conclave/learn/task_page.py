@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Dict, Iterator, List, Tuple
 
 from ..common import c_source
-from ..course import contracts, tasks
+from ..course import contracts, guidance, kit, tasks
 from ..reports.explanation import short_path
-from . import markdown, screen
+from . import hint_page, markdown, screen
 from .code import skeletons
 from .progress import Progress
 from .route import Step
@@ -31,7 +31,10 @@ def lines(session: Session, width: int) -> List[Line]:
     prefaces = [prose(task.lesson * skipped_lab_1),
                 prose(f"{task.provided_text}\n\n{_OLDER}" * bool(provided))]
     heading = [Line("Your task", BOLD)] * any(prefaces)
+    recipe = prose(progress.recipe(step)) \
+        if progress.level(step) == guidance.GUIDED else []
     blocks = [*prefaces, heading + prose(task.text),
+              [Line(hint_page.RECIPE_TITLE, BOLD), *recipe] if recipe else [],
               list(_contracts(progress, step, width)),
               list(_links(progress, step)), provided]
     return [line for block in blocks if block for line in (Line(), *block)][1:]
@@ -47,11 +50,22 @@ def _provided(progress: Progress, step: Step) -> Iterator[Line]:
             yield Line(f"    {text}".rstrip())
 
 
+def _applies(progress: Progress, step: Step, name: str,
+             contract: contracts.Contract) -> bool:
+    """A helper of the skeleton is no fact about another design, even if a
+    header of the student's own declares the same name."""
+    own = progress.root / "labs" / step.folder / contract.header
+    is_own = own.is_file() and \
+        contract.header not in kit.headers(progress.root, step.folder)
+    return not (is_own or progress.code(step.folder).has_dropped(name))
+
+
 def _contracts(progress: Progress, step: Step, width: int) -> Iterator[Line]:
     """A contract that several functions share is shown once, with them all."""
     def find(name: str) -> List[contracts.Contract]:
         found = contracts.find(progress.root, step.folder, name)
-        return [found] if found else []
+        return [found] if found and _applies(progress, step, name, found) \
+            else []
 
     groups: Dict[Tuple[str, ...], contracts.Contract] = {
         one.names: one for name in step.task.uses for one in find(name)}

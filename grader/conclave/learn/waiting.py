@@ -7,11 +7,11 @@ for as long as all functions that 8a introduces are still stubs.
 from __future__ import annotations
 
 import pathlib
-from typing import List, Optional, Sequence, Set, Tuple
+from typing import List, Optional, Sequence, Tuple
 
 from ..command import names
 from ..course import tasks
-from .code import Function, LabCode
+from .code import LabCode
 
 
 def without_waiting(root: pathlib.Path, submission: pathlib.Path,
@@ -39,15 +39,12 @@ def _letters(root: pathlib.Path, directory: pathlib.Path, number: str
     """Each task of that number, with the task that it waits for."""
     code = LabCode(root, directory)
     found: List[Tuple[tasks.Task, Optional[tasks.Task]]] = []
-    seen: Set[Function] = set()
     stub = None
     for task in tasks.of_lab(root / "labs" / directory.name):
         if task.optional:
             continue
-        new = set(task.code) - seen
-        seen |= new
         if str(task.number) == number:
             found.append((task, stub))
-        elif found and new and not (stub or code.has_edited(new)):
+        elif found and not stub and code.has_only_stubs(task.new_code):
             stub = task
     return found
