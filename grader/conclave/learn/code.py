@@ -15,7 +15,7 @@ from typing import Collection, Dict, Iterable, List, Mapping, Optional, Set
 from ..common import c_source
 from ..course import kit, releases, tasks
 from ..course.places import Function
-from ..submissions import begun
+from ..submissions import begun, design
 from ..submissions.stage_files import BadFile, is_source, read_regular
 
 
@@ -98,11 +98,17 @@ class LabCode:
     def _skeleton(self) -> Mapping[str, bytes]:
         return skeletons(self._root, self._folder)
 
-    @property
+    @functools.cached_property
     def missing(self) -> List[str]:
         """The skeleton's files that the student's code cannot do without."""
         absent = sorted(self._skeleton.keys() - self.files.keys())
-        return absent
+        if absent and any(name.endswith(".c") for name in self.files) and \
+                design.is_own(self._root, self._folder, self._directory):
+            return []
+        # A file may have been renamed, or merged into others.
+        return [file for file in absent if not any(
+            self.has(file, name) for name in c_source.exported_functions(
+                self._skeleton[file].decode(errors="replace")))]
 
     @functools.cached_property
     def has_own_design(self) -> bool:

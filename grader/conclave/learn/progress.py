@@ -46,6 +46,9 @@ class Progress:
                  plan: CourseFile, wanted: str = ""):
         self.root, self.submission, self.plan = root, submission, plan
         self.steps = route.steps(root, submission, plan, wanted)
+        self._by_lab: Dict[str, List[Step]] = {}
+        for step in self.steps:
+            self._by_lab.setdefault(step.folder, []).append(step)
         self.skipped: Set[str] = set()
         self._path = root / build_word() / "learn" / \
             f"{digest(submission.resolve())}.json"
@@ -75,7 +78,7 @@ class Progress:
         return f"make learn SUBMISSION={shlex.quote(str(self.submission))}"
 
     def of_lab(self, step: Step) -> List[Step]:
-        return [one for one in self.steps if one.folder == step.folder]
+        return self._by_lab[step.folder]
 
     def position(self, step: Step) -> int:
         """The step's number in its lab, from 1."""

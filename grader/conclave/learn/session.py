@@ -203,9 +203,11 @@ class Session:
         """After "Done", later tasks are tried until one fails, because only a
         check can tell how far code of any design has come."""
         progress = self.progress
-        later = [one for one in progress.steps[
-            progress.steps.index(self.step) + 1:] if self.is_done
-            and one.id not in progress.skipped
+        if not self.is_done:
+            return []
+        later = [
+            one for one in progress.steps[progress.steps.index(self.step) + 1:]
+            if one.id not in progress.skipped
             and progress.code(one.folder).is_started]
         if later and not later[0].task.code:
             del later[0]  # It would pass, and the student would never see it.
