@@ -59,8 +59,8 @@ class Merge(unittest.TestCase):
             "p();\nb(8);\na(7);\nq();\n")
 
     def test_two_changes_of_one_line_are_combined(self):
-        self.assertEqual(c_merge.merge("f(1, 2);\n", "f(1, 3);\n", "g(1, 2);\n"),
-                         "g(1, 3);\n")
+        self.assertEqual(c_merge.merge("f(1, 2);", "f(1, 3);", "g(1, 2);"),
+                         "g(1, 3);")
 
     def test_an_unclear_result_is_a_conflict(self):
         for old, new, patched in (
@@ -95,7 +95,7 @@ class Command(unittest.TestCase):
         new = rename(SOURCE, "set_vote")
         self.assertEqual(self.refresh(new).decisions, [])
         for path in self.bugs.iterdir():
-            before = planted.load(planted.path_of(ROOT / "solution", path.stem))
+            before = next(one for one in BUGS if one.name == path.stem)
             self.assertEqual(
                 words(planted.load(path).changes[0].apply(new)),
                 words(rename(before.changes[0].apply(SOURCE), "set_vote")))
@@ -106,8 +106,9 @@ class Command(unittest.TestCase):
     def test_a_conflict_is_listed_and_its_file_is_left_alone(self):
         path = self.bugs / "term-falls.patch"
         before = path.read_text()
-        decisions = self.refresh(SOURCE.replace(
-            "term <= raft.current_term", "!(raft.current_term < term)")).decisions
+        new = SOURCE.replace("term <= raft.current_term",
+                             "!(raft.current_term < term)")
+        decisions = self.refresh(new).decisions
         self.assertEqual(path.read_text(), before)
         self.assertLessEqual(
             {str(path.relative_to(self.root)), f"solution/{LAB}/mistakes"},

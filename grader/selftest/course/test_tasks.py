@@ -130,7 +130,8 @@ class Headings(unittest.TestCase):
     def test_a_heading_shows_the_position_and_the_label(self):
         for _, directory in LABS:
             lines = (directory / "README.md").read_text().split("\n")
-            steps = [one for one in tasks.of_lab(directory) if not one.optional]
+            steps = [one for one in tasks.of_lab(directory)
+                     if not one.optional]
             for number, task in enumerate(steps, 1):
                 self.assertRegex(lines[task.line - 1], rf"^### Step {number} "
                                  rf"of {len(steps)}: .* \({task.id}\)$")

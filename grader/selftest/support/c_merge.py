@@ -31,7 +31,8 @@ def _matcher(old: Sequence[str], new: Sequence[str]
 
 
 def _edits(old: Sequence[str], new: Sequence[str]) -> List[_Edit]:
-    return [_Edit(start, end, new[first:last]) for kind, start, end, first, last
+    return [_Edit(start, end, new[first:last])
+            for kind, start, end, first, last
             in _matcher(old, new).get_opcodes() if kind != "equal"]
 
 
@@ -47,7 +48,7 @@ def _applied(old: Sequence[str], edits: Sequence[_Edit]) -> List[str]:
 
 
 def renames(old: str, new: str) -> Dict[str, str]:
-    """Maps each identifier that is gone to the new one that took its places."""
+    """Maps each identifier that is gone to the one that replaced it."""
     lines = [c_source.without_comments(one).split("\n") for one in (old, new)]
     before, after = (collections.Counter(words(one)) for one in (old, new))
     pairs: Dict[str, str] = {}
@@ -71,7 +72,8 @@ def renamed(text: str, names: Dict[str, str]) -> str:
 
 def renamed_code(source: str, names: Dict[str, str]) -> str:
     """Leaves comments and strings alone, where a name may be a plain word."""
-    spans = {one.span() for one in c_source.tokens_in(source.replace("#", "@"))}
+    tokens = c_source.tokens_in(source.replace("#", "@"))
+    spans = {one.span() for one in tokens}
     return _WORD.sub(lambda word: names.get(word[0], word[0])
                      if word.span() in spans else word[0], source)
 

@@ -15,6 +15,7 @@ import step_mutants
 from authoring.c_edits import BadEdit, words
 from conclave.bugs import patch, planted
 from conclave.common.failure import GraderError
+from paths import ROOT
 from task_cuts import Tasks
 
 _DIFF = re.compile(r"^(?:diff --git |--- )", re.MULTILINE)
@@ -51,7 +52,7 @@ def _diff(path: str, old: str, new: str) -> str:
 
 
 class Refresh:
-    """Rewrites the files that depend on the edited ones, given their old text."""
+    """Rewrites what depends on the edited files, given their old text."""
 
     def __init__(self, root: pathlib.Path, old: Mapping[str, str]):
         self._root, self._old = root, old
@@ -100,7 +101,7 @@ class Refresh:
         if self._new_code & results.keys() and \
                 not path.with_suffix("").is_dir():
             for error in self._compiler_errors(results):
-                self._decide(path, f"the patched code does not compile: {error}")
+                self._decide(path, f"it no longer compiles: {error}")
 
     def _gives(self, change: patch.FileChange, result: str) -> bool:
         try:
@@ -124,8 +125,8 @@ class Refresh:
         try:
             result = c_merge.merge(old, new, change.apply(old))
         except c_merge.Conflict:
-            raise patch.PatchError("the patch and the edit change the same code "
-                                   f"in {change.path}") from None
+            raise patch.PatchError("the patch and the edit change the same "
+                                   f"code in {change.path}") from None
         if result == new:
             raise patch.PatchError(f"{change.path} now has the patch's change")
         return result
@@ -196,7 +197,7 @@ def main(root: pathlib.Path, args: Sequence[str]) -> int:
     refresh.run()
     for path in refresh.changed:
         print(f"refreshed {path.relative_to(root)}")
-    patches = [path.stem for path in refresh.changed if path.suffix == ".patch"]
+    patches = [one.stem for one in refresh.changed if one.suffix == ".patch"]
     if patches:
         print("A merge can change what a patch does. To check them, run:\n"
               f"  grader/grade --bug {','.join(patches)}")
@@ -209,6 +210,6 @@ def main(root: pathlib.Path, args: Sequence[str]) -> int:
 
 if __name__ == "__main__":
     try:
-        sys.exit(main(pathlib.Path(__file__).resolve().parents[3], sys.argv[1:]))
+        sys.exit(main(ROOT, sys.argv[1:]))
     except GraderError as failure:
         sys.exit(f"make patches: {failure}")
