@@ -8,11 +8,14 @@
  *     the machine's state | 7 8 9 | 10 {1 2 3 4} | 11 | 12 {2 3 4} | 13
  *     holds {1 2 3}       |         the former          in force
  *                    applied up to 6
- *
+ */
+// BEGIN SOLUTION
+/*
  * The invariant: `known` is what a reader of the whole log up to entry known.last
  * would find. Where that entry has the same term, the log up to it is the same
  * (Log Matching), and only what is behind it is read.
  */
+// END SOLUTION
 #include "election.h"
 #include "membership.h"
 #include "node.h"

@@ -25,7 +25,7 @@ ALONE = {"heartbeat_ms": 20, "election_min_ms": 40, "election_max_ms": 80,
 
 SERVED = "labs/10-sharding/shard.h, await_shard_kv"
 STEPS = "labs/10-sharding/README.md, Part B: Freeze, Install and Delete"
-CONTENTS = "labs/10-sharding/README.md, Task 5: the contents of a shard"
+CONTENTS = "labs/10-sharding/README.md, Part B: the contents of a shard"
 MOVES = "labs/10-sharding/controller.h, await_shards_move"
 
 

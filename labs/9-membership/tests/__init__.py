@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from conclave import Lab
 
-from . import (log, leader, below, drawn, cluster, newcomers,
+from . import (_steps, log, leader, below, drawn, cluster, newcomers,
                storm, restores)
 
 LAB = Lab(
@@ -22,4 +22,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (log, leader, below, drawn, cluster, newcomers,
-         storm, restores)
+         storm, restores, _steps)
