@@ -6,7 +6,8 @@ itself. Short lines
 say nothing alone: two people who close a scope write the same; three of them in
 a row do. Some of these pieces are the common idiom of both sides (a loop over
 the nodes of the configuration); each is listed in solution/shared-lines, where
-somebody has looked at it. Any other that the package holds is a leak.
+somebody has looked at it. Any other that the package holds is a leak. Only the
+files of a lab that the course chose to supply as source may hold that lab's lines.
 """
 
 from __future__ import annotations
@@ -15,9 +16,12 @@ import pathlib
 import re
 from typing import Dict, Iterable, Iterator, List, Set, Tuple
 
+from conclave.course import course_file
+from conclave.submissions.reference import HANDED_OUT
 from skeleton import BAR, BEGIN, END
 
 from .archive import Files
+from .reference import clean
 
 TELLING = 30             # characters from which a line says something
 TELLING_ROW = 45         # and from which three lines in a row do
@@ -123,12 +127,27 @@ def held(files: Files, lines: Iterable[str]) -> Dict[str, str]:
     return found
 
 
+def _is_supplied(files: Files, name: str, solution: pathlib.Path) -> bool:
+    """Whether a file is the reference solution's, of a lab that the package's
+    course file supplies as source."""
+    found = re.fullmatch(rf"{HANDED_OUT}/(\d+-([\w-]+)/[^/]+)", name)
+    if not found or course_file.NAME not in files:
+        return False
+    master = solution / found[1]
+    return master.is_file() and bool(re.search(
+        rf"^supply = (.* )?{found[2]}: source\b",
+        files[course_file.NAME].content.decode(), re.MULTILINE)) and \
+        files[name].content.decode() == clean(master.read_text())
+
+
 def search(files: Files, solution: pathlib.Path) -> List[str]:
     """A sentence for each leak of a package."""
     known = secrets(solution)
     allowed = shared(solution)
+    checked = {name: entry for name, entry in files.items()
+               if not _is_supplied(files, name, solution)}
     sentences = [f"{where} contains a line of {known[piece]}: {piece}"
-                 for piece, where in held(files, known).items()
+                 for piece, where in held(checked, known).items()
                  if piece not in allowed]
     for word in sorted(hidden_names(solution)):
         pattern = re.compile(rf"\b{word}\b".encode())

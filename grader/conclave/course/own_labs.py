@@ -28,7 +28,7 @@ def without_own_run(result: TestResult, reason: str) -> TestResult:
         was_run=False, own=True)
     return replace(result, verdict=verdict, worlds={}, evidence=Evidence(hint=(
         "Put every earlier lab into your submission. If you were given the "
-        "source of the reference solution, you may copy its C files into "
+        "source of the reference solution, `make adopt` copies it into "
         "labs/.")))
 
 

@@ -49,7 +49,7 @@ class Update(unittest.TestCase):
         lab = work.home / "labs/4-persistence"
         (lab / "wal.c").write_text((lab / "wal.c").read_text() + "// Mine.\n")
         work.run(sys.executable, newer / "grader/update.py", newer,
-                 "--into", ".")
+                 "--into", ".", "--no-check")
         share_objects(work.home)
         self.assertRegex(work.run("make", "learn"),
                          r"(?s)\[#+>.*\(replication/5a\).*Your turn")

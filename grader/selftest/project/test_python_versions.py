@@ -80,10 +80,11 @@ class Versions(unittest.TestCase):
 
     def kit(self, path, version):
         files = {"VERSION": version,
-                 **{name: (ROOT / name).read_bytes() for name in (
-                     "grader/update.py", "grader/update_news.py")}}
+                 **{str(one.relative_to(ROOT)): one.read_bytes() for one in (
+                     ROOT / "grader/update.py",
+                     *ROOT.glob("grader/updating/*.py"))}}
         files[update.MANIFEST] = update.manifest_text(files).encode()
-        (path / "grader").mkdir(parents=True)
+        (path / "grader/updating").mkdir(parents=True)
         for name, content in files.items():
             (path / name).write_bytes(content)
         return path

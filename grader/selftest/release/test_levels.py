@@ -14,11 +14,12 @@ import update
 from conclave.course import (course_file, discover, guidance, kit, starters,
                              syllabus, tasks)
 from conclave.course.course_file import CourseFile
-from conclave.submissions import begun, missing
+from conclave.submissions import adopt, begun, missing
 from conclave.submissions.submission import Submission
 from packing import archive, files, leaks, levels, workspace
 from packing.archive import Entry
 from paths import ROOT
+from updating import command
 
 LAB = "3-replication"
 OWN = {"replication.c": '#include "progress.h"\nint mine;\n',
@@ -154,7 +155,7 @@ class OwnDesign(InDirectory):
 class ChangeOfLevel(InDirectory):
     def update(self, level, into):
         with contextlib.redirect_stdout(io.StringIO()) as said:
-            update.lay_over(self.unpack(level, "new"), into)
+            command.lay_over(self.unpack(level, "new"), into)
         kit.originals.cache_clear()
         return said.getvalue()
 
@@ -193,3 +194,45 @@ class ChangeOfLevel(InDirectory):
         self.assertTrue((mine / "reference" / LAB / "replica.h").is_file())
         self.assertEqual(sorted(self.sources(mine, LAB)),
                          ["replication.c", "replication.h"])
+
+
+class SuppliedLabs(InDirectory):
+    def test_only_the_supplied_source_passes_the_leak_check(self):
+        made = files.package(ROOT, courses(), plan=self.plan(
+            "[course]\nsupply = 1: source\n[lab gossip]\n"))
+        made = {name: entry for name, entry in made.items()
+                if name.startswith(("reference/", "course.ini"))}
+        solution, name = ROOT / "solution", "reference/1-rpc/rpc.c"
+        self.assertEqual(leaks.search(made, solution), [])
+        more = Entry(made[name].content
+                     + (solution / "13-gossip/gossip.c").read_bytes())
+        self.assertTrue(leaks.search({**made, name: more}, solution))
+        self.assertTrue(leaks.search({name: made[name]}, solution))
+
+    def test_a_course_supplies_objects_and_no_assigned_lab(self):
+        self.assertEqual(self.plan("[course]\nsupply = rpc\n").supply,
+                         {"rpc": "objects"})
+        with self.assertRaisesRegex(course_file.BadCourse, "also assigned"):
+            self.plan("[course]\nsupply = rpc\n[lab 1]\n")
+
+    def test_adopting_loses_no_work(self):
+        mine = self.unpack("open", "mine")
+        kit.originals.cache_clear()
+        write(mine / "reference/2-election", {"election.c": "two"})
+        write(mine / "reference" / LAB, {"peer.c": "a", "progress.h": "b"})
+        write(mine / "labs" / LAB, OWN)
+        lab = mine / "labs" / LAB
+        adopt.adopt(mine, "3")
+        self.assertEqual((mine / "labs/2-election/election.c").read_text(),
+                         "two")
+        self.assertFalse((lab / "peer.c").exists())
+        adopt.adopt(mine, "3", replace=True)
+        self.assertEqual([path.name for path in lab.glob("*.c")], ["peer.c"])
+        self.assertEqual({path.stem: path.read_text()
+                          for path in lab.glob("*.mine")}, OWN)
+
+    def test_objects_cannot_be_adopted(self):
+        mine = self.unpack("goals", "mine")
+        write(mine / "reference" / LAB, {"peer.c.o": ""})
+        with self.assertRaisesRegex(adopt.CannotAdopt, "compiled objects"):
+            adopt.adopt(mine)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import pathlib
 import re
-from typing import TYPE_CHECKING, List, Set, Tuple
+import textwrap
+from typing import Iterator, List, Set, Tuple
 
-from update import BEGUN, TESTS, TODAY, number_of
+from update import (BEGUN, TESTS, TODAY, Update, is_older, number_of,
+                    version_key)
 
-if TYPE_CHECKING:
-    from update import Update
+from . import steps
 
 
 class News:
@@ -18,6 +19,46 @@ class News:
     def __init__(self, update: Update):
         self._update = update
         self._labs = {lab: self._of_tests(lab) for lab in update.begun}
+        self._steps = {lab: steps.Steps(update.into / "labs" / lab,
+                                        update.kit / "labs" / lab)
+                       for lab in update.begun}
+
+    def warnings(self) -> List[str]:
+        """What the student must know before the update."""
+        update, found = self._update, []
+        if is_older(update.kit, update.into):
+            found.append(
+                f"this package is of kit {number_of(update.kit, update.new)}, "
+                "which is older than your kit "
+                f"{number_of(update.into, update.old)}")
+        gone = [name.split("/")[1] for name in update.old
+                if re.fullmatch(r"labs/[^/]+/README\.md", name)
+                and name not in update.new]
+        gone = sorted(set(gone) - set(update.omitted), key=version_key)
+        if gone:
+            found.append(f"this package does not have {', '.join(gone)}, so "
+                         "the update removes their assignments and tests. "
+                         "Files that you have changed are kept")
+        return found
+
+    def setbacks(self, may_run: bool) -> Iterator[str]:
+        """Runs the new checks, and says if they send the student back."""
+        tests = [test for one in self._steps.values() for test in one.to_run()]
+        if not tests:
+            return
+        status = None
+        if may_run:
+            yield "Running the new checks on your code (Ctrl-C skips this)..."
+            status = steps.run(self._update.into, tests)
+        if status is None:
+            yield ("The new checks were not run. If your code fails one, "
+                   "`make learn` sends you back to its step.")
+            return
+        back = [line for one in self._steps.values()
+                for line in one.setbacks(status)]
+        yield "`make learn` will send you back to:" if back else \
+            "No new check sends you back to an earlier step."
+        yield from (f"  {line}" for line in back)
 
     def lines(self) -> List[str]:
         """What to print after the update."""
@@ -31,20 +72,24 @@ class News:
             lines += ["The tests of labs that you have started have changed, "
                       "here and in official grading.",
                       "Read their assignments again, and grade them again."]
+        graded = set(_read(update.kit / TESTS).splitlines())
         for lab, news in self._labs.items():
-            news = news + self._of_starting_files(lab)
+            news = [*news, *self._steps[lab].news(graded),
+                    *self._of_starting_files(lab)]
             if news:
                 lines += [f"Lab {lab.partition('-')[0]}:",
-                          *(f"  {line}" for line in news)]
+                          *(_wrapped(line) for line in news)]
         return lines + [f"- {sentence}" for sentence in update.told]
 
     def _of_starting_files(self, lab: str) -> List[str]:
         if lab not in self._update.other_kind:
             return []
-        return ["The lab keeps the files that you started from, although it "
-                "has other starting files at this level of guidance. Hints "
-                "and recipes assume the kit's skeleton. To start over, move "
-                f"the C files out of labs/{lab}/ and update again."]
+        has_recipes = f"labs/{lab}/hints.md" in self._update.new
+        return ["The lab keeps the files that you started from. This level of "
+                "guidance has other starting files"
+                + ", which its recipes assume" * has_recipes
+                + f". To get them, move the C files out of labs/{lab}/ and "
+                "run this command again."]
 
     def _of_tests(self, lab: str) -> List[str]:
         update = self._update
@@ -56,7 +101,7 @@ class News:
         if not tests or not added and lines[0] == f"kit {number}":
             return []
         return [f"New tests: {', '.join(added)}" if added else
-                "No test is new, but a test may check more.",
+                "No graded test is new, but a test may check more.",
                 *self._of_files(lab)]
 
     def _of_files(self, lab: str) -> List[str]:
@@ -94,8 +139,8 @@ class News:
         number = update.begun[lab]
         listed: Set[str] = set()
         for path in sorted(update.kit.glob("handout/older/*/tests"),
-                           key=lambda path: _version(path.parent.name)):
-            if _version(path.parent.name) <= _version(number):
+                           key=lambda path: version_key(path.parent.name)):
+            if version_key(path.parent.name) <= version_key(number):
                 listed ^= {line.removeprefix("- ")
                            for line in _read(path).splitlines()}
         own = {f"{lab.partition('-')[2]}/{name}"
@@ -104,9 +149,12 @@ class News:
         return number, own | {line.split()[0] for line in listed}
 
 
+def _wrapped(line: str) -> str:
+    """A line with a command stays whole, so that it can be copied."""
+    return textwrap.fill(line, 999 if "run: " in line else 99,
+                         initial_indent="  ", subsequent_indent="    ",
+                         break_long_words=False, break_on_hyphens=False)
+
+
 def _read(path: pathlib.Path) -> str:
     return path.read_text("utf-8", "replace") if path.is_file() else ""
-
-
-def _version(number: str) -> List[int]:
-    return [int(part) for part in re.findall(r"\d+", number)]

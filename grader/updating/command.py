@@ -1,0 +1,115 @@
+"""The command line of `make update`. update.py says what an update keeps."""
+
+from __future__ import annotations
+
+import argparse
+import itertools
+import pathlib
+import subprocess
+import sys
+import tarfile
+import tempfile
+from typing import Optional, Sequence
+
+from update import MANIFEST, ROOT, Trouble, Update, is_older, read_manifest
+
+from .news import News
+
+
+def unpack(archive: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
+    """A kit's tar file, unpacked; its top folder. Trouble."""
+    try:
+        with tarfile.open(archive) as tar:
+            members = tar.getmembers()
+            for one in members:
+                path = pathlib.PurePosixPath(one.name)
+                if not (one.isreg() or one.isdir()) or path.is_absolute() or \
+                        ".." in path.parts:
+                    raise Trouble(f"{archive} is not a kit: it contains the "
+                                  f"link, device or unsafe path {one.name}")
+            for one in members:
+                _extract(tar, one, into)
+    except (OSError, EOFError, tarfile.TarError) as error:
+        raise Trouble(f"cannot unpack {archive}: {error}") from error
+    tops = list(into.iterdir())
+    if len(tops) != 1 or not (tops[0] / MANIFEST).is_file():
+        raise Trouble(f"{archive} is not a kit: it must contain one directory "
+                      f"with a {MANIFEST} file")
+    return tops[0]
+
+
+def _extract(tar: tarfile.TarFile, member: tarfile.TarInfo,
+             into: pathlib.Path) -> None:
+    """Writes one file. (TarFile.extract warns on Python 3.12 and 3.13 unless
+    it is given an argument that 3.9 lacks.)"""
+    content = tar.extractfile(member)
+    if content is not None:
+        path = into / member.name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content.read())
+        path.chmod(member.mode & 0o755 | 0o600)
+
+
+def lay_over(kit: pathlib.Path, into: pathlib.Path, may_check: bool = True
+             ) -> None:
+    """Does it, and says what it did."""
+    if kit.resolve() == into.resolve():
+        raise Trouble("the new kit and the directory to update are the same")
+    update = Update(kit, into)
+    news = News(update)
+    warnings = news.warnings()
+    for warning in warnings:
+        print(f"Warning: {warning}.", flush=True)
+    if warnings and not _agrees():
+        raise Trouble("nothing was changed")
+    update.run()
+    for line in itertools.chain(news.lines(), news.setbacks(may_check)):
+        print(line, flush=True)
+
+
+def _agrees() -> bool:
+    """Asks on a terminal. A script gets only the warning."""
+    try:
+        return not (sys.stdin.isatty() and sys.stdout.isatty()) or \
+            input("Update anyway? [y/N] ").strip().lower() in ("y", "yes")
+    except (EOFError, KeyboardInterrupt):
+        return False
+
+
+def main(words: Optional[Sequence[str]] = None) -> int:
+    parser = argparse.ArgumentParser(
+        description="Updates the kit and keeps your work.")
+    parser.add_argument("kit", type=pathlib.Path,
+                        help="the new kit: a tar file or a directory")
+    parser.add_argument("--into", type=pathlib.Path, default=ROOT,
+                        help="the directory with your work (default: this "
+                             "one)")
+    parser.add_argument("--no-check", action="store_true",
+                        help="do not run the new checks of your labs")
+    args = parser.parse_args(words)
+    try:
+        read_manifest(args.into)
+        if not args.kit.exists():
+            raise Trouble(f"{args.kit} does not exist")
+        with tempfile.TemporaryDirectory() as folder:
+            kit = args.kit if args.kit.is_dir() else \
+                unpack(args.kit, pathlib.Path(folder))
+            theirs = kit / "grader" / "update.py"
+            if theirs.is_file() and kit.resolve() != ROOT and \
+                    not is_older(kit, args.into):
+                return subprocess.call([
+                    sys.executable, "-B", str(theirs), str(kit), "--into",
+                    str(args.into), *["--no-check"] * args.no_check])
+            lay_over(kit, args.into, not args.no_check)
+            return 0
+    except KeyboardInterrupt:
+        print("update: interrupted. Your work is safe; if the update did not "
+              "finish, run it again", file=sys.stderr)
+        return 130
+    except Trouble as error:
+        print(f"update: {error}", file=sys.stderr)
+        return 2
+    except OSError as error:
+        print(f"update: {error}. Your work is safe; fix this and run the "
+              "update again", file=sys.stderr)
+        return 2

@@ -1,0 +1,117 @@
+"""Which steps and checks an update adds to a student's labs, and whether the
+student's code fails them. news.py prints the result.
+
+An old workspace has no record of its steps, so this module compares the labs'
+tasks.ini files (conclave/course/tasks.py has their format).
+"""
+
+from __future__ import annotations
+
+import configparser
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+from typing import Dict, List, Mapping, Optional, Sequence, Set
+
+Checks = Dict[str, List[str]]  # a step's label -> the tests of its check
+
+
+class Steps:
+    """Of one lab. Must be created before the update writes anything."""
+
+    def __init__(self, old: pathlib.Path, new: pathlib.Path):
+        self._name = new.name.partition("-")[2]
+        before, self._now = _checks(old), _checks(new)
+        known = {name for path in old.glob("tests/*.py") for name in
+                 re.findall(r"def (\w+)", path.read_text("utf-8", "replace"))}
+        known.update(*before.values())
+        # A kit without steps has no progress that could be lost.
+        self._added = {label: added for label, tests in self._now.items()
+                       if (added := [one for one in tests if one not in known])
+                       and before}
+        self._new_steps = [label for label in self._now
+                           if label not in before and before]
+
+    def news(self, graded: Set[str]) -> List[str]:
+        """`graded` has the tests with points, such as "rpc/echo"."""
+        checks = [f"{self._id(test)} (step {label})"
+                  for label, tests in self._added.items() for test in tests
+                  if self._id(test) not in graded]
+        return [f"{what}: {', '.join(names)}" for what, names in (
+            ("New steps", [self._id(one) for one in self._new_steps]),
+            ("New checks, without points", checks)) if names]
+
+    def to_run(self) -> List[str]:
+        """The tests whose results setbacks() needs."""
+        return list(dict.fromkeys(
+            self._id(test) for label, tests in self._added.items()
+            for test in (*tests, *self._proof(label))))
+
+    def setbacks(self, status: Mapping[str, str]) -> List[str]:
+        """Names each step that the student had finished or left behind, and
+        whose new checks fail."""
+        found = []
+        for label, tests in self._added.items():
+            failed = [test for test in tests
+                      if status.get(self._id(test)) == "failed"]
+            proof = {status.get(self._id(test)) for test in self._proof(label)}
+            if failed and proof - {None} == {"passed"}:
+                found.append(f"{self._id(label)}, because your code fails "
+                             + ", ".join(failed))
+        return found
+
+    def _proof(self, label: str) -> List[str]:
+        """The old tests that pass once the student has got beyond a step: its
+        own, or those of the next step, or at the end those of the last."""
+        labels = list(self._now)
+        at = labels.index(label)
+        for other in (*labels[at:], *reversed(labels[:at])):
+            old = [test for test in self._now[other]
+                   if test not in self._added.get(other, ())]
+            if old:
+                return old
+        return []
+
+    def _id(self, name: str) -> str:
+        return f"{self._name}/{name}"
+
+
+def _checks(lab: pathlib.Path) -> Checks:
+    parser = configparser.ConfigParser(interpolation=None)
+    try:
+        parser.read(lab / "tasks.ini", encoding="utf-8")
+    except (configparser.Error, UnicodeError):
+        return {}
+    found: Checks = {label: [] for label in parser.sections()
+                     if parser[label].get("optional") != "yes"}
+    for label in found:
+        for key, value in parser[label].items():
+            if key == "tests" or key.startswith("tests after "):
+                step = label if key == "tests" else key.split()[-1]
+                found.get(step, []).extend(value.split())
+    return found
+
+
+def run(top: pathlib.Path, tests: Sequence[str]) -> Optional[Dict[str, str]]:
+    """Runs tests in the simulator. Returns the status of each, or None if the
+    code does not build or the grade does not finish."""
+    with tempfile.TemporaryDirectory() as directory:
+        path = pathlib.Path(directory) / "result.json"
+        try:
+            subprocess.run(
+                [sys.executable, "grader/grade", *tests, "--world", "sim",
+                 "--no-memory-checks", "--json", str(path)], cwd=top,
+                env={**os.environ, "MAKEFLAGS": ""}, stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            result = json.loads(path.read_text())
+        except (OSError, ValueError, KeyboardInterrupt):
+            return None
+    if not result["finished"] or result["interrupted"] or \
+            any(lab["build_log"] for lab in result["labs"]):
+        return None
+    return {test["name"]: test["status"]
+            for lab in result["labs"] for test in lab["tests"]}
