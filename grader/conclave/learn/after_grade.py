@@ -42,7 +42,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     step = progress.first_open([
         one for one in progress.steps[start:] + progress.steps[:start]
         if one.id not in seen - incomplete
-        and (submission / one.folder).is_dir()])
+        and (submission / one.folder).is_dir()], is_final=True)
     if step is None:
         return "pack your work. Run: make submission" \
             if submission == root / "labs" else ""

@@ -13,7 +13,7 @@ import pathlib
 from typing import Collection, Dict, Iterable, List, Mapping, Optional, Set
 
 from ..common import c_source
-from ..course import kit, releases, tasks
+from ..course import kit, releases, starters, tasks
 from ..course.places import Function
 from ..submissions import begun, design
 from ..submissions.stage_files import BadFile, is_source, read_regular
@@ -142,7 +142,9 @@ class LabCode:
         """Whether one of these functions exists, and differs from every
         skeleton's. An absent function is no sign of work."""
         return self.is_started and any(
-            _find(self.files, *one) not in (None, _find(self._skeleton, *one))
+            _find(self.files, *one) not in (
+                None, _find(self._skeleton, *one),
+                _find(starters.files(self._root, self._folder), *one))
             and not self.is_outdated(*one) for one in functions)
 
     def has_only_stubs(self, functions: Collection[Function]) -> bool:

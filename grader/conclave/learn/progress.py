@@ -218,25 +218,29 @@ class Progress:
                 return self.steps[:at + 1]
         return []
 
-    def first_open(self, steps: Sequence[Step]) -> Optional[Step]:
+    def first_open(self, steps: Sequence[Step], is_final: bool = False
+                   ) -> Optional[Step]:
         """The first of these tasks that is neither done nor skipped. Until it
         is checked, a task that the student seems to have left counts as done.
+        `is_final` says that no check will follow to correct a wrong guess.
         """
         reached = self.reached()
         for step in steps:
             passed = self.verdict(step).passed
             if passed is None and step in reached[:-1]:
-                passed = self._seems_done(step, reached[reached.index(step):])
+                passed = self._seems_done(step, reached[reached.index(step):],
+                                          is_final)
             if not (passed and self.code(step.folder).is_started
                     or step.id in self.skipped):
                 return step
         return None
 
-    def _seems_done(self, step: Step, later: Sequence[Step]) -> bool:
+    def _seems_done(self, step: Step, later: Sequence[Step], is_final: bool
+                    ) -> bool:
         """`later` ends with the last task that shows signs of work."""
         code = self.code(step.folder)
         if code.has_own_design:
-            return later[-1].folder != step.folder or \
+            return not is_final and later[-1].folder != step.folder or \
                 any(self.verdict(one).has_ever_passed for one in later)
         return not step.task.code or \
             code.has_edited(step.new_code or step.task.code)

@@ -9,7 +9,7 @@ import shlex
 import textwrap
 from typing import Callable, Iterable, List, NamedTuple, Optional, Tuple
 
-from ..course import kit, tasks
+from ..course import kit, maximum, tasks
 from ..course.places import Function, Place, to_edit
 from ..playground import tours
 from ..reports.explanation import LABEL_WIDTH, printable, short_path, wrap
@@ -316,6 +316,8 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
         progress.root / "labs" / step.folder) if one.optional]
     return [Line(f"The code of {step.folder} is done. Fill in its answers.md, "
                  "then run: make submission", GREEN),
+            *map(Line, filter(None, [maximum.note(progress.root,
+                                                  [step.lab])])),
             *(Line(f"Optional steps: {', '.join(optional)}. To read one, run: "
                    f"{progress.command} TASK={step.lab}/{label}")
               for label in optional[:1])]

@@ -31,7 +31,8 @@ class Learn(unittest.TestCase):
     def setUp(self):
         self.work.run("git", "reset", "--hard")
         self.work.run("git", "clean", "-fd")
-        shutil.rmtree(self.work.home / "build/learn", ignore_errors=True)
+        for name in "build/learn", ".history":
+            shutil.rmtree(self.work.home / name, ignore_errors=True)
 
     def test_keys(self):
         screen = Screen(self, self.work, EDITOR="cp -t build")
@@ -40,9 +41,9 @@ class Learn(unittest.TestCase):
         screen.press("n")
         screen.wait_for("not done yet")
         screen.press("h")
-        self.assertNotIn("Hint 2", screen.wait_for("Hint 1 of 2"))
+        self.assertNotIn("Recipe", screen.wait_for("Hint 1 of 1", "h:recipe"))
         screen.press("hh")
-        screen.wait_for("Hint 2 of 2", "no further hint")
+        screen.wait_for("Recipe: one way", "no further hint")
         screen.press("\x1b[200~pasted sequence\x1b[201~ed")
         screen.wait_for("(election/1)", "no failed run")
         self.assertTrue((self.work.home / "build/election.c").is_file())
@@ -56,6 +57,10 @@ class Learn(unittest.TestCase):
         screen.press("n")
         self.assertNotIn("FAILED election/",
                          screen.wait_for("Step 2 of", "Your turn", IDLE))
+        screen.press("a")
+        screen.wait_for("Recipe: one way", "a:hide recipes")
+        screen.press("a")
+        self.assertNotIn("Recipe", screen.wait_for("a:always show recipes"))
         screen.press("t")
         screen.wait_for("browser: docs/tours/first-election.html")
         screen.press("x")
@@ -90,6 +95,16 @@ class Learn(unittest.TestCase):
         screen.wait_for("No longer passing: election/1", IDLE)
         screen.press("n")
         screen.wait_for("Step 1 of", "FAILED election/", IDLE)
+
+        broken = (self.work.home / FILE).read_text()
+        screen.press("r")
+        screen.wait_for("since election/3 was done", "\n+{ return;", "r again")
+        screen.press("r")
+        screen.wait_for("saved as checkpoint 2")
+        self.assertNotEqual((self.work.home / FILE).read_text(), broken)
+        screen.press("vpr")
+        screen.wait_for("Step 1 of", "Not yet", "Restored")
+        self.assertEqual((self.work.home / FILE).read_text(), broken)
 
         screen.resize(50, 16)
         screen.wait_for("more lines", "Not yet")

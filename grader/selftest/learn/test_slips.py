@@ -5,7 +5,7 @@ import shutil
 import tempfile
 import unittest
 
-from conclave.learn import main, screen
+from conclave.learn import hint_page, main, screen
 from conclave.learn.session import VERIFY, Job
 from paths import ROOT
 
@@ -17,7 +17,8 @@ LATE_TERM = ("put_vote_reply(", "answer.term = raft.current_term; "
 
 class Slips(unittest.TestCase):
     def screen(self, task: str, file: str, right: str, wrong: str) -> str:
-        """The task's failure after one edit of the solution, on one line."""
+        """The task's failure after one edit of the solution, on one line,
+        with the test's hint."""
         work = pathlib.Path(tempfile.mkdtemp(prefix="cv-slip-"))
         self.addCleanup(shutil.rmtree, work)
         for folder in "1-rpc", "2-election":
@@ -29,6 +30,8 @@ class Slips(unittest.TestCase):
         session.explain()
         job = Job(VERIFY, [session.step])
         session.finish(job, main.grade(session.progress, job.args))
+        self.assertNotRegex(str(screen.result(session)), r"'  hint ")
+        hint_page.request(session)
         text = "\n".join(one.text for one in screen.result(session))
         self.assertEqual(session.outcome.passed, {task: False}, text)
         return " ".join(text.split())
@@ -62,11 +65,11 @@ class Slips(unittest.TestCase):
     def test_a_term_that_is_read_after_the_sync(self) -> None:
         text = self.screen("election/2", ELECTION, *LATE_TERM)
         self.assertIn("Set the reply's term", text)
-        self.assertNotIn("it tests", text)
+        self.assertNotIn("test uses", text)
 
-    def test_an_earlier_task_is_named_with_its_code(self) -> None:
+    def test_an_earlier_task_is_named_without_blame(self) -> None:
         self.assertRegex(self.screen("election/3", ELECTION, *LATE_TERM),
-                         r"it tests the code of step 2, .*c:\d+ await_vote")
+                         r"test uses step 2, [^;]*; this step")
 
     def test_a_timeout_in_milliseconds(self) -> None:
         self.assertIn("microseconds", self.screen(
