@@ -89,11 +89,14 @@ def _items_by_header(root: pathlib.Path
 @functools.lru_cache(maxsize=None)
 def find(root: pathlib.Path, folder: str, name: str) -> Optional[Contract]:
     """What a name means in a lab, or None if no header declares it."""
-    for path in sorted(_all_headers(root),
-                       key=lambda one: one.parent.name != folder):
-        if name in _read(path) and name in _declarations(path):
-            names, text = next((
-                (names, text) for header, names, text in _items_by_header(root)
-                if header == path.name and name in names), ((name,), ""))
-            return Contract(path.name, _declarations(path)[name], names, text)
-    return None
+    paths = [path for path in _all_headers(root)
+             if name in _read(path) and name in _declarations(path)]
+    if not paths:
+        return None
+    # A header may hide another header's function behind a macro.
+    path = min(paths, key=lambda one: (
+        one.parent.name != folder, _declarations(one)[name].startswith("#")))
+    names, text = next((
+        (names, text) for header, names, text in _items_by_header(root)
+        if header == path.name and name in names), ((name,), ""))
+    return Contract(path.name, _declarations(path)[name], names, text)
