@@ -107,7 +107,7 @@ class Container(Scratch):
 
     def test_the_playground_can_run_beside_the_demo(self):
         self.assertEqual(values(self.calls("play")[-1], "--publish"),
-                         ["127.0.0.1:7200-7200:7200-7200"])
+                         ["127.0.0.1:7200:7200"])
 
     def test_a_file_outside_the_kit_is_mounted_read_only(self):
         kit = self.bin / "new kit.tar.gz"

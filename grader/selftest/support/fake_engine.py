@@ -53,7 +53,8 @@ def run(args):
     for published in values(args, "--publish"):
         address, outer, inner = published.split(":")
         assert outer == inner
-        first, last = map(int, outer.split("-"))
+        first, last = (int(outer.split("-")[at]) for at in (0, -1))
+        assert first < last or "-" not in outer  # as Podman demands
         listeners += [socket.create_server((address, port))
                       for port in range(first, last + 1)]
     if not sandbox_net.enter():
