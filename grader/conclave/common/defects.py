@@ -17,6 +17,7 @@ class Defect(str, enum.Enum):
     BAD_POINTER = "bad-pointer"
     COROUTINE_LIMIT = "coroutine-limit"
     DIVISION_BY_ZERO = "division-by-zero"
+    ENDLESS_SNAPSHOT = "endless-snapshot"
     EXIT = "exit"
     EXPIRED_LOCAL = "expired-local"
     FLOOD = "flood"
@@ -42,7 +43,8 @@ class Defect(str, enum.Enum):
     def is_runaway(self) -> bool:
         """Whether the code ran until it reached a limit on its work."""
         return self in (Defect.LOOP, Defect.ZERO_WAIT, Defect.FLOOD,
-                        Defect.MEMORY_LIMIT, Defect.COROUTINE_LIMIT)
+                        Defect.MEMORY_LIMIT, Defect.COROUTINE_LIMIT,
+                        Defect.ENDLESS_SNAPSHOT)
 
 
 _HINTS = {
@@ -66,6 +68,10 @@ _HINTS = {
         "wait for something that never happens.",
     Defect.DIVISION_BY_ZERO:
         "Check the divisor of every / and % on this line.",
+    Defect.ENDLESS_SNAPSHOT:
+        "A snapshot ends when the snapshot function of struct machine appends "
+        "nothing. Check what it appends after the last of the state, and "
+        "what it does only if is_first is true.",
     Defect.EXIT:
         "Lab code must not end the process. Return an error, or call "
         "node_fatal if the node cannot continue.",

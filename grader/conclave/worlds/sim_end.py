@@ -53,6 +53,9 @@ class NodeEnd(enum.Enum):
         """The simulator's text, made to follow "node 1 "."""
         if self is NodeEnd.FATAL:
             return f"{GAVE_UP}: {how}"
+        if self.defect(how) is Defect.ENDLESS_SNAPSHOT:
+            # The call stack has only the innocent code that asked for a chunk.
+            how = f"{lines_of(how)[0]} /defect={self.defect(how).value}"
         return "is in an " * self.is_loop + how
 
 

@@ -18,6 +18,12 @@
 /* Upcalls at one instant. It is less than WORLD_BUSY_LIMIT, which has no line. */
 #define MAX_WAKEUPS 90000
 
+/* A snapshot may exceed what the node's heap explains by this much. */
+#define SPARE_CHUNKS         2000
+#define SPARE_SNAPSHOT_BYTES (16u << 20)
+#define HEAP_BYTES_PER_CHUNK 32 /* at least, even if a chunk has only one key */
+#define MAX_EXPANSION        4  /* of a state, when it is encoded */
+
 #define BLOCK_OVERHEAD_BYTES (sizeof(struct block) + 32) /* with malloc's */
 
 static struct {
@@ -50,6 +56,31 @@ static void on_timer_set(uint64_t at_us)
     if (host->wakeups >= MAX_WAKEUPS && at_us <= clock_now_us(host))
         guest_end(END_BUSY, "zero-wait",
                   "endless loop: it keeps waiting for 0 ms, so no time passes");
+}
+
+static void on_snapshot_piece(uint64_t chunks, uint64_t bytes)
+{
+    uint64_t heap = heap_bytes(guest_running());
+    char how[256];
+
+    if (chunks <= SPARE_CHUNKS + heap / HEAP_BYTES_PER_CHUNK &&
+        bytes <= SPARE_SNAPSHOT_BYTES + heap * MAX_EXPANSION)
+        return;
+    snprintf(how, sizeof(how),
+             "endless loop: its snapshot never ends. The state machine's "
+             "snapshot function has returned %llu chunks with %llu bytes, far "
+             "more than the state can hold, and no empty chunk",
+             (unsigned long long)chunks, (unsigned long long)bytes);
+    guest_end(END_BUSY, "endless-snapshot", how);
+}
+
+void runaway_watch_snapshots(struct host *host)
+{
+    void (**hook)(uint64_t, uint64_t) = image_symbol(
+        host->image, "conclave_on_snapshot_piece");
+
+    if (hook != NULL)
+        *hook = on_snapshot_piece;
 }
 
 void runaway_begin(struct host *host)

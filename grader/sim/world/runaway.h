@@ -12,6 +12,10 @@
 
 struct host;
 
+/* Call it after the node's code is loaded. It stops a snapshot that grows far
+ * beyond the node's memory, even if the node waits between its chunks. */
+void runaway_watch_snapshots(struct host *host);
+
 /* Call it whenever the node begins to run. */
 void runaway_begin(struct host *host);
 
