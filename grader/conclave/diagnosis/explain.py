@@ -25,8 +25,10 @@ def explain(test: TestResult, sources: Sources) -> None:
     test.disk = stacks.disk_sites(test.disk, sources)
     observed = sources.places(test.observed)
     if not observed:
-        test.diagnosis = stacks.senders(test, sources) or \
-            stacks.unanswered(test, sources)
+        test.diagnosis = stacks.senders(test, sources)
+        if not test.diagnosis:  # Correct code waits too, if a peer is silent.
+            test.diagnosis = stacks.unanswered(test, sources)
+            test.evidence.diagnosis_label = "waiting"
         return
     # The log of a node that crashed ends with its backtrace.
     frames = [line for lines in test.logs.values() for line in lines
@@ -42,7 +44,11 @@ def explain(test: TestResult, sources: Sources) -> None:
     test.diagnosis = [*[bug.title] * recurses, *loops,
                       *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
                                  stacks.loop_heads(looping, sources))]
+    if "node_fatal(" in "".join(test.diagnosis[:2]):
+        # The call has only noticed a problem.
+        test.evidence.diagnosis_label = "exited"
     if test.status == CRASHED:  # The student chooses the text of other ends.
+        test.evidence.hint_is_general = False
         test.hint = test.verdict.defect.hint or bug.hint or test.hint
         test.evidence.line_hint = bug.line_hint
 
@@ -52,6 +58,8 @@ def blame(test: TestResult, bug: Bug) -> None:
     if test.location and bug.kind in test.observed:
         return  # the graded run has shown the same crash
     test.location = str(bug.place)
+    test.evidence.diagnosis_label = "cause"
+    test.evidence.hint_is_general &= not bug.hint
     test.diagnosis = textwrap.wrap(bug.title, WIDTH)
     test.diagnosis += bug.lines(MAX_DIAGNOSIS_ROWS - len(test.diagnosis))
     test.evidence.line_hint = bug.line_hint
@@ -72,10 +80,12 @@ def distinct(bugs: Sequence[Bug], explained: Sequence[Bug]) -> List[Bug]:
 
 
 def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
-             notices: Sequence[str], most: int) -> List[str]:
+             notices: Sequence[str], most: int, has_hint: bool = True
+             ) -> List[str]:
     """The warnings of a grade, in about so many rows."""
     last = [line for text in notices for line in _wrap(text)]
-    memory = _memory_warnings(bugs, most - 4 * bool(compiled) - len(last))
+    memory = _memory_warnings(bugs, most - 4 * bool(compiled) - len(last),
+                              has_hint)
     if not compiled:
         return memory + last
     room = max(3, most - len(memory) - len(last) - 1)
@@ -84,7 +94,8 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
             *compiler.first_that_fit(compiled, room, "warning"), *last]
 
 
-def _memory_warnings(bugs: Sequence[Bug], most: int) -> List[str]:
+def _memory_warnings(bugs: Sequence[Bug], most: int, has_hint: bool
+                     ) -> List[str]:
     """The first bug in full, and one line for each of the next three."""
     if not bugs:
         return []
@@ -95,7 +106,7 @@ def _memory_warnings(bugs: Sequence[Bug], most: int) -> List[str]:
     more += [f"  ... and {len(others) - 3} more"] * (len(others) > 3)
     room = max(3, most - len(head + more))
     lines = [f"  {line}" for line in first.lines(room)]
-    hint = _wrap(first.hint, "  ")
+    hint = _wrap(first.hint, "  ") * has_hint
     fits = len(head + lines + hint + more) <= most
     return head + lines + hint * fits + more
 

@@ -50,6 +50,9 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
     result.evidence.lost_nothing = bool(result.disk) and not unsynced and \
         not any(map(disk_text.is_harmful,
                     disk_text.faults_in(history, can_explain)))
+    result.evidence.disk_failed = any(
+        not isinstance(one, Crash)
+        for one in disk_text.faults_in(history, lambda _: False))
     result.evidence.has_own_files = any(
         not one.name.startswith("memstore.")
         for one in history.changes.values())

@@ -13,7 +13,8 @@ from ..common.literals import plain
 from ..common.patience import COMMAND_LIMIT_S, POLL_S, Patience, within
 from ..common.resp import (BadReply, Connection, RespError, Word,
                            encode_command)
-from ..observed.commands import pipelined
+from ..observed.commands import pipelined, words_of
+from .calls import result_text
 from .node import GAVE_UP
 
 if TYPE_CHECKING:
@@ -132,8 +133,10 @@ class Client:
                           f"{self._last}: {error}", rule=_RULE,
                           node=self._node.id) from None
         except asyncio.TimeoutError:  # first: later Pythons call it an OSError
+            oldest = words_of(self._asked[0].data) if self._asked else ()
             raise await _silent(self._node, self._process, self._last, limit_s,
-                                self._cpu_s) from None
+                                self._cpu_s, self._node.call_text(oldest)
+                                ) from None
         except (EOFError, OSError):
             raise await _lost(self._node, self._process,
                               "closed the client connection instead of replying "
@@ -193,15 +196,19 @@ async def _lost(node: "Node", process: "Life", what: str) -> Failure:
 
 
 async def _silent(node: "Node", process: "Life", command: str, limit_s: float,
-                  cpu_s: float) -> Failure:
+                  cpu_s: float, call: str = "") -> Failure:
     """The Failure for an answer that did not come, with the likely reason."""
-    expected = f"node {node.id} replies to {command}"
+    expected = f"at node {node.id}, {call} returns" if call else \
+        f"node {node.id} replies to {command}"
     observed = f"node {node.id} did not reply within {limit_s:g} s"
     used_s = process.cpu_s() - cpu_s
     if process.paused:
         return Failure(expected, f"{observed}; the test had paused it",
                        rule=_RULE, node=node.id)
     if await _answers_ping(node):
+        if call:
+            return Failure(expected, f"it had not returned after {limit_s:g} s",
+                           node=node.id)
         return Failure(expected, f"{observed}, although it replies to PING",
                        rule=_RULE, node=node.id)
     if used_s < _BUSY_SHARE * limit_s:
@@ -267,6 +274,15 @@ def describe(words: Any) -> str:
     if len(words) > _DESCRIBED_WORDS:
         shown.append(f"...({len(words)} words)")
     return " ".join(shown)
+
+
+def step_text(node: "Node", words: Sequence[Word], reply: Any) -> str:
+    """A command and its reply, as a step of a test."""
+    call = node.call_text(words)
+    result = result_text(words, reply) if call else None
+    if result is None:
+        result = describe_reply(reply)
+    return f"node {node.id}: {call or describe(words)}" + f" -> {result}" * bool(result)
 
 
 def describe_reply(reply: Any) -> str:

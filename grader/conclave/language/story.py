@@ -1,7 +1,7 @@
 """The numbered steps of a test: what it did, in order, for its report.
 
 Lifecycle calls, faults and commands add their own steps; a test adds more by
-c.note. Commands that a wait polls with are left out.
+c.note. Commands that a wait polls with are left out, except the last one.
 """
 
 from __future__ import annotations
@@ -12,9 +12,11 @@ from collections import deque
 from contextlib import contextmanager
 from contextvars import ContextVar
 from itertools import groupby
-from typing import Deque, Dict, Iterable, Iterator, List, NamedTuple, Tuple
+from typing import (Deque, Dict, Iterable, Iterator, List, NamedTuple, Sequence,
+                    Tuple)
 
 from ..common.literals import plain
+from ..observed.history import listed
 
 MAX_STEPS = 2_000  # in a trace or a page: the last ones
 MAX_KEPT = 100_000 # for the report, which may end at an earlier step
@@ -22,6 +24,7 @@ SHOW_HEAD = 4      # steps shown from the start of a long story
 SHOW_TAIL = 20     # and from its end
 SHOW_ALIKE = 6     # steps in a row that differ in nothing but numbers; of more
                    # the first two and the last two
+_MAX_CYCLE = 4     # steps that repeat as a group
 _NUMBERS = re.compile(r"[\d.]+")
 MAX_TEXT = 160     # characters of one step
 # Of each task for itself: while one waits, what others do is told.
@@ -44,6 +47,26 @@ def last_faults(steps: Iterable[Tuple[str, str]]) -> List[str]:
     return [line for fault, line in last.items() if fault]
 
 
+def _without_cycles(lines: Sequence[str]) -> List[str]:
+    """Of a group of steps that repeats, keeps the first and the last round."""
+    shapes = [_NUMBERS.sub("0", line) for line in lines]
+    kept: List[str] = []
+    at = 0
+    while at < len(lines):
+        for size in range(2, _MAX_CYCLE + 1):
+            cycle, end = shapes[at:at + size], at + size
+            while len(set(cycle)) > 1 and shapes[end:end + size] == cycle:
+                end += size
+            if end - at >= 4 * size:
+                kept += [*lines[at:at + size],
+                         f"   ... {end - at - 2 * size} more similar steps ..."]
+                at = end - size
+                break
+        kept.append(lines[at])
+        at += 1
+    return kept
+
+
 class Story:
     """Grows as the test goes."""
 
@@ -51,6 +74,10 @@ class Story:
         self.count = 0
         self._steps: Deque[Step] = deque(maxlen=MAX_KEPT)
         self.conclusion: List[Tuple[float, str]] = []  # a checker's reasons
+        self._started: List[int] = []   # the nodes in the last step, if that
+        self._scripted: List[int] = []  # step only sets up the cluster
+        self._merged = 0                # steps that became part of such a step
+        self._poll = (0.0, "")          # the last quiet command after all steps
 
     @property
     def steps(self) -> List[Tuple[float, str]]:
@@ -61,10 +88,41 @@ class Story:
     def add(self, now_ms: float, text: str, fault: str = "") -> None:
         if _is_quiet.get():
             return
-        if len(text) > MAX_TEXT:
-            text = text[:MAX_TEXT] + "..."
+        if len(text) > MAX_TEXT:  # A command's result matters most.
+            head, arrow, result = text.rpartition(" -> ")
+            room = MAX_TEXT - len(arrow + result)
+            text = f"{head[:room]}...{arrow}{result}" if head and room >= MAX_TEXT // 3 \
+                else text[:MAX_TEXT] + "..."
         self.count += 1
-        self._steps.append(Step(self.count, now_ms, text, fault))
+        self._started, self._scripted, self._poll = [], [], (0.0, "")
+        self._steps.append(Step(self.count - self._merged, now_ms, text, fault))
+
+    def add_node(self, now_ms: float, node: int, is_scripted: bool) -> None:
+        """Adds a node's first start or a scripted peer. Consecutive ones share
+        a step."""
+        if _is_quiet.get():
+            return
+        started, scripted = self._started, self._scripted
+        if started or scripted:
+            self._steps.pop()
+            self._merged += 1
+        (scripted if is_scripted else started).append(node)
+        parts = [f"{listed('node', started)} start{'s' * (len(started) == 1)}"
+                 ] * bool(started)
+        parts += [f"the test acts as {listed('node', scripted)}"] * bool(scripted)
+        self.add(now_ms, "; ".join(parts))
+        self._started, self._scripted = started, scripted
+
+    def add_command(self, now_ms: float, text: str) -> None:
+        """Like add, but a quiet command is kept until the next step."""
+        if _is_quiet.get():
+            self._poll = now_ms, text
+        self.add(now_ms, text)
+
+    def last_poll(self, until_ms: float) -> List[str]:
+        """The line of the last quiet command, if no step has followed it."""
+        at_ms, text = self._poll
+        return [f"   {plain(text[:MAX_TEXT])}"] * (bool(text) and at_ms <= until_ms)
 
     @contextmanager
     def quiet(self) -> Iterator[None]:
@@ -98,6 +156,7 @@ class Story:
             run = list(alike)
             lines += run if len(run) <= SHOW_ALIKE else [
                 *run[:2], f"   ... {len(run) - 4} more similar steps ...", *run[-2:]]
+        lines = _without_cycles(lines)
         if len(lines) > SHOW_HEAD + SHOW_TAIL + 1:
             lines[SHOW_HEAD:-SHOW_TAIL] = [
                 line for is_fault, run in groupby(lines[SHOW_HEAD:-SHOW_TAIL],

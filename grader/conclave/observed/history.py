@@ -47,6 +47,13 @@ class History:
     omitted: int = 0           # earlier events
     is_pinned: bool = False    # the debugger opens at the focus, not a suspect
 
+    def until(self, end_us: int) -> History:
+        """Without later events, if the subject has an earlier one."""
+        events = tuple(one for one in self.events if one.time_us <= end_us)
+        if not events or self.focus.time_us <= end_us:
+            return replace(self, events=events or self.events)
+        return replace(self, events=events, focus=events[-1])
+
     def lines(self) -> List[str]:
         """A heading, and a line for each event."""
         has_frames = any(event.frames for event in self.events)
@@ -65,7 +72,9 @@ def history_of(subject: Subject, events: Iterable[Event],
     merged: List[Event] = []
     focus = own[-1]
     later = [event for event in context if event.time_us >= own[0].time_us]
-    for event in sorted([*later, *own], key=lambda event: event.time_us):
+    # A test injects a fault at the same instant at which it got a reply.
+    for event in sorted([*later, *own], key=lambda event: (
+            event.time_us, not event.is_command)):
         is_focus = event is own[-1]
         if merged and merged[-1].text == event.text:
             event = replace(event, count=event.count + merged.pop().count)

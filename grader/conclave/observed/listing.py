@@ -78,10 +78,15 @@ def exchange(request: Frame, frames: Sequence[Frame]) -> str:
     """A request as a step of a test, with its reply if that is among `frames`."""
     reply = next((one for one in frames if one.type == "REPLY" and
                   (one.stream, one.call_id) == (request.stream, request.call_id)), None)
-    fields = re.sub(r"^budget_ms \d+(, )?", "", _fields(request))
+    fields = fields_text(request)
     return (f"node {request.frm} sends {method_name(request.method)} to node "
             f"{request.to}{f' ({fields})' * bool(fields)} -> "
             + (_fields(reply) if reply else "no reply yet"))
+
+
+def fields_text(frame: Frame) -> str:
+    """A frame's fields, without the request's time budget."""
+    return re.sub(r"^budget_ms \d+(, )?", "", _fields(frame))
 
 
 def _fields(frame: Frame) -> str:
@@ -115,7 +120,7 @@ def _list(name: str, value: Sequence[Any]) -> str:
         return f"{len(value)} {name}"
     terms = [term for term, _ in value]
     if len(set(terms)) == 1:
-        return f"{len(value)} {name} of term {terms[0]}"
+        return f"{len(value)} {name if terms[1:] else 'entry'} of term {terms[0]}"
     return (f"{len(value)} {name} of terms "
             + " ".join(str(term) for term in terms[:_SHOWN_TERMS])
             + " ..." * (len(terms) > _SHOWN_TERMS))

@@ -1,8 +1,14 @@
-"""Corrects a failure's hint with what the simulated disks have recorded."""
+"""Corrects a failure's hint with what the simulated disks have recorded, and
+removes it at the guidance level `open`."""
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from ..common.failure import GRADER_ERROR
+from ..course import guidance
 from ..course.results import TestResult
+from .telling import ROOT
 
 _UNWRITTEN = "Check that the node wrote this data before the crash."
 NOTHING_LOST = ("No crash undid a write, so any missing data was never "
@@ -16,11 +22,39 @@ _WITHOUT_LOSS = {
     "vote-kept": "Check that the term and the vote are stored together, and "
                  "are both read back at startup.",
     "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK}
+_AFTER_FAILURE = ("The test made a write or a sync fail (see `disk`). Check "
+                  "what happens to the changes of that operation, and what "
+                  "await_store_sync returns to each waiting caller.")
+
+
+def are_shown(lab: str) -> bool:
+    """Whether the course gives hints in a lab, such as "election"."""
+    folder = next((one.name for one in ROOT.glob("labs/[0-9]*-*")
+                   if one.name.partition("-")[2] == lab), "")
+    return guidance.level(ROOT, None, folder) != guidance.OPEN
+
+
+def withhold(result: TestResult) -> None:
+    """Removes a result's hints if its lab has none, so that no report, page or
+    file can show them. The hint of a grader error is its traceback."""
+    if result.passed or result.status == GRADER_ERROR or \
+            are_shown(result.name.partition("/")[0]):
+        return
+    result.hint = result.evidence.line_hint = ""
+    if result.verdict.check:
+        result.amend(check=replace(result.verdict.check, hint=""))
+
+
+def is_corrected(result: TestResult) -> bool:
+    """Whether the disks' record has replaced the hint of a violated rule."""
+    return result.broken in _WITHOUT_LOSS and result.evidence.lost_nothing
 
 
 def consistent(hint: str, result: TestResult, is_own_rule: bool = True) -> str:
     """If no crash undid a write, a sync of a file would have changed nothing.
     A check that cites another rule than its test is not about the crash."""
+    if result.evidence.disk_failed and result.broken in _WITHOUT_LOSS:
+        return f"{_AFTER_FAILURE} If that is correct: {hint}"
     if not result.evidence.lost_nothing or result.verdict.defect:
         return hint
     buffered = [BUFFERED] * (not result.evidence.has_own_files)

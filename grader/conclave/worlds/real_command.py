@@ -11,10 +11,11 @@ import asyncio
 import os
 import pathlib
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Sequence
 
 from ..common.failure import NOT_RUN, Failure
 from ..common.patience import POLL_S
+from ..common.resp import Word
 from ..processes.process import Process
 from .real_node import RealNode
 
@@ -67,6 +68,10 @@ class CommandNode(RealNode):
     def __init__(self, command: NodeCommand, *args: Any, **kwargs: Any):
         super().__init__(*args, **kwargs)
         self._command = command
+
+    def call_text(self, words: Sequence[Word]) -> str:
+        """Its author implements the commands, not the kit's functions."""
+        return ""
 
     def launch(self, wall_offset_ms: int, rate: float) -> None:
         if wall_offset_ms:

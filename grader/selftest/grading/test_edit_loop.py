@@ -69,8 +69,10 @@ class EditLoop(unittest.TestCase):
         self.assertEqual(status, 1, text)
         screen = "\n".join(text.splitlines()[-39:])
         self.assertRegex(screen, r"FAILED election/one_vote_a_term \(0/4\)")
-        self.assertRegex(screen, r"task +Task \d.*README.md:\d+")
-        self.assertRegex(screen, r"start at +labs/2-election/election.c:\d+")
+        self.assertRegex(
+            screen, r"task +Step \d.*\s+labs/2-election/README.md:\d+")
+        self.assertRegex(
+            screen, r"this step:\s+labs/2-election/election.c:\d+")
         page = re.search(r"timeline +(\S+)", screen)[1]
         self.assertTrue((self.home / page).is_file())
         self.write()

@@ -36,7 +36,7 @@ def grade(*args):
 
 def last_screen(report):
     """From the last failure's heading on."""
-    return re.split(r"(?m)^(?=[A-Z]+ \w+/\w+ \()", report)[-1]
+    return re.split(r"(?m)^(?=[A-Z]+ \w+/\w+(?: \(|: ))", report)[-1]
 
 
 def fields_of(text):

@@ -65,8 +65,7 @@ async def header_encoded(c: Any) -> None:
 
 
 @step_check("1b", "A", "frame_next decodes whole frames",
-            hint="Advance *in past exactly one frame. Frames are shown as "
-                 "[type, method, call id, payload].")
+            hint="Advance *in past exactly one frame.")
 async def frames_decoded(c: Any) -> None:
     """The input holds one, two and three frames."""
     await c.start()
@@ -116,11 +115,18 @@ async def links_come_up(c: Any) -> None:
 
 async def _check_pongs(c: Any, stream: Any, count: int) -> None:
     ids = [MANY + c.rng.randrange(MANY) for _ in range(count)]
-    await c.pause(1)
-    await stream.send_raw(b"".join(encode_frame("PING", 0, one)
-                                   for one in ids))
-    await c.sleep(SLACK_MS)
-    await c.resume(1)
+    with c.story.quiet():  # The pause only makes the PINGs arrive together.
+        await c.pause(1)
+        await stream.send_raw(b"".join(encode_frame("PING", 0, one)
+                                       for one in ids))
+        await c.sleep(SLACK_MS)
+        await c.resume(1)
+    await c.settle()
+    dialler = next((one.dialler for one in reversed(c.frames)
+                    if one.call_id in ids), None)
+    c.note(f"node {stream.seat} sends "
+           + ("a PING" if count == 1 else f"{count} PINGs at once")
+           + f" on a stream that node {dialler} dialled" * bool(dialler))
     for number, call_id in enumerate(ids, 1):
         with expecting(f"PING {number} of {count} is answered on its stream"):
             frame = await stream.recv(1)

@@ -161,6 +161,18 @@ async def break_stream(c: Any, seat: Seat, ending: str) -> None:
                  "be a newer stream to that peer.")
 
 
+def _returns(kind: str, what: str, outcome: str, is_callers_limit: bool
+             ) -> str:
+    """A group call reports its members' errors in its result."""
+    if not outcome.startswith("RPC_"):
+        return f"{what} returns OK with the reply {outcome}"
+    if KINDS[kind][0][0] == "RPC.CALL" or is_callers_limit \
+            or outcome == "RPC_CANCELLED":
+        return f"{what} returns {outcome}"
+    return (f"{what} returns OK, and its result has {outcome} as the outcome "
+            "of its only member")
+
+
 async def end_call(c: Any, seat: Seat, kind: str, ending: str,
                    is_retried: bool) -> None:
     """Two calls of a kind are under way. One is ended, in its first attempt or
@@ -195,7 +207,8 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
             await seat.answer(twin.request, body=twin.name.encode())
         seen = await outcome_of(one, kind)
         c.check(seen == outcomes[one.name], observed=seen,
-                expected=f"{what} returns {outcomes[one.name]}",
+                expected=_returns(kind, what, outcomes[one.name],
+                                  one is call and "WITHIN" in options),
                 rule=GROUPS if "call to" in kind else
                 RETRIES if KINDS[kind][1] else CALLS)
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,

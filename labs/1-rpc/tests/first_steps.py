@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Sequence
+from typing import Any, List, Optional, Sequence
 
 from conclave import test
 from conclave.observed.frames import encode_frame
@@ -24,11 +24,13 @@ BAD_HEADERS = {
 
 
 async def check_read(c: Any, chunks: Sequence[bytes], wanted: List[Any],
-                     what: str) -> None:
+                     what: str, hint: Optional[str] = None) -> None:
     """Passes chunks to frame_next, and compares the results."""
     found = await c.cmd(1, "FRAME.READ", *chunks)
     c.check(found == wanted, observed=f"frame_next returned {short(found)}",
-            expected=f"for {what}, frame_next returns {short(wanted)}")
+            expected=f"for {what}, frame_next returns {short(wanted)}"
+                     + ", with each frame as [type, method, call id, payload]"
+                     * any(isinstance(one, list) for one in wanted), hint=hint)
 
 
 async def _check_header(c: Any, kind: int, method: int, call_id: int,
@@ -47,8 +49,7 @@ async def _check_header(c: Any, kind: int, method: int, call_id: int,
 @test("frame_put_header and frame_next encode and decode frames", part="A",
       points=1, nodes=1, config=CALM, rule=FRAMES,
       hint="Integers are little-endian, and the length field does not count "
-           "its own 4 bytes. Keep an incomplete frame in the reader. Frames "
-           "are shown as [type, method, call id, payload].")
+           "its own 4 bytes. Keep an incomplete frame in the reader.")
 async def frame_codec(c: Any) -> None:
     """The test calls frame_put_header and frame_next directly, without a
     network. Three frames are decoded from chunks of several sizes, and invalid
@@ -65,6 +66,16 @@ async def frame_codec(c: Any) -> None:
         await check_read(
             c, [stream[at:at + size] for at in range(0, len(stream), size)],
             frames, f"three frames in chunks of {size} bytes")
+    # Here, no later byte can flush out a frame that is held back.
+    for frame in frames:
+        data = encode_frame(*frame)
+        for at in 1, HEADER_BYTES - 1, len(data) - 1:
+            await check_read(
+                c, [data[:at], data[at:]], [frame],
+                f"a frame with {len(frame[3])} bytes of payload that is split "
+                f"after byte {at} of {len(data)}",
+                "Return a frame as soon as its last byte has arrived, even if "
+                "no input remains.")
     for what, header in BAD_HEADERS.items():
         for chunks in [header], [header[:5], header[5:]]:
             await check_read(c, chunks, [b"BAD_BYTES"],

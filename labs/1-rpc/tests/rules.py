@@ -120,15 +120,23 @@ def replies_have_an_outcome(c: Any) -> Optional[Breach]:
     """A reply's payload begins with an outcome. After an error outcome comes a
     UTF-8 text of at most 512 bytes."""
     for one in sent(c, "REPLY"):
-        wrong = _wrong_reply(one)
+        wrong = _wrong_outcome(one)
         if wrong:
             return Breach(f"the payload of frame {one.n} is an outcome from 0 "
                           "to -6, followed by the body or an error text", wrong,
                           frames=[one.n], node=one.frm)
+        wrong = _wrong_text(one)
+        if wrong:
+            return Breach(f"the error text in frame {one.n} is valid UTF-8 of "
+                          f"at most {MAX_ERROR_BYTES} bytes", wrong,
+                          hint="Check what follows the outcome in an error "
+                               "reply. Cut a long text before a character, "
+                               "not inside one.",
+                          frames=[one.n], node=one.frm)
     return None
 
 
-def _wrong_reply(reply: Frame) -> str:
+def _wrong_outcome(reply: Frame) -> str:
     outcome = int.from_bytes(reply.payload[:OUTCOME_BYTES], "little",
                              signed=True)
     if reply.size < OUTCOME_BYTES:
@@ -137,14 +145,19 @@ def _wrong_reply(reply: Frame) -> str:
         return ("its payload begins with the bytes "
                 f"{reply.payload[:OUTCOME_BYTES].hex(' ')}, which is outcome "
                 f"{outcome}")
-    if outcome == 0:
+    return ""
+
+
+def _wrong_text(reply: Frame) -> str:
+    if not any(reply.payload[:OUTCOME_BYTES]):
         return ""
     if reply.size > OUTCOME_BYTES + MAX_ERROR_BYTES:
         return f"the error text has {reply.size - OUTCOME_BYTES} bytes"
     try:
         reply.payload[OUTCOME_BYTES:].decode()
     except UnicodeDecodeError as error:
-        return f"the error text is not valid UTF-8: {error.reason}"
+        return (f"the error text is not valid UTF-8: {error.reason} at byte "
+                f"{error.start} of {reply.size - OUTCOME_BYTES}")
     return ""
 
 

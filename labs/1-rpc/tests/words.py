@@ -9,6 +9,7 @@ from typing import (Any, Awaitable, Callable, Dict, Iterator, List, Optional,
 
 from conclave import Failure, Frame, RespError, test
 from conclave.common.resp import encode_command
+from conclave.language.client import describe
 from conclave.language.peer import NoFrame
 from conclave.observed.frames import OUTCOMES
 
@@ -63,6 +64,8 @@ def short(value: Any) -> str:
         text = ", ".join([outcome] + [f"{name} {short(one)}" for name, one
                                       in value.items() if name != "outcome"])
     elif isinstance(value, bytes):
+        if len(value) > 100:
+            return f"{repr(value[:16])[1:]}... ({len(value)} bytes)"
         text = repr(value)[1:]
     else:
         text = value if isinstance(value, str) else repr(value)
@@ -81,12 +84,15 @@ class Order:
         return await self.client.reply(timeout_s)
 
 
+def _shown(c: Any, node: int, words: Sequence[Any]) -> str:
+    return c.node(node).call_text(words) or describe(words)
+
+
 async def begin(c: Any, node: int, *words: Any) -> Order:
     """Gives a command and does not wait for its end."""
     client = await c.client(node)
     await client.send(encode_command(*words))
-    c.note(f"node {node} starts the command "
-           f"{short(' '.join((str(one) for one in words)))}")
+    c.note(f"node {node} starts {_shown(c, node, words)}")
     return Order(client)
 
 
@@ -102,10 +108,8 @@ async def begin_all(c: Any, node: int, commands: Sequence[Sequence[Any]]
     """Many commands side by side; answer() gives one reply after the other."""
     client = await c.client(node)
     await client.send(b"".join(encode_command(*one) for one in commands))
-    words = (one[:200] if isinstance(one, bytes) else one
-             for one in commands[0])
-    c.note(f"node {node} starts {len(commands)} commands; the first is "
-           f"{short(' '.join((str(one) for one in words)))}")
+    c.note(f"node {node} starts {_shown(c, node, commands[0])}"
+           + f", and {len(commands) - 1} more" * (len(commands) > 1))
     return Order(client)
 
 
@@ -286,7 +290,8 @@ async def around(c: Any, node: int, *seats: int) -> List[Seat]:
     await c.start()
     for seat in taken:
         await seat.link()
-        await linked(c, node, seat.id)
+        with c.story.quiet():
+            await linked(c, node, seat.id)
     return taken
 
 

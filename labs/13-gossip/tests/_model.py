@@ -59,6 +59,8 @@ class Model:
     def __init__(self, c: Cluster, base: int = 10):
         self._c, self._base = c, base
         self._origins: Dict[Write, List[int]] = {}
+        self._written_us: Dict[Write, float] = {}  # when it was first sent
+        self._killed_us: Dict[int, float] = {}     # when a node last lost all
         self._amounts: List[Write] = []
         self._frame_count, self._bytes = 0, Counter()  # by second
         # How often each node has accepted, and last shown, each write since
@@ -105,6 +107,7 @@ class Model:
 
     def _accept(self, node: int, write: Write) -> None:
         self._origins.setdefault(write, []).append(node)
+        self._written_us.setdefault(write, 1000 * self._c.now_ms())
         self._accepted[node][write] += 1
 
     async def add(self, node: int, *elements: bytes) -> None:
@@ -135,6 +138,7 @@ class Model:
             for other in self.running():
                 await self.read(other)
         await self._c.kill(node)
+        self._killed_us[node] = 1000 * self._c.now_ms()
         self._accepted[node], self._shown[node] = Counter(), Counter()
 
     async def restart(self, node: int) -> None:
@@ -226,7 +230,8 @@ class Model:
         state = (f"the write is at {listed('node', holders)} but not at "
                  f"{listed('node', lacking)}") if not count else (
             f"node {node} counts it {count} of {count + missing[write]} times")
-        frame, sent = _last_sent(self._c.frames, write, holders, lacking)
+        frame, sent = _last_sent(self._c.frames, write, holders, lacking,
+                                 self._killed_us, self._written_us[write])
         failure = Failure(
             f"every connected node has {write}, which "
             f"{listed('node', sorted(set(self._origins[write])))} accepted",
@@ -238,13 +243,32 @@ class Model:
 
 
 def _last_sent(frames: Sequence[Frame], write: Write, holders: Sequence[int],
-               lacking: Sequence[int]) -> tuple[Optional[Frame], str]:
+               lacking: Sequence[int], killed_us: Dict[int, float],
+               written_us: float) -> tuple[Optional[Frame], str]:
     """An element is recognized by its bytes. An amount usually travels inside
-    a sum, so only the last opportunity to send it is known."""
-    messages = [one for one in frames if one.type in ("REQUEST", "REPLY")]
-    carriers = [one for one in messages
-                if write.element and write.element in one.payload]
-    chances = [one for one in messages
+    a sum, so only the last opportunity to send it is known. A delivery from
+    before the receiver's restart explains nothing: the node has lost it."""
+    def is_current(frame: Frame) -> bool:
+        return max([frame.time_us, *frame.delivered_us]) > \
+            killed_us.get(frame.to, -1)
+
+    messages = [one for one in frames if one.type in ("REQUEST", "REPLY")
+                and one.time_us >= written_us - 1]
+    ever = [one for one in messages
+            if write.element and write.element in one.payload]
+    # The record keeps only the start of a large payload.
+    is_known = bool(write.element) and all(
+        len(one.payload) == one.size for one in messages)
+    if is_known and not ever:
+        return None, ". No message ever carried the bytes of this element"
+    carriers = list(filter(is_current, ever))
+    restarted = [node for node in lacking
+                 if killed_us.get(node, -1) > written_us]
+    if is_known and restarted and \
+            not any(one.to in restarted for one in carriers):
+        return None, (f". No message has carried it to "
+                      f"{listed('node', restarted)} since the restart")
+    chances = [one for one in filter(is_current, messages)
                if one.frm in holders and one.to in lacking
                and (one.msg or {}).get("body")]
     for found, text in (
@@ -259,5 +283,6 @@ def _last_sent(frames: Sequence[Frame], write: Write, holders: Sequence[int],
                 else "not delivered"
             return last, (f". {text} frame {last.n} (node {last.frm} to node "
                           f"{last.to} at {last.time_us / 1e6:.3f} s, {fate})")
-    return None, (". No node that has it sent any data to one that lacks it"
+    return None, (". No node that has it has sent any data to one that lacks "
+                  f"it since the {'restart' if restarted else 'write'}"
                   if holders else "")

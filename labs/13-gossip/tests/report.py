@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Dict, Optional
 
 from conclave import Frame
-from conclave.observed.failed_run import FailedRun, LabReport
+from conclave.observed.failed_run import END, FailedRun, LabReport
 from conclave.observed.frames import method_name
 from conclave.observed.history import Event, History, Subject, history_of
 
@@ -27,12 +27,17 @@ def _history(run: FailedRun) -> Optional[History]:
                     f"node {one.node} accepts it") for one in commands]
     elements = {one.words[2] for one in commands if one.words[0] == b"SADD"}
     first: Dict[int, Event] = {}
+    # A node loses what it received before its last crash.
+    ends = {one.node: one.time_us for one in run.lifecycle if one.kind == END}
     for frame in run.frames:
         has_it = any(element in frame.payload for element in elements)
         if frame.n in run.proof:
             events += [*first.values(), _event(frame, " with it" * has_it)]
-        elif has_it and frame.delivered_us and frame.to not in first:
+        elif has_it and frame.to not in first and \
+                max(frame.delivered_us, default=-1) > ends.get(frame.to, -1):
             first[frame.to] = _event(frame, " with it")
+    if not run.proof:
+        events += first.values()
     history = history_of(Subject(write), events, run.faults(run.members))
     return replace(history, is_pinned=True) if write and history else None
 

@@ -24,6 +24,8 @@ _voter = functools.partial(test, part="A", points=0, graded=False,
 _candidate = functools.partial(_voter, part="B", config=PATIENT)
 _ROLES = ("follower", "candidate", "leader")  # in the order of enum role
 _NO_NODE = -1
+_FIELDS = {"term": "raft.current_term", "role": "raft.role",
+           "leader": "raft.leader", "voted_for": "raft.voted_for"}
 # Timeouts are almost equal, so a test knows when the next election is due.
 _STEADY = {"heartbeat_ms": 500, "rpc_timeout_ms": 490,
            "election_min_ms": 1000, "election_max_ms": 1100}
@@ -36,15 +38,20 @@ async def _assume(c: Any, role: str) -> None:
     c.note(f"the test makes node 1 a {role} that has voted for node {vote}")
 
 
+def _value_text(name: str, value: Any) -> str:
+    if name not in ("leader", "voted_for"):
+        return str(value).upper()
+    return "NO_NODE" if value == _NO_NODE else f"node {value}"
+
+
 async def _check_state(c: Any, hint: str, **wanted: Any) -> None:
     """Compares some of node 1's term, role, leader and voted_for."""
     with c.story.quiet():
         state = dict(await c.status(1), voted_for=await c.cmd(1, "VOTEDFOR"))
     for name, value in wanted.items():
         c.check(state[name] == value, node=1, hint=hint,
-                expected=f"node 1's {name} is "
-                         f"{'NO_NODE' if value == _NO_NODE else value}",
-                observed=f"it is {state[name]}")
+                expected=f"{_FIELDS[name]} is {_value_text(name, value)}",
+                observed=f"it is {_value_text(name, state[name])}")
 
 
 @_voter("Only a higher term resets the role and the vote", needs="adopts_term",
@@ -83,14 +90,14 @@ async def every_role_votes(c: Any) -> None:
                    "Call election_saw_term before may_vote_for.")
 
 
-@_voter("A vote carries the term in which it was granted", config=SLOW_STORE,
-        needs="grants_a_vote", rule=VOTE_2)
+@_voter("A reply to RequestVote is true even if requests overlap",
+        config=SLOW_STORE, needs="grants_a_vote", rule=VOTE_2)
 async def vote_keeps_its_term(c: Any) -> None:
     """A request of a higher term arrives while a vote is being synced."""
     await _check_term_of_vote(c, *await sit(c, 2, 3))
 
 
-@_voter("A refusal also waits for the disk", needs="grants_a_vote",
+@_voter("No reply shows what a crash can undo", needs="grants_a_vote",
         rule=DURABLE, seeds=2)
 async def replies_are_durable(c: Any) -> None:
     """Requests overlap on a slow disk, which finally fails. No reply may show
@@ -98,7 +105,7 @@ async def replies_are_durable(c: Any) -> None:
     await ask_during_syncs(c, await sit(c, 2, 3))
 
 
-@_voter("A voter knows its last term after the entries are discarded",
+@_voter("A voter compares logs correctly after its log is compacted",
         logs={1: LOG}, needs="logs_behind_refused", rule=LOG_CHECK)
 async def voter_without_entries(c: Any) -> None:
     """The log ends with entry 3 of term 2, and the test compacts it. In each

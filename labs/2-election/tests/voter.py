@@ -146,7 +146,7 @@ async def old_term_refused(c):
                "node 1's vote for node 2 still holds", VOTE_2)
 
 
-@test("A voter adopts a higher term before it decides its vote", part="A",
+@test("A voter handles requests from rising terms", part="A",
       points=2, peers=[2, 3], config=CALM, needs="grants_a_vote",
       logs={1: [1, 1]}, rule=ALL)
 async def new_term_first(c):
@@ -207,7 +207,7 @@ async def logs_as_good_granted(c):
     """The candidates' logs are equal to the voter's log, are longer, or end in
     a later term."""
     await ask_with_logs(c, [
-        (3, 2, "equal, which is enough"),
+        (3, 2, "equal"),
         (4, 2, "same last term, and longer"),
         (3, 3, "same length, and a later last term"),
         (1, 3, "shorter, but a later last term"),

@@ -100,7 +100,7 @@ async def lost_after_committed(c: Any) -> None:
     await committed
 
 
-@_check("A sync does not cover entries that are appended during it",
+@_check("A command that arrives during a sync survives a crash",
         rule=DURABLE)
 async def appended_during_sync(c: Any) -> None:
     """Node 3 is silent. A second command arrives while the leader syncs the

@@ -159,7 +159,8 @@ async def only_conflicts_truncate(c: Any) -> None:
     await _check_entry(c, three, 5, 3, 2, False, CONFLICT)
 
 
-@_check("The term can rise during every sync", config=SLOW_STORE, rule=DURABLE)
+@_check("A reply shows no term that a crash can undo", config=SLOW_STORE,
+        rule=DURABLE)
 async def terms_keep_rising(c: Any) -> None:
     """A new term starts during each of three consecutive syncs. The node
     crashes after its reply to the first request."""

@@ -93,7 +93,7 @@ async def old_entry_on_three(c: Any
     return seats, first, second, third
 
 
-@test("An old-term entry on a majority is not committed (Figure 8)",
+@test("No later leader can overwrite a committed entry (Figure 8)",
       part="B", points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=OLD_TERMS, about="apply-committed")
 async def figure_8(c):
@@ -109,8 +109,8 @@ async def figure_8(c):
            "3")
     check_not_committed(
         c, seats, 2, third,
-        f"it is on three of five nodes but belongs to the older term {first}, "
-        "and node 5 can still be elected without it", OLD_TERMS, OLD_HINT)
+        "it is on three of five nodes, but node 5 can still be elected without "
+        "it and overwrite it", OLD_TERMS, OLD_HINT)
     for seat in (two, three, four):
         seat.votes = False
     await take_over(c, five, 1, first, [(second, b"y")], 2)
@@ -119,7 +119,7 @@ async def figure_8(c):
     check_applied_are(c, 1, [(first, b""), (second, b"y")], rule=OLD_TERMS)
 
 
-@test("Committing a current-term entry commits earlier ones (Figure 8)",
+@test("Entries commit as soon as they are safe (Figure 8)",
       part="B", points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=OLD_TERMS)
 async def old_goes_with_new(c):
@@ -181,7 +181,7 @@ SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
              "rpc_timeout_ms": 55, "store_sync_ms": 100}
 
 
-@test("A leader counts its own copy only after it is durable", part="B",
+@test("A committed entry is on the disks of a majority", part="B",
       points=2, peers=[2, 3], needs="commits", config=SLOW_SYNC,
       rule=COMPLETE,
       about=("leader-completeness", "own-disk"))
@@ -199,7 +199,7 @@ async def own_disk_counts(c):
     await disk_has(c, two, made)
 
 
-@test("A re-elected leader resets its own durable index", part="B", points=1,
+@test("A re-elected leader's commits survive its crash", part="B", points=1,
       peers=[2, 3], needs="commits", config=SLOW_SYNC, worlds=("sim",),
       rule=COMPLETE,
       about="own-disk")
@@ -315,7 +315,7 @@ async def confirmed_alone(c):
                  "check.")
 
 
-@test("await_leadership does not join a round that was already sent",
+@test("Each of two overlapping await_leadership calls is safe",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
       about="confirmed")
@@ -337,11 +337,13 @@ async def later_asker_waits(c):
         for seat, held in old:
             for frame in held:
                 await seat.answer(frame)
+        c.note("a second await_leadership starts, and then the peers' delayed "
+               "replies arrive")
         await c.sleep(20)
         c.check(not later.done(),
-                expected="the second CONFIRM keeps waiting, because the "
-                         "peers answered only requests that were sent before "
-                         "that CONFIRM",
+                expected="the second await_leadership keeps waiting, because "
+                         "another node may have become leader just before "
+                         "that call",
                 observed="it returned "
                          + (later.result() if later.done() else ""),
                 hint="Replies to requests that were sent before "
@@ -356,7 +358,7 @@ async def later_asker_waits(c):
                     observed=f"CONFIRM returned {reply}")
 
 
-@test("Replies to earlier heartbeats do not confirm a leader", part="B",
+@test("A leader that may have been deposed is not confirmed", part="B",
       points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
       about="confirmed")
@@ -377,11 +379,13 @@ async def not_by_old_answers(c):
         for seat, held in old:
             for frame in held:
                 await seat.answer(frame)
+        c.note("await_leadership starts, and then the peers' delayed replies "
+               "to heartbeats arrive")
         await c.sleep(20)
         c.check(not asked.done(),
-                expected="CONFIRM keeps waiting, because the peers answered "
-                         "only requests that were sent before that CONFIRM",
-                observed="CONFIRM returned "
+                expected="await_leadership keeps waiting, because another "
+                         "node may have become leader just before that call",
+                observed="it returned "
                          + (asked.result() if asked.done() else ""),
                 hint="Count only replies to requests that were sent after "
                      "await_leadership was called. Give each round of requests "

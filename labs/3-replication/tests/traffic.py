@@ -331,7 +331,7 @@ async def requests_are_counted(c):
                  "carries leader_commit anyway.")
 
 
-@test("Concurrent await_leadership calls share a round of requests",
+@test("Concurrent await_leadership calls stay within the budget",
       part="B", points=1,
       peers=[2, 3], config=dict(SLOW, append_window=4),
       needs="commits", worlds=("sim",), rule=READS)

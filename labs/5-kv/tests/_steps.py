@@ -123,6 +123,8 @@ async def time_in_the_log(c: Any) -> None:
                       ("SET", "stays", b"1"),
                       ("SET", "long", b"1", "PX", 60_000)])
     reads = [("PTTL", key) for key in ("stays", "brief", "long", "missing")]
+    await c.sleep(300)
+    await store.send(reads)  # No entry has advanced the state's time.
     for pause_ms in 300, 5000:
         await c.sleep(pause_ms)
         await c.jump_wall(1, HOUR_MS)

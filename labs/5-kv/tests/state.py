@@ -222,6 +222,8 @@ async def snapshot(c):
                 observed="the node restored no snapshot")
         after = [await c.cmd(one, "GETM", f"key {step}") for step in range(40)]
         wrong = [step for step in range(40) if before[step] != after[step]]
+        if wrong:  # The report shows the history of the last key that was read.
+            await c.cmd(one, "GETM", f"key {wrong[0]}")
         c.check(not wrong, expected="every key has the same value and version "
                                     "as before the restart",
                 observed=f"{len(wrong)} keys differ; GETM key "

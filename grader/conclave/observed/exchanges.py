@@ -1,0 +1,121 @@
+"""The few messages that a failure's first screen shows.
+
+These are the frames that the failure cites, and the last exchanges that the
+test's steps do not already describe. Raft's traffic between real nodes is left
+to the table of the state, and everything else to the replay.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Collection, Dict, List, Optional, Sequence, Tuple
+
+from .frames import Frame, Message, Method, known_messages, method_name
+from .history import listed
+from .listing import fields_text
+
+MAX_LAST = 3         # exchanges, besides the cited ones
+MAX_CITED = 4
+_MAX_FRAMES = 2000   # the last ones, in which to look for recent exchanges
+_RECENT_STEPS = 6    # an exchange before so many steps is not recent
+_SAME_TIME_US = 50   # a step that is noted so soon after a reply describes it
+_ANSWERS = {"REPLY": "REQUEST", "PONG": "PING"}
+_KITS = {one for one in vars(Method).values() if isinstance(one, Message)}
+
+
+@dataclass
+class Exchange:
+    """A frame that is no answer, and its first answer."""
+
+    first: Frame
+    answer: Optional[Frame] = None
+
+    @property
+    def numbers(self) -> List[int]:
+        return [one.n for one in (self.first, self.answer) if one]
+
+    def content(self) -> Tuple[str, str]:
+        """The name of the message, and the text after its receivers."""
+        first, answer = self.first, self.answer
+        if first.type not in _ANSWERS.values():
+            return first.type, f" (call id {first.call_id})"
+        fields = fields_text(first)
+        if first.lost and not first.delivered_us:
+            result = "lost"
+        elif answer is None:
+            result = "no PONG" if first.type == "PING" else "no reply"
+        else:
+            result = (fields_text(answer) or answer.type) + \
+                " (reply lost)" * bool(answer.lost)
+        return ("PING" if first.type == "PING" else method_name(first.method),
+                f" ({fields})" * bool(fields) + f" -> {result}")
+
+
+def _exchanges(frames: Sequence[Frame]) -> List[Exchange]:
+    """An answer to an unknown call is an exchange of its own."""
+    found: List[Exchange] = []
+    calls: Dict[Tuple[int, int, int, str], Exchange] = {}
+    for frame in frames:
+        call = calls.get((frame.stream, frame.to, frame.call_id,
+                          _ANSWERS.get(frame.type, "")))
+        if call is None:
+            found.append(Exchange(frame))
+            calls[frame.stream, frame.frm, frame.call_id, frame.type] = \
+                found[-1]
+        elif call.answer is None:
+            call.answer = frame
+    return found
+
+
+def _matters(one: Exchange, scripted: Collection[int], labs: Collection[int],
+             steps_us: Sequence[int]) -> bool:
+    first, answer = one.first, one.answer
+    if first.type == "CANCEL":
+        return first.frm in scripted
+    if first.type == "PING":  # Nodes send keepalives all the time.
+        return first.frm in scripted or first.to in scripted and not answer
+    if first.frm in scripted:
+        return not (answer and any(
+            0 <= step_us - time_us + 1 <= _SAME_TIME_US
+            for time_us in answer.delivered_us[:1]
+            for step_us in steps_us[-_RECENT_STEPS:]))
+    return first.to in scripted or first.method in labs
+
+
+def _line(same: Sequence[Exchange]) -> str:
+    last = same[-1]
+    name, rest = last.content()
+    nodes = sorted({one.first.to for one in same})
+    return (f"{last.first.time_us / 1e6:.3f} s  node {last.first.frm} sends "
+            f"{name} to {listed('node', nodes)}{rest}"
+            + f" (last of {len(same)})" * (len(same) > len(nodes))
+            + f" [frame{'s' * bool(last.answer)} "
+              f"{', '.join(map(str, last.numbers))}]")
+
+
+def lines(frames: Sequence[Frame], cited: Collection[int],
+          scripted: Collection[int], steps_us: Sequence[int],
+          shown: Collection[int] = (), count: int = MAX_LAST) -> List[str]:
+    """Describes the cited exchanges and the last `count` others, in order.
+    `shown` has the frames that another part of the report describes."""
+    labs = {one for one in known_messages() if one not in _KITS
+            and one.request != [("body", "rest")]}
+    start = frames[-_MAX_FRAMES:][0].n if frames else 0
+    start_us = steps_us[-_RECENT_STEPS] if len(steps_us) > _RECENT_STEPS else 0
+    proof: List[List[Exchange]] = []
+    groups: Dict[Tuple[int, str, str], List[Exchange]] = {}
+    for one in _exchanges(frames):
+        if any(number in shown for number in one.numbers):
+            continue
+        if any(number in cited for number in one.numbers):
+            proof.append([one])
+        elif count and one.first.n >= start \
+                and (one.answer or one.first).time_us >= start_us \
+                and _matters(one, scripted, labs, steps_us):
+            groups.setdefault((one.first.frm, *one.content()), []).append(one)
+    for one, in proof:  # The same request to another node adds nothing.
+        groups.pop((one.first.frm, *one.content()), None)
+    last = sorted(groups.values(), key=lambda same: max(same[-1].numbers))
+    chosen = proof[-MAX_CITED:] + last[max(0, len(last) - count):]
+    return [_line(same) for same in
+            sorted(chosen, key=lambda same: same[-1].first.n)]
