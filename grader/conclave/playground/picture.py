@@ -95,16 +95,18 @@ def _node(node: NodeView, at: complex, side: str) -> str:
                   path("track", start, start + 92),
                   path("timer", start,
                        start + 92 * min(1, left_ms / longest_ms))]
-    if side:
-        corner = at - _NODE_SIZE / 2 + 4 + 4j
-        parts += [Box(corner, 28 + 28j).rect(14, f"badge side-{side}"),
-                  text(corner, side, "inverse bold")]
-        lines.append(f"side {side}")
     if node["syncs"] is not None:
         lines.append("sync waiting" if node["syncs"] else "disk stalled")
         parts += [Box(at + 57j, 120 + 22j).rect(10, "badge"),
                   text(at + 57j, lines[-1], "inverse small")]
-    return button(f"node {node['role']}", node["id"], ", ".join(lines), parts)
+    badge = ""  # It is outside the button, whose text must be in its name.
+    if side:
+        corner = at - _NODE_SIZE / 2 + 4 + 4j
+        badge = Box(corner, 28 + 28j).rect(14, f"badge side-{side}") + \
+            text(corner, side, "inverse bold")
+        lines.append(f"side {side}")
+    return button(f"node {node['role']}", node["id"], ", ".join(lines),
+                  parts) + badge
 
 
 def _labels(messages: Sequence[MessageView]

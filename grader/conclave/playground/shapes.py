@@ -39,7 +39,7 @@ def path(style: str, *points: complex) -> str:
 def button(style: str, key: object, name: str, parts: Sequence[str]) -> str:
     return (f'<g class="{escape(style)}" data-key="{escape(str(key))}" '
             f'tabindex="0" role="button" aria-label="{escape(name)}">'
-            f'{"".join(parts)}</g>')
+            f'{" ".join(parts)}</g>')
 
 
 def svg(width: int, height: int, attributes: str, parts: Sequence[str]) -> str:
