@@ -252,7 +252,7 @@ async def followers_commit(c: Any) -> None:
                         "term.")
 
 
-@_check_of_five("Old entries on a majority are not committed (Figure 8)",
+@_check_of_five("A new leader commits only what section 5.4.2 allows",
                 rule=OLD_TERMS)
 async def old_entries_wait(c: Any) -> None:
     """Three followers acknowledge the entries of earlier terms, but not the
@@ -263,11 +263,11 @@ async def old_entries_wait(c: Any) -> None:
     seats[3].holding = True
     term = await until_led(c, *seats)
     await next_appends(c, seats[3], 2)
-    check_not_committed(c, seats, 1, term, "no entry of the leader's own term "
-                        "is on a majority", OLD_TERMS, OLD_HINT)
+    check_not_committed(c, seats, 1, term, "the acknowledgements so far do "
+                        "not make it safe to commit", OLD_TERMS, OLD_HINT)
 
 
-@_check("Half of the nodes and an unsynced copy are not a majority",
+@_check("A committed entry survives a crash of the leader of four nodes",
         ids=[1, 2, 3, 4], peers=[2, 3, 4],
         config=dict(SLOW, store_sync_ms=400), rule=DURABLE)
 async def unsynced_copy_waits(c: Any) -> None:
