@@ -8,7 +8,7 @@ from typing import Any, List, Optional, Sequence
 
 from conclave import SNAPSHOT, RespError
 from conclave.common.resp import encode_command
-from conclave.language.client import describe, describe_reply
+from conclave.language.client import describe, describe_reply, step_text
 
 from .rules import left_behind, never_came, newest
 
@@ -61,7 +61,7 @@ async def ask(c: Any, node: int, *words: Any) -> Any:
     with c.story.quiet():
         await c.until(is_answered,
                       what=f"node {node} replies to {describe(words)}")
-    c.note(f"node {node}: {describe(words)} -> {describe_reply(reply)}")
+    c.note(step_text(c.node(node), words, reply))
     return reply
 
 
