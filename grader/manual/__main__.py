@@ -1,5 +1,5 @@
-"""`make docs`: rewrites the generated blocks of every page, and the tours'
-recordings and figures."""
+"""`make docs`: rewrites the generated blocks of every page, the tours'
+recordings and figures, and the recordings of the puzzles' harms."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pathlib
 import sys
 import tempfile
 
-from conclave.playground import tours
+from conclave.playground import puzzles, tours
 from conclave.playground.runner import Runner
 
 from . import blocks
@@ -17,7 +17,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="cv-tours-") as scratch:
         runner = Runner(blocks.ROOT, blocks.ROOT / "solution",
                         pathlib.Path(scratch))
-        for path, text in tours.generated(runner).items():
+        for path, text in {**tours.generated(runner),
+                           **puzzles.generated(runner)}.items():
             path.write_text(text, encoding="utf-8")
     try:
         for path, text in blocks.stale_pages().items():

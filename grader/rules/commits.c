@@ -76,7 +76,7 @@ void leader_completeness(struct judge *judge, const struct fact *claim,
     if (culprit != leader)
         snprintf(
             how, sizeof(how),
-            "; node %d had the committed entry and still voted for node %d",
+            "; node %d once had the committed entry, but voted for node %d",
             culprit->id, leader->id);
     broken(judge, culprit, "leader-completeness", term,
            "node %d, the leader of term %llu, holds the committed entry %llu "

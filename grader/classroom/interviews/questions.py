@@ -1,21 +1,32 @@
-"""Turns a change, and a test that it fails, into a question with a key."""
+"""Turns a change into a question with a key. The proof that the change does
+harm is a witness from solution/quiz/, or a test that it fails."""
 
 from __future__ import annotations
 
 import pathlib
+import random
 import re
 from dataclasses import dataclass
 from typing import Any, Dict, List, Mapping, Sequence, Tuple
 
 from conclave.common.failure import FAILED
 from conclave.course.results import TestResult
+from conclave.puzzles import catalog, mutants
+from conclave.puzzles.catalog import Puzzle
+from conclave.puzzles.mutants import Mutant
 
-from . import mutants
-from .mutants import Mutant
+from ..grading.grading import ROOT
 
 CONTEXT_LINES = 12  # of code before the change, and after it
 MAX_PER_FUNCTION = 2
 KEYS_FILE = pathlib.Path(__file__).with_name("keys.txt")
+_TOPIC = re.compile(
+    r"term|commit|vote|sync|durable|match|leader|version|expir|session|"
+    r"sequence|time_ms|applied|crc|checksum|truncat|compact", re.I)
+# The operators that keys.txt describes, and how often each is drawn.
+_WEIGHTS = {"bound": 20, "sync": 12, "call": 12, "guard": 6, "operand": 2,
+            "update": 1}
+_TOPIC_WEIGHT = 10
 
 
 @dataclass(frozen=True)
@@ -39,6 +50,23 @@ def read_keys() -> List[Key]:
     return keys
 
 
+def witnesses() -> List[Puzzle]:
+    return catalog.load(ROOT / "solution" / "quiz")
+
+
+def candidates(files: Mapping[str, str], given: str, rng: random.Random
+               ) -> List[Mutant]:
+    """The changes to lines that are not in `given`, the squeezed starter code,
+    in a random order that favors lines about the protocol."""
+    keys = {one: rng.expovariate(_WEIGHTS[one.operator] * (
+                _TOPIC_WEIGHT if _TOPIC.search(one.old) else 1))
+            for name, text in sorted(files.items())
+            for one in mutants.of_file(name, text)
+            if one.operator in _WEIGHTS
+            and mutants.squeezed(one.old) not in given}
+    return sorted(keys, key=keys.__getitem__)
+
+
 def explains(result: TestResult) -> bool:
     """Whether a failure is more than a crash, a hang or a failed start."""
     return result.status == FAILED and not result.at_start and \
@@ -57,6 +85,8 @@ class Question:
     test: str
     answer: Dict[str, List[str]]  # heading -> lines
     rule: str = ""
+    end: int = 0    # the last changed line, if the change spans several
+    task: str = ""  # of a witness: where to start, and which harm to cause
 
 
 class Author:
@@ -92,7 +122,21 @@ class Author:
             self._excerpt(mutant), failure.name, {
                 "answer": [key.text],
                 "test": [f"{failure.title} ({failure.name})"]},
-            key.rule)
+            key.rule, mutant.end)
+
+    def witnessed(self, mutant: Mutant, witness: Puzzle, events: List[str]
+                  ) -> Question:
+        """`events` is what the witness did on the changed code."""
+        return Question(
+            mutant.file, mutant.function, mutant.line, mutant.new,
+            self._excerpt(mutant), "", {
+                "purpose (1 point)": [witness.harm],
+                "answer (2 points)": witness.hints,
+                "example": [f"{number}. {one}"
+                            for number, one in enumerate(events, 1)]},
+            witness.failures[0], mutant.end,
+            f"{witness.opening} List the events that lead from there to this: "
+            f"{witness.goal[0].lower()}{witness.goal[1:]}")
 
     def _line(self, file: str, number: int) -> str:
         return mutants.squeezed(self.written[file].split("\n")[number - 1])

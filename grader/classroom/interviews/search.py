@@ -1,6 +1,7 @@
 """Finds the questions for one submission by grading changes to its code.
 
-A change makes a question if the code still builds, works without faults, and
+Each lab starts with the puzzles' search, for the staff's witnesses. Then
+a change makes a question if the code still builds, works without faults, and
 fails a test that is about the changed line (keys.txt). The search ends after a
 fixed number of changes, so that its result does not depend on the machine. It
 is saved after each change.
@@ -8,6 +9,7 @@ is saved after each change.
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import io
 import itertools
@@ -30,6 +32,10 @@ from conclave.engine.grading import Grading
 from conclave.engine.order import Order
 from conclave.engine.trial import Trial
 from conclave.processes import reaper
+from conclave.puzzles import mutants
+from conclave.puzzles import search as puzzles
+from conclave.puzzles.candidates import Code
+from conclave.puzzles.catalog import Puzzle
 from conclave.reports.report import Report
 from conclave.submissions.build import NotBuilt
 from skeleton import BEGIN, make_skeleton
@@ -37,10 +43,12 @@ from skeleton import BEGIN, make_skeleton
 from ..common.trouble import Trouble
 from ..grading.grading import ROOT
 from ..results import store
-from . import mutants
-from .questions import Author, Question, explains, read_keys
+from .questions import (Author, Question, candidates, explains, read_keys,
+                        witnesses)
 
 MAX_QUESTIONS = 5        # per lab
+MAX_WITNESSED = 3        # of those
+MAX_FOR_WITNESS = 8      # changes; together they count as one
 MAX_CHANGES = 40         # per submission
 CHANGE_LIMIT_S = 8.0     # of CPU time; a change that takes longer is discarded
 # A change that fails one of these breaks everything: a dull question.
@@ -55,6 +63,7 @@ class Found:
 
     tests: Optional[List[str]] = None  # that the student's code passes
     questions: List[Question] = field(default_factory=list)
+    witnesses: int = 0  # that were tried
     position: int = 0  # in the list of candidates
     tried: int = 0
     problem: str = ""  # why no further change can be tried
@@ -131,8 +140,7 @@ def starter_code(folder: str) -> str:
                     if any(map(BEGIN.match, text.splitlines())):
                         text = make_skeleton(text, member.name)
                     sources.append(text)
-    return "".join(mutants.squeezed(mutants.without_comments(source))
-                   for source in sources)
+    return mutants.starter_code(source.encode() for source in sources)
 
 
 class _Lab:
@@ -143,23 +151,28 @@ class _Lab:
         self.lab, self.stack = order.courses[0].lab, str(order.stack)
         self.grading = Grading(order, Report(io.StringIO()), run)
         self.folder = order.folder / self.lab.folder
-        sources = self.grading.submission.files(self.lab)
+        self.sources = sources = self.grading.submission.files(self.lab)
         shutil.rmtree(self.folder)  # keep only the files that are compiled
         self.folder.mkdir()
-        for name, source in sources.items():
-            (self.folder / name).write_bytes(source)
+        self._restore()
         self.grading.build()
         written = {name: mutants.text_of(source)
                    for name, source in sources.items()}
-        self.files = {name: mutants.without_comments(text)
-                      for name, text in written.items() if name.endswith(".c")}
+        given = starter_code(self.lab.folder)
+        self.code = Code(sources, given)
+        self.files = self.code.files
         self.author = Author(written)
         self.trials = {one.name: one for one in self.grading.trials}
+        self.witnesses = [one for one in witnesses()
+                          if one.lab == self.lab.name]
+        random.Random(seed).shuffle(self.witnesses)
+        # Each build replaces the trials' node, so a witness gets a copy.
+        self.unchanged = [dataclasses.replace(
+            one, guests=(), binary=shutil.copy2(one.binary, run / "own.so"))
+            for one in self.grading.trials[:1]]
         # Every rule gets its first try before any rule gets a second.
         by_rule: Dict[str, List[mutants.Mutant]] = {}
-        for mutant in mutants.candidates(
-                self.files, starter_code(self.lab.folder),
-                random.Random(seed)):
+        for mutant in candidates(self.files, given, random.Random(seed)):
             rules = [key.rule for key, test in self.author.keys_for(mutant)
                      if test in self.trials]
             if rules:
@@ -168,13 +181,23 @@ class _Lab:
             *by_rule.values()) for one in turn if one]
 
     def advance(self, found: Found) -> None:
-        """Grades the unchanged code, or the next change."""
+        """Grades the unchanged code, or tries the next witness or change."""
         if found.tests is None:
             found.tests = _in_child(
                 lambda: [name for name, trial in self.trials.items()
                          if _run(trial).passed], float("inf"))
             if not found.tests:
                 found.problem = "the code passes no test"
+            return
+        if found.witnesses < len(self.witnesses) and \
+                len(found.questions) < MAX_WITNESSED:
+            witness = self.witnesses[found.witnesses]
+            found.witnesses += 1
+            found.tried += 1
+            found.questions += _in_child(
+                lambda: self._witnessed(witness, found.questions),
+                MAX_FOR_WITNESS * CHANGE_LIMIT_S / 2)
+            self._restore()
             return
         if found.position == len(self.candidates):
             found.problem = "the code has no more lines to change"
@@ -187,13 +210,11 @@ class _Lab:
         if self.author.repeats(mutant, found.questions) or \
                 all(key.rule in asked for key, _ in keys):
             return
-        path = self.folder / mutant.file
         tests = [name for name in BASIC_TESTS if name in found.tests] + \
             list(dict.fromkeys(test for _, test in keys))
-        original = path.read_bytes()
-        path.write_bytes(mutant.apply(self.files[mutant.file]).encode())
-        failures = _in_child(lambda: self._failures(tests), CHANGE_LIMIT_S)
-        path.write_bytes(original)
+        failures = _in_child(lambda: self._failures(mutant, tests),
+                             CHANGE_LIMIT_S)
+        self._restore()
         found.tried += 1
         for failure in filter(explains, failures):
             key = next((key for key, test in keys if test == failure.name),
@@ -202,21 +223,48 @@ class _Lab:
                 found.questions.append(
                     self.author.question(mutant, key, failure))
 
-    def _failures(self, tests: Sequence[str]) -> List[TestResult]:
-        """The first of these tests that the changed code fails, if any."""
-        grading, salvage = self.grading, self.grading.builder.salvage
-        trials = [self.trials[name] for name in tests]
-        trials[0].binary.unlink(missing_ok=True)
-        notes = list(salvage.notes)
+    def _restore(self) -> None:
+        for name, source in self.sources.items():
+            (self.folder / name).write_bytes(source)
+
+    def _build(self, name: str, text: str) -> Optional[pathlib.Path]:
+        """Replaces the trials' node, if the changed file compiles."""
+        grading, builder = self.grading, self.grading.builder
+        self._restore()
+        (self.folder / name).write_bytes(text.encode())
+        grading.trials[0].binary.unlink(missing_ok=True)
+        salvage = builder.salvage
+        builder.salvage = copy.deepcopy(salvage)  # It remembers failed files.
         try:
-            grading.builder.node(self.lab, grading.labs, grading.submission,
-                                 self.stack, [SIM])
+            node = builder.node(self.lab, grading.labs, grading.submission,
+                                self.stack, [SIM])[SIM]
+            return node if builder.salvage.notes == salvage.notes else None
         except NotBuilt:
+            return None
+        finally:
+            builder.salvage = salvage
+
+    def _witnessed(self, witness: Puzzle, asked: Sequence[Question]
+                   ) -> List[Question]:
+        """The question for a witness, if the student's own lines have one."""
+        changes = [one for one in self.code.candidates(witness)
+                   if not (self.code.is_starter(one)
+                           or self.author.repeats(one, asked))]
+        try:
+            mutant, _, events = puzzles.find(
+                witness, self.unchanged[0], changes[:MAX_FOR_WITNESS],
+                self.files, self._build)
+        except puzzles.Unavailable:
             return []
-        if salvage.notes != notes:  # the changed file does not compile
+        return [self.author.witnessed(mutant, witness, events)]
+
+    def _failures(self, mutant: mutants.Mutant, tests: Sequence[str]
+                  ) -> List[TestResult]:
+        """The first of these tests that the changed code fails, if any."""
+        if not self._build(mutant.file, mutant.apply(self.files[mutant.file])):
             return []
-        return next(([result] for result in map(_run, trials)
-                     if not result.passed), [])
+        return next(([result] for name in tests
+                     if not (result := _run(self.trials[name])).passed), [])
 
 
 def _run(trial: Trial) -> TestResult:

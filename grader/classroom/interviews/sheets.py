@@ -4,11 +4,13 @@
     RESULTS/interviews/questions/NAME.html   what the student sees
     RESULTS/interviews/keys/NAME.html        the same with answers, for staff
     RESULTS/interviews/questions.html, keys.html    the whole class, to print
+    RESULTS/interviews/quiz.html, quiz-keys.html    a written quiz of the same
 """
 
 from __future__ import annotations
 
 import html
+import itertools
 import pathlib
 import shutil
 import urllib.parse
@@ -40,6 +42,18 @@ _KINDS = {
              f"that go wrong without it: {POINTS} points in all. Accept any "
              "correct scenario.")}
 
+_QUIZ_QUESTIONS = 3
+_QUIZ_CONTEXT = 5  # lines of code before the change, and after it
+_QUIZ = (f"You have 15 minutes; the quiz has {POINTS} points. Each question "
+         "shows your own code, without its comments, and changes it from "
+         "<del>&minus;</del> to <ins>+</ins>. An event is a timeout, a "
+         "client's request, a message that arrives, a crash or a restart. "
+         "Messages and disk writes may be delayed for any time.")
+_QUIZ_KEY = ("Give 1 point for a true description of the first function. "
+             "Give each question 1 point for what the line is for, and 2 for "
+             "events that go wrong without it, or 1 if a needed event is "
+             "missing. Accept any correct scenario.")
+
 
 def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
           warnings: Sequence[str]) -> int:
@@ -54,6 +68,9 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
             _page(folder / kind / f"{one.student}.html",
                   f"{title}: {label(one)}", body)
         _page(folder / f"{kind}.html", title, "".join(bodies))
+    for name, is_key in ("quiz", False), ("quiz-keys", True):
+        _page(folder / f"{name}.html", "Quiz" + " keys" * is_key, "".join(
+            _quiz(one, saved[one.student], is_key) for one in rows))
     _page(folder / "index.html", "Interviews", _index(rows, saved, warnings))
     store.write_json(folder / _MADE,
                      {one.student: one.meta["sha256"] for one in rows})
@@ -88,7 +105,9 @@ def _page(path: pathlib.Path, title: str, body: str) -> None:
 def _index(rows: Sequence[Graded], saved: Mapping[str, Saved],
            warnings: Sequence[str]) -> str:
     lines = ['<h1>Interviews</h1><p>Print <a href="questions.html">all '
-             'questions</a> and <a href="keys.html">all keys</a>. Enter the '
+             'questions</a> and <a href="keys.html">all keys</a>, or a '
+             'written <a href="quiz.html">quiz</a> for the whole class '
+             'and <a href="quiz-keys.html">its keys</a>. Enter the '
              f"points in {manual.INTERVIEW_TEMPLATE}.</p><ul>",
              *(f"<li>{_e(line)}</li>" for line in warnings), "</ul><table>"]
     for one in rows:
@@ -110,27 +129,56 @@ def _sheet(row: Graded, saved: Saved, kind: str) -> str:
     for number, (lab, one) in enumerate(questions, 1):
         if kind == "keys" and number > 1 and lab != questions[number - 2][0]:
             parts.append(f"</article>{head}")  # a page per lab
-        parts.append(
-            f"<section><h2>{number}. {_e(one.function)} <small>{lab}, "
-            f"{_e(one.file)}:{one.line}</small></h2>"
-            + _code(one, kind == "keys")
-            + (_answer(one.answer) if kind == "keys" else
-               '<p class="ask">What can go wrong?</p>') + "</section>")
+        parts.append(_section(number, lab, one, kind == "keys", (
+            f'<p class="ask">{_e(one.task or "What can go wrong?")}</p>')))
     return "\n".join(parts) + "</article>\n"
 
 
-def _code(question: Question, only_change: bool) -> str:
+def _quiz(row: Graded, saved: Saved, is_key: bool) -> str:
+    """The questions with a witness come first, from each lab in turn."""
+    questions = sorted((one for turn in itertools.zip_longest(*(
+        [(lab, question) for question in found.questions]
+        for lab, found in saved.labs.items())) for one in turn if one),
+        key=lambda one: not one[1].task)[:_QUIZ_QUESTIONS]
+    parts = [f'<article class="{"keys" if is_key else "quiz"}"><h1>Quiz'
+             f'{" key (staff only)" * is_key}: {_e(label(row))}</h1>'
+             f"<p>{_QUIZ_KEY if is_key else _QUIZ}</p>"]
+    for number, (lab, one) in enumerate(questions, 1):
+        task = one.task or "List events in which the changed code misbehaves."
+        asks = [f"What does {one.function} do? (1 point)"] * (number == 1) + [
+            "What is the changed line for? (1 point)", f"{task} (2 points)"]
+        parts.append(_section(number, lab, one, is_key, "".join(
+            f'<p class="write">{_e(ask)}</p>' for ask in asks), _QUIZ_CONTEXT))
+    return "\n".join(parts) + "</article>\n"
+
+
+def _section(number: int, lab: str, question: Question, is_key: bool, ask: str,
+             context: int = 99) -> str:
+    return (f"<section><h2>{number}. {_e(question.function)} <small>{lab}, "
+            f"{_e(question.file)}:{question.line}</small></h2>"
+            + _code(question, 0 if is_key else context)
+            + (_answer({"question": [question.task], **question.answer})
+               if is_key else ask) + "</section>")
+
+
+def _code(question: Question, context: int) -> str:
+    """The change, with up to `context` lines on each side."""
+    end = max(question.line, question.end)
+    rows = [(number, code.rstrip().expandtabs(4))
+            for number, code, _ in question.code if code.strip()]
+    changed = [at for at, (number, _) in enumerate(rows)
+               if question.line <= number <= end]
     lines = []
-    for number, code, _ in question.code:
-        text = code.rstrip().expandtabs(4)
-        if number == question.line:
-            new = _e(question.new.expandtabs(4))
-            if not question.new.strip("; \t"):
-                new = text[:-len(text.lstrip())] + "<i>(removed)</i>"
-            lines += [f"<del>{number:>5} &minus; {_e(text)}</del>",
-                      f"<ins>{number:>5} + {new}</ins>"]
-        elif text and not only_change:
+    for at, (number, text) in enumerate(rows):
+        if at in changed:
+            lines.append(f"<del>{number:>5} &minus; {_e(text)}</del>")
+        elif changed[0] - context <= at <= changed[-1] + context:
             lines.append(f"<span>{number or '':>5}   {_e(text)}</span>")
+        if at == changed[-1]:
+            new = list(map(_e, question.new.expandtabs(4).split("\n")))
+            if not question.new.strip("; \t"):
+                new = [text[:-len(text.lstrip())] + "<i>(removed)</i>"]
+            lines += [f"<ins>{question.line:>5} + {one}</ins>" for one in new]
     return f"<pre>{''.join(lines)}</pre>"
 
 

@@ -19,11 +19,13 @@ from ..common.failure import GraderError
 from ..demo import bind
 from ..demo.web import Route, Web
 from ..engine.verdict import EXIT_INTERRUPTED, EXIT_USAGE
+from ..puzzles import catalog
+from ..puzzles.search import Unavailable
 from ..reports.report import Report
 from ..scenarios import labs, syntax
 from ..submissions.build import NotBuilt
 from ..submissions.submission import BadSubmission
-from . import tours
+from . import puzzles, tours
 from .runner import Runner
 from .session import ACTIONS, Session, free_play
 
@@ -38,7 +40,12 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--nodes", type=int, default=3,
                         choices=range(1, syntax.MAX_NODES + 1))
     source = parser.add_mutually_exclusive_group()
-    source.add_argument("--tour", help="the name of a tour or a challenge")
+    source.add_argument("--tour", help="the name of a tour or a puzzle")
+    source.add_argument("--puzzle", metavar="NAME")
+    source.add_argument("--harm", metavar="NAME",
+                        help="shows what goes wrong without a puzzle's rule")
+    source.add_argument("--find", nargs="+", metavar="NAME",
+                        help=argparse.SUPPRESS)  # for `make learn`
     source.add_argument("--scenario", type=pathlib.Path, metavar="FILE")
     parser.add_argument("--submission", type=pathlib.Path, metavar="DIR",
                         default=ROOT / ("solution" if (ROOT / "solution")
@@ -55,8 +62,11 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
 def _first_text(options: argparse.Namespace, session: Session) -> str:
     """The scenario that the page opens. Raises ValueError."""
     if options.tour:
-        texts = {**session.tours, **session.challenges}
+        texts = {**session.tours, **{name: one.text for name, one
+                                     in catalog.puzzles().items()}}
         return texts[syntax.choose(options.tour, texts, "tour")]
+    if options.puzzle:
+        return puzzles.named(options.puzzle).text
     lab = options.lab and labs.named(options.lab)
     if options.scenario:
         text = syntax.read(options.scenario).lstrip("\ufeff")
@@ -72,6 +82,24 @@ def _first_text(options: argparse.Namespace, session: Session) -> str:
          if name not in runner.unstarted(name)), core[:2][-1]), options.nodes)
 
 
+def _first_page(options: argparse.Namespace,
+                session: Session) -> Callable[[], str]:
+    """Builds what the page needs. Raises ValueError and Unavailable."""
+    if options.harm:
+        puzzle = puzzles.named(options.harm)
+        if not puzzles.shows_harm(session.runner, puzzle):
+            return lambda: puzzles.recorded_harm(puzzle)
+        text = puzzle.harm_text
+    else:
+        text = _first_text(options, session)
+    scenario = syntax.parse(text, session.lab)
+    with contextlib.suppress(NotBuilt):  # The page shows the errors.
+        if scenario.puzzle:
+            session.runner.change(scenario.puzzle)
+        session.runner.build(scenario)
+    return lambda: session.page(text)
+
+
 def _open_browser(address: str) -> None:
     if sys.stdout.isatty() and {"DISPLAY", "WAYLAND_DISPLAY"} & {*os.environ}:
         with contextlib.suppress(OSError):
@@ -81,7 +109,7 @@ def _open_browser(address: str) -> None:
                 start_new_session=True)
 
 
-async def _serve(session: Session, text: str, port: int,
+async def _serve(session: Session, page: Callable[[], str], port: int,
                  worker: ThreadPoolExecutor, report: Report) -> None:
     loop = asyncio.get_running_loop()
     stop = asyncio.Event()
@@ -100,12 +128,15 @@ async def _serve(session: Session, text: str, port: int,
         **{("POST", action): route(functools.partial(session.answer, action))
            for action in ACTIONS}}
     # In JSON, a byte of a scenario takes up to six.
-    web = Web(lambda: session.page(text), lambda: "connected", routes=routes,
+    web = Web(page, lambda: "connected", routes=routes,
               max_body_bytes=8 * syntax.MAX_BYTES)
     address = await web.open(port, bind.from_environment())
     report.line(f"The playground is at {address}")
     report.line("It reruns your moves when you save a source file. Press "
                 "Ctrl-C to stop.")
+    if session.runner.is_reference:
+        report.line("To break Raft yourself, click Tours and puzzles, and "
+                    "choose a challenge.")
     _open_browser(address)
     while not stop.is_set():
         await asyncio.sleep(_POLL_S)
@@ -119,6 +150,7 @@ async def _serve(session: Session, text: str, port: int,
 def main(arguments: Sequence[str]) -> int:
     options = _options(arguments)
     report = Report()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         # A simulated run has its own event loop, and so needs its own thread.
         with tempfile.TemporaryDirectory(prefix="cv-play-") as scratch, \
@@ -126,10 +158,15 @@ def main(arguments: Sequence[str]) -> int:
             session = Session(Runner(
                 ROOT, options.submission.resolve(), pathlib.Path(scratch),
                 report))
-            text = _first_text(options, session)
-            with contextlib.suppress(NotBuilt):  # The page shows the errors.
-                session.runner.build(syntax.parse(text, session.lab))
-            asyncio.run(_serve(session, text, options.port, worker, report))
+            if options.find:
+                puzzles.print_changes(session.runner, options.find)
+                return 0
+            page = _first_page(options, session)
+            asyncio.run(_serve(session, page, options.port, worker, report))
+    except Unavailable as error:
+        report.clear()
+        print(f"play: this puzzle is not available: {error}", file=sys.stderr)
+        return EXIT_USAGE
     except (GraderError, BadSubmission, ValueError, OSError) as error:
         report.clear()
         print(f"play: {error}", file=sys.stderr)

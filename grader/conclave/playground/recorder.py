@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Collection, Dict, List, NamedTuple, Sequence, Tuple
 
-from ..common.failure import Failure
 from ..language.cluster import Cluster
 from ..observed.listing import named_in
 from ..observed.record import Violation
-from ..scenarios import as_test, history, narration
+from ..scenarios import narration, rules
 from ..scenarios.player import Player
 from ..scenarios.scenario import PASSIVE, Move, Scenario
 from .view import View, view_of
@@ -30,25 +29,15 @@ class Outcome(NamedTuple):
     facts: Dict[int, Dict[str, str]]
     impossible: Dict[int, str]
     unmet: Dict[int, str]
-    violations: List[Violation]  # those of a challenge's goal come first
+    violations: List[Violation]  # those of the watched rule come first
     failure: str = ""  # why the run ended early, such as a crash
 
 
-def _violations(player: Player) -> List[Violation]:
-    found = as_test.violations(player)
-    for rule in player.scenario.profile.lab.rules:
-        breach = rule.judge(player.c)
-        if breach:
-            found.append(Violation(
-                0, breach.node or 0, rule.name, breach.expected, breach.seen
-                + "".join(f" (frame {one})" for one in breach.frames[:2])))
-    try:
-        found += history.violations(player)
-    except Failure as failure:  # No store gives such a reply.
-        found.append(Violation(0, 0, history.RULE, failure.expected,
-                               failure.observed))
-    return sorted(found,
-                  key=lambda one: one.rule not in player.scenario.goal[:1])
+def shown(scenario: Scenario, violations: List[Violation]) -> List[Violation]:
+    """The violation to show, if any. In a puzzle, a rule other than the
+    goal's would give the solution away."""
+    return [one for one in violations[:1] if one.rule == scenario.watched_rule
+            or not (scenario.goal and scenario.is_changed)]
 
 
 class Recorder:
@@ -122,8 +111,8 @@ class Recorder:
             await add(player.sentence)
 
     async def _outcome(self, player: Player) -> Outcome:
-        violations = _violations(player)
-        cited = [number for one in violations[:1]
+        violations = rules.violations(player)
+        cited = [number for one in shown(self._scenario, violations)
                  for number in named_in(one.expected, one.observed)]
         is_intended = not (player.impossible or player.unmet)
         film, self._film = self._film, []

@@ -7,17 +7,20 @@ import pathlib
 import shutil
 import tempfile
 from dataclasses import replace
-from typing import Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import Dict, List, NamedTuple, Optional, Set, Tuple, Union
 
 from ..bugs import planted
 from ..command import watch
 from ..common.failure import GraderError
-from ..course import discover, raft_rules
+from ..course import discover, kit, raft_rules
 from ..diagnosis.sources import short_path
 from ..engine.single import SingleTest
 from ..engine.trial import run_sim
+from ..puzzles import catalog, mutants, search
+from ..puzzles.candidates import Code
+from ..puzzles.relink import relinker
 from ..reports.report import Report
-from ..scenarios import as_test, history
+from ..scenarios import as_test, history, syntax
 from ..scenarios.scenario import Scenario
 from ..scenarios.syntax import BadScenario
 from ..submissions import begun, reference
@@ -28,9 +31,20 @@ from .recorder import Outcome, Recorder
 _TEST = "play"
 
 
+class Change(NamedTuple):
+    """A puzzle's changed line."""
+
+    place: str        # "labs/2-election/election.c:131"
+    function: str
+    diff: List[str]   # the statement; each line starts with " ", "-" or "+"
+    binary: pathlib.Path
+
+
 class Build(NamedTuple):
     test: SingleTest
     skeletons: List[str]  # the node's directories that are still as handed out
+    # By puzzle: the change and its node, or why there is none.
+    changes: Dict[str, Union[Change, search.Unavailable]]
 
 
 class Runner:
@@ -40,11 +54,12 @@ class Runner:
                  scratch: pathlib.Path, report: Optional[Report] = None):
         self.root = root
         self.folder = folder
+        self.is_reference = folder == root / "solution"
         self.labs = {one.lab.name: one.lab
                      for one in discover.load_all(root / "labs")}
         self._scratch = scratch
         self._report = report or Report(io.StringIO())
-        self._builds: Dict[Tuple[str, str], Build] = {}  # by lab and bug
+        self._builds: Dict[Tuple[str, str, bool], Build] = {}
         self._sources = self._snapshot()
 
     def _snapshot(self) -> watch.Snapshot:
@@ -68,7 +83,13 @@ class Runner:
         return before != self._sources
 
     def build(self, scenario: Scenario) -> Build:
-        key = scenario.lab, scenario.bug
+        """A puzzle's build has the unchanged code."""
+        puzzle = catalog.puzzles().get(scenario.puzzle)
+        if puzzle and (scenario.bug or scenario.lab != puzzle.lab):
+            raise BadScenario(f"the puzzle {puzzle.name} needs the line "
+                              f"'lab {puzzle.lab}', and no 'bug' line")
+        key = (scenario.lab, scenario.bug,
+               bool(scenario.bug) and scenario.is_changed)
         if key not in self._builds:
             self._builds[key] = self._make(scenario)
         salvage = self._builds[key].test.builder.salvage
@@ -81,7 +102,9 @@ class Runner:
         lab, bug, folder = scenario.lab, scenario.bug, self.folder
         if lab not in self.labs:
             raise BadScenario(f"this kit does not include the lab {lab}")
-        if bug:
+        if bug and scenario.is_unchanged:
+            folder, bug = self.root / "solution", ""
+        elif bug:
             path = planted.path_of(self.root / "solution", bug)
             is_variant = path.parents[1].name == planted.RIGHT
             folder = self.root / build_word() / "playground"
@@ -98,7 +121,42 @@ class Runner:
             pathlib.Path(tempfile.mkdtemp(dir=self._scratch)), self._report,
             given)
         return Build(test, [short_path(folder / self.labs[name].folder)
-                            for name in unstarted if name not in given])
+                            for name in unstarted if name not in given], {})
+
+    def change(self, name: str) -> Change:
+        """Finds a puzzle's change once per build. Raises Unavailable."""
+        try:
+            puzzle = catalog.puzzles()[
+                syntax.choose(name, catalog.puzzles(), "puzzle")]
+        except ValueError as error:
+            raise BadScenario(str(error)) from None
+        for lab in puzzle.changes, puzzle.lab:
+            if lab not in self.labs or lab in self.unstarted(puzzle.lab):
+                raise search.Unavailable(f"you have not started the lab {lab}")
+        build = self.build(syntax.parse(puzzle.text))
+        if name not in build.changes:
+            try:
+                build.changes[name] = self._find(puzzle, build.test)
+            except search.Unavailable as error:
+                build.changes[name] = error
+        change = build.changes[name]
+        if isinstance(change, search.Unavailable):
+            raise change
+        return change
+
+    def _find(self, puzzle: catalog.Puzzle, test: SingleTest) -> Change:
+        lab = self.labs[puzzle.changes]
+        directory, sources = test.builder.sources[lab.folder]
+        code = Code(sources, mutants.starter_code(
+            content for name, content in kit.originals(self.root).items()
+            if name.startswith(f"{lab.folder}/")))
+        with relinker(test.builder, self.labs[puzzle.lab], lab) as build:
+            mutant, binary, _ = search.find(
+                puzzle, test.trial, code.candidates(puzzle), code.files, build)
+            return Change(
+                f"{short_path(directory / mutant.file)}:{mutant.line}",
+                mutant.function, code.diff(mutant),
+                shutil.copy(binary, test.builder.run / f"{puzzle.name}.so"))
 
     def run(self, scenario: Scenario, *lines: int,
             has_films: bool = False) -> List[Outcome]:
@@ -112,10 +170,12 @@ class Runner:
     def _run(self, scenario: Scenario, last: int, wanted: Set[int],
              has_films: bool) -> Dict[int, Outcome]:
         trial = self.build(scenario).test.trial
-        if scenario.goal and scenario.goal[0] not in (
-                *raft_rules.known_to(trial.proxy), history.RULE,
+        if scenario.puzzle and scenario.is_changed:
+            trial = replace(trial, binary=self.change(scenario.puzzle).binary)
+        if scenario.watched_rule not in (
+                "", *raft_rules.known_to(trial.proxy), history.RULE,
                 *(one.name for one in trial.rules)):
-            raise BadScenario(f"the goal's rule '{scenario.goal[0]}' does not "
+            raise BadScenario(f"the rule '{scenario.watched_rule}' does not "
                               "exist; see docs/rules.md")
         recorder = Recorder(scenario, last, wanted, has_films)
         moves, found = recorder.moves, recorder.found

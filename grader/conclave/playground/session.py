@@ -17,13 +17,15 @@ from ..course import own_tests
 from ..course.official import BadOfficial
 from ..diagnosis.sources import short_path
 from ..observed.record import Violation
+from ..puzzles import catalog
+from ..puzzles.search import Unavailable
 from ..scenarios import initial, syntax
 from ..scenarios.scenario import Scenario
 from ..scenarios.syntax import BadScenario
 from ..submissions.build import NotBuilt
 from ..submissions.submission import BadSubmission
-from . import document, tours
-from .recorder import Outcome
+from . import document, puzzles, tours
+from .recorder import Outcome, shown
 from .runner import Runner
 
 Json = Dict[str, Any]
@@ -45,9 +47,6 @@ class Session:
         self.debugger_page = "Click Debugger in the playground."
         self.tours = {name: tours.text_of(name) for name, tour
                       in tours.TOURS.items() if tour.lab in runner.labs}
-        self.challenges = {
-            path.stem: syntax.read(path) for path in sorted(
-                runner.root.glob(f"solution/challenges/*{syntax.SUFFIX}"))}
 
     def page(self, text: str) -> str:
         """The playground, opened on a scenario."""
@@ -55,18 +54,19 @@ class Session:
             lab.title + ", 5 nodes" * (nodes == 5): free_play(name, nodes)
             for name, lab in self.runner.labs.items() for nodes in (3, 5)
             if nodes == 3 or lab.stages[1:] and not lab.elective}}
-        for group, texts in ("Tours", self.tours), ("Challenges",
-                                                    self.challenges):
-            if texts:
-                menu[group] = {syntax.parse(one).title: one
-                               for one in texts.values()}
-        return document.html({"text": text, "menu": menu})
+        menu["Tours"] = {syntax.parse(one).title: one
+                         for one in self.tours.values()}
+        menu["Challenges" if self.runner.is_reference else "Puzzles"] = {
+            one.title: one.text for one in puzzles.started(self.runner)}
+        return document.html({"text": text, "menu": {
+            group: texts for group, texts in menu.items() if texts}})
 
     def answer(self, action: str, body: str) -> str:
         """`action` is one of ACTIONS. Without a line, it is the first stop."""
         request = json.loads(body)
         try:
             scenario = syntax.parse(request.pop("text"), self.lab)
+            scenario.is_unchanged = request.pop("unchanged", False)
             wanted = request.pop("line", scenario.stops()[0])
             line = max(one for one in scenario.positions()
                        if one <= wanted)
@@ -75,23 +75,29 @@ class Session:
             reply = {"error": "Your code does not build. Fix it and save the "
                               "file; your moves are kept.",
                      "details": error.messages or error.sentence}
+        except Unavailable as error:
+            reply = {"error": f"This puzzle is not available: {error}."}
         except (GraderError, BadSubmission, BadOfficial, own_tests.BadOwnTest,
                 OSError) as error:
             reply = {"error": str(error), "line": getattr(error, "line", 0)}
         return json.dumps(reply)
 
     def _code(self, scenario: Scenario) -> str:
-        if scenario.bug:
+        if scenario.bug and scenario.is_changed:
             return f"the reference solution with the patch {scenario.bug}"
-        if self.runner.folder == self.runner.root / "solution":
-            return "the reference solution"
-        return f"the code in {short_path(self.runner.folder)}/"
+        code = "the reference solution" \
+            if scenario.bug or self.runner.is_reference \
+            else f"the code in {short_path(self.runner.folder)}/"
+        return code + ", with one line changed" * scenario.is_changed
 
     def step(self, scenario: Scenario, line: int) -> Json:
         outcome, = self.runner.run(scenario, line, has_films=True)
         step = self._step(scenario, line, outcome)
         text = "\n".join(scenario.lines)
         profile = scenario.profile
+        puzzle = puzzles.state(self.runner, scenario, line, outcome)
+        if puzzle and puzzle["is_solved"]:
+            step["alerts"] += self._keep_solution(scenario, line)
         return {**step, "live": {
             "code": f"Running {self._code(scenario)}",
             "is_solution": bool(scenario.bug)
@@ -99,16 +105,32 @@ class Session:
             "lacks": profile.lacks, "commands": profile.demo.commands,
             "played": scenario.text_until(line),
             "positions": scenario.positions(),
-            "goal": "".join(scenario.goal[1:]), "hint": scenario.hint,
+            "puzzle": puzzle,
             "stuck": bool(outcome.failure or line in outcome.impossible),
             "recording": next((name for name, tour in self.tours.items()
                                if tour == text and step["alerts"]), "")}}
 
+    def _keep_solution(self, scenario: Scenario,
+                       line: int) -> List[List[str]]:
+        """Saves a puzzle's first winning moves, and returns an alert."""
+        puzzle = catalog.puzzles().get(scenario.puzzle)
+        if puzzle is None or self.runner.is_reference:
+            return []
+        path = puzzle.solution_path(self.runner.root)
+        try:
+            if not path.exists():
+                self.save(scenario, line, puzzle.test_name, False)
+        except (BadScenario, own_tests.BadOwnTest, OSError) as error:
+            return [["note", "Not saved", str(error)]]
+        return [["", "Saved", "Your first winning moves are a test without "
+                              f"points: {short_path(path)}"]]
+
     def _step(self, scenario: Scenario, line: int, outcome: Outcome) -> Json:
         caption = scenario.captions().get(line)
         # A caption is true only of the run that its author intended.
+        is_broken = scenario.is_changed or scenario.harm
         if outcome.impossible or outcome.unmet or outcome.failure \
-                or outcome.violations and not scenario.bug or not caption:
+                or outcome.violations and not is_broken or not caption:
             caption = outcome.sentence
         step = document.step(scenario.title, scenario.stops(), line,
                              [*outcome.film, (caption, outcome.view)])
@@ -129,12 +151,19 @@ class Session:
             alerts.append(["note", "Unreachable state", warning])
         if outcome.failure:
             alerts.append(["bad", "Failure", outcome.failure])
-        for one in outcome.violations[:1]:
-            alerts.append(["good", "Goal reached", _explained(one)]
-                          if one.rule in scenario.goal[:1] else
-                          ["note" if scenario.goal else "bad",
-                           f"Rule {one.rule} violated", _explained(one)])
-        problems = {**outcome.impossible, **outcome.unmet}
+        for one in shown(scenario, outcome.violations):
+            if one.rule != scenario.watched_rule or scenario.is_unchanged:
+                alerts.append(["bad", f"Rule {one.rule} violated",
+                               _explained(one)])
+            elif scenario.goal:
+                alerts.append(["good", "Goal reached", _explained(one)])
+            else:
+                alerts.append(["bad", "The harm",
+                               f"{scenario.harm[1]} {_explained(one)}"])
+        # In a puzzle, a move that fails is an experiment, and soon forgotten.
+        problems = {at: text for at, text
+                    in {**outcome.impossible, **outcome.unmet}.items()
+                    if at == line or not scenario.goal}
         if problems and not outcome.failure:
             first = line if line in problems else min(problems)
             verdict = "does not hold" if first in outcome.unmet \
@@ -157,8 +186,8 @@ class Session:
         if path.exists() or course.find(name):
             raise BadScenario(f"A test named {name} exists already. Choose "
                               "another name.")
-        text = re.sub(r"(?im)^\s*(bug|goal|hint|title|say)\s.*\n", "",
-                      scenario.text_until(line))
+        text = re.sub(r"(?im)^\s*(bug|puzzle|goal|harm|hint|title|say)\s.*\n",
+                      "", scenario.text_until(line))
         if expect:
             outcome, = self.runner.run(scenario, line)
             keys = dict.fromkeys(["term", "log", *(
@@ -188,5 +217,8 @@ class Session:
                       in zip(stops, outcomes)]})}
 
     def debug(self, scenario: Scenario, line: int) -> Json:
+        if scenario.puzzle and scenario.is_changed:
+            raise BadScenario("The debugger shows only the unchanged code. "
+                              "Click Unchanged code first.")
         self.debugger_page = self.runner.debugger(scenario, line)
         return {"text": "debugger"}

@@ -14,8 +14,8 @@ import functools
 import json
 import pathlib
 import string
-from typing import (TYPE_CHECKING, Any, Dict, List, NamedTuple, Optional,
-                    Sequence, Tuple)
+from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, NamedTuple,
+                    Optional, Sequence, Tuple)
 
 from ..course.results import replace_file
 from ..submissions.build import build_word
@@ -23,6 +23,7 @@ from . import document
 from .view import View
 
 if TYPE_CHECKING:
+    from .recorder import Outcome
     from .runner import Runner
 
 _HERE = pathlib.Path(__file__).resolve().parent
@@ -63,23 +64,40 @@ def _recording(name: str) -> pathlib.Path:
     return _HERE / "recordings" / f"{name}.jsonl"
 
 
-def _rows(name: str) -> List[Any]:
-    with _recording(name).open(encoding="utf-8") as file:
+def _rows(path: pathlib.Path) -> List[Any]:
+    with path.open(encoding="utf-8") as file:
         return list(map(json.loads, file))
 
 
-@functools.lru_cache(maxsize=None)
-def page(name: str) -> str:
-    title, *rows = _rows(name)
+def recorded(title: str, steps: Iterable[Tuple[int, str, Outcome]]) -> str:
+    """The recording of some steps, each with its line and its caption."""
+    rows: List[object] = [title]
+    last: Any = {}
+    for line, caption, outcome in steps:
+        for text, view in (*outcome.film, (caption, outcome.view)):
+            rows.append([line, text, {key: value for key, value in view.items()
+                                      if value != last.get(key)}])
+            last = view
+    return "".join(json.dumps(row, separators=(",", ":")) + "\n"
+                   for row in rows)
+
+
+def page_of(recording: pathlib.Path, remark: str) -> str:
+    title, *rows = _rows(recording)
     steps: Dict[int, List[Tuple[str, View]]] = {}
     view: Any = {}
     for line, caption, changes in rows:
         view = {**view, **changes}
         steps.setdefault(line, []).append((caption, view))
     return document.html({
-        "code": f"To take over: make play TOUR={name}",
+        "code": remark,
         "steps": [document.step(title, list(steps), line, pictures)
                   for line, pictures in steps.items()]})
+
+
+@functools.lru_cache(maxsize=None)
+def page(name: str) -> str:
+    return page_of(_recording(name), f"To take over: make play TOUR={name}")
 
 
 def pages() -> Dict[str, str]:
@@ -99,7 +117,7 @@ def tour_for(root: pathlib.Path,
         path = root / build_word() / "tours" / path.name
         path.parent.mkdir(parents=True, exist_ok=True)
         replace_file(path, page(name))
-    return _rows(name)[0], path
+    return _rows(_recording(name))[0], path
 
 
 def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
@@ -111,16 +129,8 @@ def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
         captions = scenario.captions()
         steps = list(zip(captions, runner.run(scenario, *captions,
                                               has_films=True)))
-        rows: List[object] = [scenario.title]
-        last: Any = {}
-        for line, outcome in steps:
-            for text, view in (*outcome.film, (captions[line], outcome.view)):
-                rows.append([line, text, {
-                    key: value for key, value in view.items()
-                    if value != last.get(key)}])
-                last = view
-        files[_recording(name)] = "".join(
-            json.dumps(row, separators=(",", ":")) + "\n" for row in rows)
+        files[_recording(name)] = recorded(scenario.title, (
+            (line, captions[line], outcome) for line, outcome in steps))
         line, outcome = steps[TOURS[name].figure - 1]
         files[runner.root / f"docs/images/tour-{name}.svg"] = \
             document.figure(captions[line], outcome.view)

@@ -36,6 +36,8 @@ class Request:
     sent_at: int = 0
     answered_at: int = 0       # 0 while the client waits
     value: Any = None          # the reply
+    first_term: int = 0        # the node's term at the request
+    last_term: int = 0         # and at the end of the move with the reply
 
     @property
     def reply(self) -> str:

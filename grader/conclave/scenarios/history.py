@@ -1,6 +1,7 @@
 """Checks that the replies to a scenario's clients are linearizable.
 
-A key is not checked once a command without a model here has named it.
+A key is not checked once a command without a model here has named it. A ledger
+has no keys, and its reads promise only that the node still leads.
 """
 
 from __future__ import annotations
@@ -55,9 +56,26 @@ def _answered(requests: Sequence[Request]) -> List[Request]:
                   key=lambda one: one.answered_at)
 
 
+def _stale_reads(requests: Sequence[Request]) -> List[Violation]:
+    """A ledger's reads at a leader that was deposed before they began."""
+    answered = _answered(requests)
+    return [Violation(
+        0, read.node, RULE,
+        "a read sees every write that was acknowledged before it began",
+        f"node {write.node} acknowledged '{write.text}' in term "
+        f"{write.first_term}; a later read at node {read.node}, in term "
+        f"{read.last_term}, returned {read.reply}")
+        for read in answered if read.text == "read"
+        for write in answered if write.text.startswith("write ")
+        and write.answered_at < read.sent_at
+        and write.first_term > read.last_term > 0][:1]
+
+
 def violations(player: Player) -> List[Violation]:
     """The first reply that no order of the commands explains, if any."""
     profile = player.scenario.profile
+    if profile.has_ledger:
+        return _stale_reads(player.clients.requests)
     if not profile.is_linearizable:
         return []
     calls = _calls(player.clients.requests, list(profile.demo.reads))

@@ -25,6 +25,8 @@ class Network:
         self.held: List[Message] = []       # oldest first
         self.past: List[Tuple[Message, str]] = []  # DELIVERED or LOST
         self.progress = Progress()
+        # Replies that acknowledged an entry which had been replaced already.
+        self.false_replies: List[Frame] = []
         self.clocks_us: Dict[int, int] = {}  # of the running nodes
         self.held_syncs: Dict[int, int] = {}
         # A node that is down keeps its last state, with the role "down".
@@ -43,14 +45,28 @@ class Network:
             return
         head, *nodes = answer.split(" | ")
         self.world.sim.now_us, *held = map(int, head.split())
+        before = dict(self.states)
         self._read_nodes(nodes)
         frames = self.world.record.frames
         for frame in frames[self._frames_seen:]:
             if frame.type in ("REQUEST", "REPLY"):
                 self._add(frame, max(0, ran_until_us - frame.time_us))
+                self._check_reply(self.sent[frame.n], before[frame.frm])
         self._frames_seen = len(frames)
         self.held = [self.sent[number] for number in sorted(held)]
         self._read_fates(held, ran_until_us)
+
+    def _check_reply(self, reply: Message, sender: RaftState) -> None:
+        """`sender` is the state before the command that caused the reply."""
+        request, fields = self._requests.get(reply.call), reply.frame.msg or {}
+        index = fields.get("match_index", 0)
+        if reply.kind == "AppendReply" and fields.get("success") and request \
+                and index in request.indexes and index > sender.base \
+                and (sender.term or 0) > request.term:
+            term, _ = (request.frame.msg or {})["entries"][
+                request.indexes.index(index)]
+            if term != term_at(sender, index):
+                self.false_replies.append(reply.frame)
 
     def _read_fates(self, held: List[int], ran_until_us: int) -> None:
         for number, count in list(self._pending.items()):

@@ -49,6 +49,7 @@ class Player:
         self.net = Network(c.proxy, scenario.profile)
         self.states = self.net.states
         self.line = 0  # of the latest move
+        self.max_calls = _MAX_CALLS
         self.stalled: Set[int] = set()
         self.sides: Sequence[Sequence[int]] = ()
         self.cuts: Set[Tuple[int, int]] = set()  # a partition's links too
@@ -111,6 +112,9 @@ class Player:
             self._before = self.states
             self.c.note(f"line {move.line} is not possible: {error}")
         await self.clients.collect()
+        for one in self.clients.requests:
+            if one.answered_at and not one.last_term:
+                one.last_term = self.states[one.node].term or 0
 
     def _require_up(self, *nodes: int) -> None:
         for node in nodes:
@@ -327,7 +331,7 @@ class Player:
         """Serves the followers in turn, so that none of them starves."""
         self._require_up(node, *peers)
         request = Pattern((), _FROM_LEADER, self.states[node].term)
-        for _ in range(_MAX_CALLS):
+        for _ in range(self.max_calls):
             count = len(self.delivered)
             for one in self.net.held:
                 if one.kind in _FROM_FOLLOWER and one.frame.to == node \
@@ -392,6 +396,7 @@ class Player:
                        *args: object) -> str:
         self._require_up(node)
         text = send(node, *args)
+        self.clients.requests[-1].first_term = self.states[node].term or 0
         await let_tasks_run()
         self.net.command("settle")
         return f"a client asked node {node} to {text}"

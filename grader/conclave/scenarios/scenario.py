@@ -41,8 +41,11 @@ class Scenario:
     nodes: int = 3
     seed: int = 1
     bug: str = ""
+    puzzle: str = ""
+    is_unchanged: bool = False  # it runs without its bug or puzzle
     goal: Sequence[str] = ()  # a rule's name, and the task in words
-    hint: str = ""
+    harm: Sequence[str] = ()  # a rule's name, and what its violation means
+    hints: List[str] = field(default_factory=list)
     config: Dict[str, int] = field(default_factory=dict)
     logs: Dict[int, Sequence[int]] = field(default_factory=dict)
     terms: Dict[int, Tuple[int, int]] = field(default_factory=dict)  # and vote
@@ -52,6 +55,16 @@ class Scenario:
     @property
     def ids(self) -> Tuple[int, ...]:
         return tuple(range(1, self.nodes + 1))
+
+    @property
+    def is_changed(self) -> bool:
+        """Whether it runs code that was broken on purpose."""
+        return bool(self.bug or self.puzzle) and not self.is_unchanged
+
+    @property
+    def watched_rule(self) -> str:
+        """The rule of its goal or its harm, if it has one."""
+        return "".join((self.goal or self.harm)[:1])
 
     @property
     def profile(self) -> labs.Profile:

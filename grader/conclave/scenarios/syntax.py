@@ -40,7 +40,8 @@ _SETUP = {
     "log": ("nodes terms", "1 1,1,2"), "bug": ("word", "votes-twice"),
     "term": ("nodes number node?", "1,2 3 1"), "groups": ("sides*", "1 2,3"),
     "goal": ("word text*", "election-safety Elect two leaders"),
-    "hint": ("text*", "Restart a voter."),
+    "hint": ("text*", "Restart a voter."), "puzzle": ("word", "double-vote"),
+    "harm": ("word text*", "election-safety Two nodes lead one term."),
 }
 _MESSAGE = ("message*", "1>2 RequestVote")
 MOVES = {
@@ -202,6 +203,8 @@ class _Parser:
                              "'groups'")
         if verb == "config":
             scenario.config[first] = second
+        elif verb == "hint":
+            scenario.hints.append(first)
         elif verb == "term":
             scenario.terms.update(dict.fromkeys(first, (second, vote)))
         elif verb == "log":

@@ -4,9 +4,10 @@ import random
 import unittest
 
 from class_results import Results, one_lab, one_test
-from classroom.interviews import mutants, questions, search, sheets
+from classroom.interviews import questions, search, sheets
 from classroom.reports import standing
 from conclave.course import discover
+from conclave.puzzles import mutants
 from paths import ROOT
 
 CODE = """#define A(x) if (x) { \\
@@ -30,8 +31,8 @@ static int f(int a, int b)
 
 
 def changes(text, given="", seed=1):
-    return mutants.candidates({"a.c": mutants.without_comments(text)}, given,
-                              random.Random(seed))
+    return questions.candidates({"a.c": mutants.without_comments(text)}, given,
+                                random.Random(seed))
 
 
 class Changes(unittest.TestCase):
@@ -43,6 +44,19 @@ class Changes(unittest.TestCase):
              (8, "commit = a;"), (8, "commit = b;"), (9, "int c = a;"),
              (9, "int c = b;"), (10, "if (true)"), (11, ";"),
              (12, "outcome = OK;"), (13, ""), (16, "return true;")])
+
+    def test_only_calls_are_noise(self):
+        for line, count in (("x = a.last_log_term && b;", 2),
+                            ("x = is_free && prev_log_term;", 2),
+                            ("x = is_free(a) && MAX_LOG;", 2),
+                            ("log_term(a && b);", 0), ("buf_free(&a);", 0)):
+            self.assertEqual(len(changes(f"void f()\n{{\n{line}\n}}")), count)
+
+    def test_an_expression_on_several_lines_is_changed_as_a_whole(self):
+        text = "void f()\n{\n  x = g(a < b\n    ? a\n    : b);\n}"
+        self.assertEqual(
+            sorted(one.apply(text) for one in changes(text)),
+            [f"void f()\n{{\n  x = g({arm});\n\n\n}}" for arm in "ab"])
 
     def test_comments_go_and_strings_stay(self):
         text = mutants.without_comments(CODE)
@@ -106,11 +120,11 @@ class Sheets(Results):
     def test_code_stays_text_and_only_the_key_has_answers(self):
         pages = {path.relative_to(self.pages).as_posix(): path.read_text()
                  for path in self.pages.rglob("*.html")}
-        self.assertEqual(len(pages), 5)
+        self.assertEqual(len(pages), 7)
         for name, text in pages.items():
             self.assertNotIn("<script", text)
             self.assertIn("&lt;script", text)
-            self.assertEqual("the answer" in text, name.startswith("keys"))
+            self.assertEqual("the answer" in text, "keys" in name)
             self.assertNotIn("// why", text)
 
     def test_a_sheet_of_an_earlier_submission_is_named(self):

@@ -13,6 +13,7 @@ SLOW = 10
 
 
 @mock.patch.object(search, "MAX_QUESTIONS", 3)
+@mock.patch.object(search, "MAX_WITNESSED", 2)
 class Interviews(Results):
     def setUp(self):
         super().setUp()
@@ -38,7 +39,16 @@ class Interviews(Results):
         first = page.read_text()
         path, = self.folder.glob("interviews/.saved/*.json")
         found = json.loads(path.read_text())["labs"]["election"]
-        self.assertEqual(len({one["test"] for one in found["questions"]}), 3)
+        self.assertEqual(len({one["rule"] for one in found["questions"]}), 3)
+        self.assertEqual([(bool(one["task"]), bool(one["test"]))
+                          for one in found["questions"]],
+                         [(True, False), (True, False), (False, True)])
+        quiz, key = ((self.folder / f"interviews/{name}.html").read_text()
+                     for name in ("quiz", "quiz-keys"))
+        self.assertEqual(quiz.count("List the events that lead"), 4)
+        self.assertEqual(quiz.count("<section>"), 6)
+        self.assertNotIn("became the leader", quiz)
+        self.assertIn("became the leader", key)
         self.assertNotIn("to search", self.interviews())
 
         path.unlink()

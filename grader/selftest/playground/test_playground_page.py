@@ -101,6 +101,32 @@ class Playground(unittest.TestCase):
         self.assertEqual((self.roles()[1], page.text("slowly")),
                          ("leader", "Run slowly"))
 
+    def test_a_puzzle_is_solved_by_clicking(self):
+        page = self.page
+        page.tap("#open", '#menu [value^="puzzle double-vote"]')
+        self.assertIn("yours is changed: labs/2-election/election.c:",
+                      page.text("place"))
+        self.assertIn("+ is_free = true;", page.text("diff"))
+        page.move("3", "timeout")
+        page.tap('[data-key="1"]', '#menu [value="3"]',
+                 '#menu [value="elect 1 2"]')
+        page.move("3>2", "deliver")
+        self.assertEqual(page.text("alerts"), "")  # It voted twice.
+        page.move("2>3", "deliver")
+        self.assertRegex(
+            page.text("alerts"),
+            "^Goal reached.*Saved.*unchanged code, node 2 .* for node 1")
+        page.tap("#compare")
+        self.assertEqual(page.labels(".node")[1],
+                         "Node 2, follower, term 1, voted for 1")
+        self.assertEqual(self.source.read_text(), CORRECT)
+        self.assertFalse(self.grade("election/puzzle_double_vote").returncode)
+        (self.kit / "my-tests/2-election/puzzle_double_vote.scenario").unlink()
+        page.tap("#restart", "#hint", "#hint", "#hint")
+        self.assertIn("One solution: timeout 1;", page.text("hint-text"))
+        page.tap("#solution", "#next")
+        self.assertEqual(self.roles(), ["candidate", "follower", "follower"])
+
     def test_a_mistake_keeps_the_text_and_the_cluster(self):
         self.page.move("1", "timeout")
         self.type_moves("lab election\ncrsh 1")

@@ -1,4 +1,4 @@
-"""The tours and the challenges.
+"""The tours, and scenarios on seeded bugs.
 
 VARIANTS=all runs the tours on every correct variant of their labs, instead of
 a sample. TAKEOVERS=N sets the number of random takeovers at each step.
@@ -15,6 +15,7 @@ from dataclasses import replace
 from conclave.course import tasks
 from conclave.playground import tours
 from conclave.playground.session import Session
+from conclave.puzzles import catalog
 from conclave.scenarios import initial, labs
 from conclave.scenarios.syntax import parse
 from paths import ROOT
@@ -117,21 +118,22 @@ class Tours(unittest.TestCase):
 
 
 class Challenges(unittest.TestCase):
-    def test_each_solution_reaches_its_goal_only_with_the_bug(self):
+    def test_those_of_kit_1_7_reach_their_goals_only_with_the_bug(self):
         session = Session(reference())
-        self.assertEqual(len(session.challenges), 7)
-        for scenario in map(parse, session.challenges.values()):
+        paths = sorted(pathlib.Path(__file__).with_name("kit-1.7").iterdir())
+        self.assertEqual(len(paths), 7)
+        for path in paths:
+            scenario = parse(path.read_text())
             with self.subTest(scenario.title):
-                *earlier, last = (
-                    [style for style, *_ in
-                     session.step(scenario, line)["alerts"]]
-                    for line in scenario.stops())
-                self.assertEqual(last, ["good"])
-                self.assertNotIn("good", sum(earlier, []))
+                self.assertIn(path.stem, catalog.puzzles())
+                steps = [session.step(scenario, line)
+                         for line in (0, *scenario.stops())]
+                *earlier, last = ([style for style, *_ in step["alerts"]]
+                                  for step in steps)
+                self.assertEqual((last, sum(earlier, [])), (["good"], []))
+                self.assertTrue(steps[-1]["live"]["puzzle"]["difference"])
                 correct, = endings(replace(scenario, bug=""))
                 self.assertEqual(alarms(correct), [])
-        for scenario in map(parse, session.challenges.values()):
-            self.assertEqual(session.step(scenario, 0)["alerts"], [])
 
     def test_an_alert_highlights_the_messages_that_it_cites(self):
         scenario = parse("lab election\nbug vote-not-durable\ntimeout 1\n"

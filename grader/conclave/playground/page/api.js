@@ -3,11 +3,26 @@
 import { byId } from "./dom.js";
 
 /**
- * @typedef {{id: number, role: string, syncs: number | null}} RaftNode
+ * @typedef {{id: number, role: string, log: number[][], syncs: number | null}} RaftNode
  * @typedef {{link: number[], name: string, kind: string, fields: string,
  *   late: boolean, fate: string}} Message
  * @typedef {{picture: string, caption: string}} Picture
- * @typedef {{text: string, line?: number}} Place A scenario, and a line in it.
+ * @typedef {{text: string, line?: number, unchanged?: boolean}} Place A scenario, and a
+ *   line in it. `unchanged` runs a puzzle's moves without its change.
+ *
+ * @typedef {object} Puzzle See puzzles.py.
+ * @property {string} goal
+ * @property {string[]} hints
+ * @property {string} change Where the changed line is.
+ * @property {string[]} diff
+ * @property {string} start The scenario without the student's moves.
+ * @property {string} solution The same with the witness.
+ * @property {string} next Another puzzle.
+ * @property {boolean} can_compare
+ * @property {boolean} is_unchanged
+ * @property {boolean} is_solved
+ * @property {number} parts_at The line at which the two runs first differ, or 0.
+ * @property {string} difference
  *
  * @typedef {object} Live What only a server can provide.
  * @property {string[]} lacks The moves that the lab does not have.
@@ -16,8 +31,7 @@ import { byId } from "./dom.js";
  * @property {string} code Whose code runs.
  * @property {string} played The scenario up to this line.
  * @property {number[]} positions
- * @property {string} goal
- * @property {string} hint
+ * @property {Puzzle | null} puzzle
  * @property {boolean} stuck The latest move could not be made.
  * @property {string} recording The address of this tour on correct code.
  *

@@ -3,6 +3,7 @@
 import { setup } from "./api.js";
 import { byId, control, make, shape } from "./dom.js";
 import { loadFilm } from "./film.js";
+import { drawPuzzle } from "./puzzle.js";
 
 /** @typedef {import("./api.js").Step} Step */
 
@@ -84,11 +85,10 @@ export function draw(step, isForward) {
 
   document.title = byId("title").textContent = step.title || "Playground";
   byId("code").textContent = live?.code ?? setup.code ?? "";
-  byId("challenge").hidden = !live?.goal;
-  byId("goal").textContent = `Goal: ${live?.goal}`;
-  byId("hint").textContent = live?.hint || "There is no hint.";
+  drawPuzzle(live?.puzzle);
   byId("alerts").replaceChildren();
   step.alerts?.forEach(addAlert);
+  if (live?.puzzle?.difference) addAlert(["note", "Where the runs part", live.puzzle.difference]);
   if (live?.recording) {
     byId("alerts").append(make("a", { href: live.recording, target: "_blank" },
       "Watch a recorded tour on the reference solution"));
@@ -96,7 +96,7 @@ export function draw(step, isForward) {
 
   control("back").disabled = line <= stops[0];
   byId("next").classList.toggle("last", line >= stops[stops.length - 1]);
-  const isUnsolved = live?.goal && line === stops[0];
+  const isUnsolved = live?.puzzle && line === stops[0] && stops.length > 1;
   byId("next").textContent = isUnsolved ? "Show a solution" : "Next →";
   byId("next").classList.toggle("primary", !isUnsolved);
   control("position").max = String(positionsOf(step).length - 1);

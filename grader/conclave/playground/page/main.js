@@ -5,6 +5,7 @@ import { byId, control, dialog, make, shape } from "./dom.js";
 import { addAlert, draw, drawRefusal, positionsOf } from "./draw.js";
 import { advanceFilm, endFilm } from "./film.js";
 import { linkMenu, nodeMenu, partitionMenu, scenarioMenu, sourceMenu } from "./menus.js";
+import { showHint } from "./puzzle.js";
 
 /** @typedef {import("./api.js").Place} Place */
 
@@ -53,9 +54,9 @@ async function show(wanted) {
   }
   document.body.classList.toggle("stale", !step);
   // A challenge's text contains its solution. An unfinished edit is kept.
-  const text = step?.live?.goal ? step.live.played : wanted.text;
+  const text = step?.live?.puzzle ? step.live.played : wanted.text;
   if (text !== control("text").defaultValue) control("text").value = control("text").defaultValue = text;
-  place = { text: wanted.text, line: step?.line ?? wanted.line };
+  place = { ...wanted, line: step?.line ?? wanted.line };
   if (!setup.steps) sessionStorage.setItem(location.pathname, JSON.stringify(place));
   return true;
 }
@@ -76,7 +77,7 @@ async function change(wanted) {
 
 /** @param {string} text */
 function move(text) {
-  if (text) enqueue(() => step?.live && change({ text: `${step.live.played}${text}\n`, line: END }));
+  if (text) enqueue(() => step?.live && change({ ...place, text: `${step.live.played}${text}\n`, line: END }));
 }
 
 /** @param {(step: import("./api.js").Step) => number | undefined} choose */
@@ -107,6 +108,11 @@ async function openMenu(key) {
   move(await (key.includes(">") ? linkMenu(anchor, step, key) : nodeMenu(anchor, step, Number(key))));
 }
 
+/** @param {(puzzle: import("./api.js").Puzzle) => string} choose */
+function openFromPuzzle(choose) {
+  enqueue(() => step?.live?.puzzle && change({ text: choose(step.live.puzzle) }));
+}
+
 /** @param {Event} event */
 const keyOf = (event) =>
   /** @type {Element} */ (event.target).closest("[data-key]")?.getAttribute("data-key") ?? undefined;
@@ -124,6 +130,12 @@ const buttons = {
     const text = await scenarioMenu();
     if (text) enqueue(() => change({ text }));
   },
+  hint: showHint,
+  restart: () => openFromPuzzle(({ start }) => start),
+  solution: () => openFromPuzzle(({ solution }) => solution),
+  "next-puzzle": () => openFromPuzzle(({ next }) => next),
+  compare: () => enqueue(() => show({
+    ...place, unchanged: !place.unchanged, line: step?.live?.puzzle?.parts_at || place.line })),
   edit() {
     byId("edit").ariaPressed = String(byId("editor").hidden);
     byId("editor").hidden = !byId("editor").hidden;
@@ -202,6 +214,8 @@ document.addEventListener("keydown", onKey);
 document.body.classList.toggle("recorded", Boolean(setup.steps));
 if (!setup.steps) {
   new EventSource("events").onmessage = ({ data }) => data === "edited" && enqueue(async () => {
+    // A puzzle's search would compete with the check of the saved file.
+    if (step?.live?.puzzle?.change) return;
     dialog("menu").close();
     if (await show(place) && step) addAlert(["", "Rebuilt", "The same moves ran on your new code."]);
   });

@@ -64,6 +64,35 @@ function commandField(step, id) {
 }
 
 /**
+ * The moves that exchange many messages with the selected nodes.
+ * @param {Step} step
+ * @param {number} id
+ */
+function exchanges(step, id) {
+  const { role, log } = step.nodes[id - 1];
+  const last = log.length ? log[log.length - 1][1] : 0;
+  const boxes = step.nodes.filter((one) => one.id !== id && one.role !== "down")
+    .map((one) => make("input", { type: "checkbox", value: String(one.id), checked: true }));
+  const index = make("input", { type: "number", id: "index", min: "1", max: String(last), value: String(last) });
+  const labels = role === "leader" ? { replicate: "Replicate", heartbeat: "Send a heartbeat" } : { elect: "Elect it" };
+  const buttons = Object.entries(labels).filter(([verb]) => !step.live?.lacks.includes(verb))
+    .map(([verb, label]) => Object.assign(choice(label, ""), { name: verb }));
+  const update = () => {
+    const peers = boxes.filter((box) => box.checked).map((box) => box.value).join(",");
+    for (const button of buttons) {
+      const until = button.name === "replicate" && index.valueAsNumber < last ? ` ${index.value}` : "";
+      Object.assign(button, { value: `${button.name} ${id} ${peers}${until}`, disabled: !peers });
+    }
+  };
+  update();
+  const row = (/** @type {(Node | string)[]} */ ...parts) => make("div", { className: "buttons" }, ...parts);
+  return buttons.length && boxes.length ? [make("section", { oninput: update },
+    row(role === "leader" ? "To nodes" : "With the votes of", ...boxes.map((box) => make("label", {}, box, ` ${box.value}`))),
+    ...buttons.map((button) => button.name === "replicate" && last
+      ? row(button, make("label", {}, "up to entry ", index)) : button))] : [];
+}
+
+/**
  * @param {Element} anchor
  * @param {Step} step
  * @param {number} id
@@ -85,7 +114,7 @@ export function nodeMenu(anchor, step, id) {
     Boolean(syncs) && choice("Finish one sync", `sync ${id}`),
     choice("Crash", `crash ${id}`),
   ].flatMap((one) => one && !live.lacks.includes(one.value.split(" ")[0]) ? one : []);
-  return open(anchor, title, [...choices, ...commandField(step, id)]);
+  return open(anchor, title, [...choices, ...exchanges(step, id), ...commandField(step, id)]);
 }
 
 /**

@@ -1,20 +1,19 @@
-"""One-line changes to a student's C code, each a candidate for a question.
+"""Changes to one line of a student's C code, for puzzles and interviews.
 
 The operators remove one precaution: a bound, half of a condition, a guard, a
-call, a sync or an update. They work on tokens, so a few results
-do not compile.
+call, a sync, a wait or an update. They work on tokens, so a few results do not
+compile. An expression that continues on further lines is changed as a whole.
 """
 
 from __future__ import annotations
 
 import bisect
-import random
 import re
 from dataclasses import dataclass
-from typing import Collection, Dict, Iterator, List, Mapping, Tuple
+from typing import Collection, Iterable, Iterator, List, Tuple
 
-from conclave.common import c_source
-from conclave.common.c_source import CLOSE, OPEN
+from ..common import c_source
+from ..common.c_source import CLOSE, OPEN
 
 _ASSIGN = ("=", "+=", "-=", "|=", "&=")
 _STOPS = (";", ",", "?", ":", "return", "||", *_ASSIGN)
@@ -23,35 +22,41 @@ _KEYWORDS = {*_JUMPS, "if", "else", "for", "while", "do", "switch", "sizeof"}
 _BOUND = re.compile(r"(?i)(\w+_)?(min|max)(_?u?\d+)?")
 _SYNC = re.compile(r"await_\w*(sync|durable|leadership)\w*")
 # Removing logs, cleanup, encoding or a reply says little about the protocol.
-_NOISE = re.compile(r"LOG|log_term|printf|fatal|abort|assert|free|mem[cs]|"
-                    r"\b(put|buf|answer)_\w+\(|[=,] get_u\d")
-_TOPIC = re.compile(
-    r"term|commit|vote|sync|durable|match|leader|version|expir|session|"
-    r"sequence|time_ms|applied|crc|checksum|truncat|compact", re.I)
-# How often each operator is drawn, compared with the others.
-_WEIGHTS = {"bound": 20, "sync": 12, "call": 12, "guard": 6, "operand": 2,
-            "update": 1}
-_TOPIC_WEIGHT = 10
+_NOISE = re.compile(
+    r"\b(LOG\w*|log_term|mem[cs]\w+|(put|buf|answer)_\w+|(?!is_)(\w+_)?"
+    r"(free|fatal|abort|assert)|\w*printf) ?\(|[=,] get_u\d")
+_HALF = re.compile(r"[/*] *2\b|\b2 *\*")
+_COMPARISONS = {"==", "!=", "<", ">", "<=", ">="}
+_MAX_LINES = 4  # of one change
 
 Edit = Tuple[str, int, int, str]  # operator, first and last token, new text
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """A file with one line replaced. Lines count from 1."""
+    """A file in which `new` replaces the text `old`, which is one line or a
+    few. Lines count from 1."""
 
     file: str
     line: int
+    old: str
     new: str
     operator: str
     function: str
     first: int  # the lines of the function
     last: int
-    removed: str = ""
+    removed: str
+    statement: Tuple[int, int]  # the lines of the statement around it
+
+    @property
+    def end(self) -> int:
+        """The last line that is replaced."""
+        return self.line + self.old.count("\n")
 
     def apply(self, text: str) -> str:
         lines = text.split("\n")
-        lines[self.line - 1] = self.new
+        lines[self.line - 1:self.end] = [self.new + "\n" * (
+            self.old.count("\n") - self.new.count("\n"))]
         return "\n".join(lines)
 
 
@@ -69,19 +74,17 @@ def squeezed(code: str) -> str:
     return "".join(code.split())
 
 
-def candidates(files: Mapping[str, str], given: str, rng: random.Random
-               ) -> List[Mutant]:
-    """The changes to lines that are not in `given`, the squeezed starter code,
-    in a random order that favors lines about the protocol."""
-    keys: Dict[Mutant, float] = {}
-    for name, text in sorted(files.items()):
-        lines = text.split("\n")
-        for mutant in _File(name, text).mutants():
-            old = lines[mutant.line - 1]
-            if squeezed(old) not in given and not _NOISE.search(old):
-                keys[mutant] = rng.expovariate(_WEIGHTS[mutant.operator] * (
-                    _TOPIC_WEIGHT if _TOPIC.search(old) else 1))
-    return sorted(keys, key=keys.__getitem__)
+def starter_code(sources: Iterable[bytes]) -> str:
+    """A text in which to look up the squeezed lines that were handed out."""
+    return "".join(squeezed(without_comments(text_of(source)))
+                   for source in sources)
+
+
+def of_file(name: str, text: str) -> List[Mutant]:
+    """All changes to a text without comments, in the order of its lines."""
+    return list({(one.line, one.old, one.new): one
+                 for one in reversed(list(_File(name, text).mutants()))
+                 if not _NOISE.search(one.old)}.values())[::-1]
 
 
 class _File:
@@ -106,25 +109,34 @@ class _File:
     def _in_function(self, name: int, body: int) -> Iterator[Mutant]:
         for at in range(body + 1, self.mate[body]):
             try:
-                edits = list(self._edits(at))
+                edits = [*self._edits(at), *self._blunt_edits(at)]
             except LookupError:  # macros or #if have unbalanced the brackets
                 continue
             for operator, first, last, new in edits:
-                line = self._line(first)
-                if first > last or line != self._line(last):
+                if first > last:
                     continue
-                before = self.text[self.starts[line - 1]:
-                                   self.found[first].start()]
-                after = self.text[self.found[last].end():].partition("\n")[0]
-                if not new and self.tokens[first] in ("&&", "||") \
-                        and before.strip():
-                    before = before.rstrip()
-                elif not new:
-                    after = after.lstrip()
-                yield Mutant(self.name, line, (before + new + after).rstrip(),
-                             operator, self.tokens[name], self._line(name),
-                             self._line(self.mate[body]),
-                             self._source(first, last))
+                start, end = self.found[first].start(), self.found[last].end()
+                if not new and self.tokens[first] in ("&&", "||"):
+                    start = self.found[first - 1].end()
+                elif not new and self.tokens[last] in ("&&", "||"):
+                    end = self.found[last + 1].start()
+                line = bisect.bisect_right(self.starts, start)
+                before = self.text[self.starts[line - 1]:start]
+                after = self.text[end:].partition("\n")[0]
+                old = before + self.text[start:end] + after
+                if old.count("\n") < _MAX_LINES:
+                    yield Mutant(
+                        self.name, line, old, (before + new + after).rstrip(),
+                        operator, self.tokens[name], self._line(name),
+                        self._line(self.mate[body]), self._source(first, last),
+                        self._statement(first, last, body))
+
+    def _statement(self, first: int, last: int, body: int) -> Tuple[int, int]:
+        while self.tokens[first - 1] not in (";", "{", "}"):
+            first -= 1
+        while last < self.mate[body] and self.tokens[last] != ";":
+            last += 1
+        return self._line(first), self._line(last)
 
     def _edits(self, at: int) -> Iterator[Edit]:
         token, before = self.tokens[at], self.tokens[at - 1]
@@ -133,8 +145,7 @@ class _File:
             last = self._reach(at, 1, (*_STOPS, token))
             if self.tokens[first - 1] != token:
                 yield "operand", first, at, ""
-            yield ("operand", at, last, "") if self._one_line(at, last) else \
-                ("operand", at + 1, last, str(token == "&&").lower())
+            yield "operand", at, last, ""
         elif token == "?":
             yield from self._conditional(at)
         elif token == "if":
@@ -145,7 +156,7 @@ class _File:
                 yield "guard", at + 2, end - 1, \
                     "false" if _JUMPS.intersection(body) else "true"
         elif _SYNC.fullmatch(token) and self.tokens[at + 1] == "(" and \
-                before in ("=", "return", "(", "&&", "||"):
+                before in ("=", "return", "(", "&&", "||", "?", ":"):
             end = self.mate[at + 1]
             sign, value = self.tokens[end + 1], self.tokens[end + 2]
             yield ("sync", at, end + 2, str(sign == "==").lower()) \
@@ -166,6 +177,43 @@ class _File:
                 yield "call", at, end, new
             elif after in (".", "->", "["):
                 yield "update", at, end, new
+            elif after in (*_ASSIGN, "++"):
+                yield "assignment", at, end, new
+
+    def _blunt_edits(self, at: int) -> Iterator[Edit]:
+        """Most of these only break the code, so a witness must select them."""
+        tokens, token = self.tokens, self.tokens[at]
+        if token == "majority" and tokens[at + 1] == "(":
+            end = self.mate[at + 1]
+            inner = self._source(at + 2, end - 1)
+            yield "half", at, end, \
+                f"({inner}) / 2" if " " in inner else f"{inner} / 2"
+        elif token == ">" and _HALF.search(self._source(
+                self._reach(at, -1, _STOPS), self._reach(at, 1, _STOPS))):
+            yield "half", at, at, ">="
+        elif tokens[at - 1:at + 1] == ["/", "2"]:
+            if tokens[at + 1:at + 3] == ["+", "1"]:
+                yield "half", at, at + 2, "2"
+            else:
+                yield "half", at, at, "2 - 1"
+                yield "half", at, at, "2 + 1"
+        elif token == "if":
+            yield "branch", at + 2, self.mate[at + 1] - 1, "false"
+            yield "branch", at + 2, self.mate[at + 1] - 1, "true"
+        elif token == "while":
+            end = self.mate[at + 1]
+            if tokens[end + 1] != ";" or tokens[at - 1] == "}":
+                yield "loop", at + 2, end - 1, "false"
+        elif token == "++" and tokens[at - 1] == "=":
+            yield "count", at, at, ""
+        elif token in ("return", "="):
+            end = self._reach(at, 1, (";", ","))
+            value = tokens[at:end + 1]
+            if ":" in value:
+                value = value[value.index(":"):]
+            if _COMPARISONS.intersection(value):
+                yield "truth", at + 1, end, "true"
+                yield "truth", at + 1, end, "false"
 
     def _conditional(self, at: int) -> Iterator[Edit]:
         """a < b ? a : b is a bound as well."""
@@ -174,13 +222,11 @@ class _File:
         last = self._reach(colon, 1, (";", ","))
         one, two = self.tokens[at + 1:colon], self.tokens[colon + 1:last + 1]
         condition = self.tokens[first:at]
-        if any(condition in ([*one, sign, *two], [*two, sign, *one])
-               for sign in ("<", "<=", ">", ">=")):
-            for value, arm in (("true", self._source(at + 1, colon - 1)),
-                               ("false", self._source(colon + 1, last))):
-                yield ("bound", first, last, arm) \
-                    if self._one_line(first, last) else \
-                    ("bound", first, at - 1, value)
+        is_bound = any(condition in ([*one, sign, *two], [*two, sign, *one])
+                       for sign in ("<", "<=", ">", ">="))
+        for arm in (at + 1, colon - 1), (colon + 1, last):
+            yield "bound" if is_bound else "branch", first, last, \
+                self._source(*arm)
 
     def _reach(self, at: int, step: int, stops: Collection[str]) -> int:
         """The last token before a stop or the enclosing bracket."""

@@ -1,0 +1,161 @@
+"""The playground's side of the puzzles: the panel, the comparison with the
+unchanged code, and the runs that show a broken rule's harm."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import pathlib
+from dataclasses import replace
+from typing import Any, Dict, List, Optional, Sequence, Tuple
+
+from ..puzzles import catalog, search
+from ..puzzles.catalog import Puzzle
+from ..scenarios import syntax
+from ..scenarios.messages import listed
+from ..scenarios.scenario import PASSIVE, Scenario
+from ..submissions.build import NotBuilt
+from . import tours
+from .recorder import Outcome
+from .runner import Runner
+
+_HARMS = pathlib.Path(__file__).resolve().parent / "recordings" / "harms"
+_MAX_FACTS = 2  # in the description of a difference
+
+
+def named(name: str) -> Puzzle:
+    """Raises ValueError."""
+    return catalog.puzzles()[syntax.choose(name, catalog.puzzles(), "puzzle")]
+
+
+def started(runner: Runner) -> List[Puzzle]:
+    """The puzzles of the labs that the user has started."""
+    labs = {one.lab for one in catalog.puzzles().values()} & {*runner.labs}
+    unstarted = {lab: runner.unstarted(lab) for lab in labs}
+    return [one for one in catalog.puzzles().values() if one.lab in labs
+            and not {one.lab, one.changes} & {*unstarted[one.lab]}]
+
+
+def state(runner: Runner, scenario: Scenario, line: int,
+          outcome: Outcome) -> Optional[Dict[str, Any]]:
+    """A `Puzzle` of page/api.js, if the scenario has a goal. A file with a
+    `bug` line is a puzzle whose change is that patch."""
+    if not scenario.goal:
+        return None
+    is_solved = scenario.is_changed and any(
+        one.rule == scenario.watched_rule for one in outcome.violations)
+    parts_at, difference = _parting(runner, scenario, line) \
+        if is_solved or scenario.is_unchanged else (0, "")
+    shown = {"goal": scenario.goal[1], "hints": scenario.hints, "change": "",
+             "diff": [], "start": scenario.text_until(scenario.stops()[0]),
+             "solution": "", "next": "", "is_solved": is_solved,
+             "can_compare": bool(scenario.bug or scenario.puzzle),
+             "is_unchanged": scenario.is_unchanged, "parts_at": parts_at,
+             "difference": difference}
+    if not scenario.puzzle:
+        return shown
+    puzzle, change = named(scenario.puzzle), runner.change(scenario.puzzle)
+    witness = puzzle.solved_text[len(puzzle.text):].splitlines()
+    others = started(runner)
+    subject = "This line is changed" if runner.is_reference \
+        else "This line of yours is changed"
+    return {**shown, "diff": change.diff, "start": puzzle.text,
+            "change": f"{subject}: {change.place}, {change.function}",
+            "hints": [*puzzle.hints, f"One solution: {'; '.join(witness)}"],
+            "solution": puzzle.solved_text,
+            "next": "".join(one.text for one
+                            in others[others.index(puzzle) + 1:][:1])}
+
+
+def _parting(runner: Runner, scenario: Scenario, last: int) -> Tuple[int, str]:
+    """The first move after which a node's state depends on the change."""
+    moves = [one for one in scenario.path(last) if one.verb not in PASSIVE]
+    runs = [runner.run(replace(scenario, is_unchanged=is_unchanged),
+                       *(one.line for one in moves))
+            for is_unchanged in (False, True)]
+    for move, *outcomes in zip(moves, *runs):
+        pairs = [pair for pair in zip(*map(_facts, outcomes))
+                 if all(pair) and pair[0] != pair[1]][:_MAX_FACTS]
+        if pairs and move.line > scenario.stops()[0]:
+            changed, unchanged = map(listed, zip(*pairs))
+            return move.line, (f"After '{move.text}', {changed}. On the "
+                               f"unchanged code, {unchanged}.")
+    return 0, ""
+
+
+def _facts(outcome: Outcome) -> List[str]:
+    """Clauses in a fixed order, the most telling first. Requests are left out,
+    because two runs may send them at different times."""
+    def about(name: str, usual: str, **special: str) -> List[str]:
+        return [f"node {node} " + special.get(facts[name], usual).format(
+            facts[name]) if name in facts else ""
+            for node, facts in outcome.facts.items()]
+
+    replies = {tuple(one["link"]): one["label"]
+               for one in outcome.view["messages"]
+               if one["name"] and one["kind"].endswith("Reply")}
+    answers = {node: reply for node, _, reply in outcome.view["clients"]}
+    return [
+        *about("role", "is a {}", down="is down"),
+        *about("vote", "has voted for node {}", none="has not voted"),
+        *about("log", "has entries of the terms {}", none="has no entry"),
+        *(f"node {node}'s client " + (f"has the reply '{answers[node]}'"
+                                      if answers.get(node) else "is waiting")
+          for node in outcome.facts),
+        *("node {}'s reply to node {} is ".format(*link)
+          + (f"'{replies[link]}'" if link in replies else "not in flight")
+          for link in itertools.permutations(outcome.facts, 2)),
+        *about("commit", "has the commit index {}"),
+        *about("term", "is in term {}")]
+
+
+def print_changes(runner: Runner, names: Sequence[str]) -> None:
+    """Prints a line of JSON for each puzzle, with its change or a reason."""
+    for name in names:
+        try:
+            change = runner.change(name)
+            found = {"place": change.place, "function": change.function,
+                     "diff": change.diff}
+        except search.Unavailable as error:
+            found = {"reason": str(error)}
+        except NotBuilt:
+            found = {"reason": "the code does not build"}
+        print(json.dumps({"name": name, **found}), flush=True)
+
+
+# A broken rule's harm
+
+
+def shows_harm(runner: Runner, puzzle: Puzzle) -> bool:
+    """Whether the witness does its harm on the user's own code."""
+    try:
+        return puzzle in started(runner) and search.harms(
+            puzzle, runner.build(syntax.parse(puzzle.harm_text)).test.trial)
+    except NotBuilt:
+        return False
+
+
+def recorded_harm(puzzle: Puzzle) -> str:
+    return tours.page_of(
+        _HARMS / f"{puzzle.name}.jsonl",
+        "A recording of other code that breaks this rule; your code cannot "
+        "play this run")
+
+
+def generated(runner: Runner) -> Dict[pathlib.Path, str]:
+    """The recordings: each witness on the changed reference solution."""
+    files = {}
+    for puzzle in catalog.puzzles().values():
+        if not puzzle.failures:
+            continue
+        scenario = syntax.parse(puzzle.solved_text)
+        stops = scenario.stops()
+        outcomes = runner.run(scenario, *stops, has_films=True)
+        captions = [puzzle.opening, *(one.sentence for one in outcomes[1:])]
+        last = outcomes[-1]
+        harm = last.violations[0].observed
+        files[_HARMS / f"{puzzle.name}.jsonl"] = tours.recorded(puzzle.title, [
+            *zip(stops, captions, outcomes),
+            (stops[-1] + 1, f"The harm: {harm}. {puzzle.harm}",
+             last._replace(film=[]))])
+    return files

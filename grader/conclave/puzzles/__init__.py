@@ -1,0 +1,1 @@
+"""Puzzles: one line of a student's code is changed, and harm must follow."""

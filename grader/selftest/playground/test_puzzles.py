@@ -1,0 +1,135 @@
+"""The puzzles, on the reference solution and on a design of its own.
+
+TAKEOVERS=N sets the number of random attempts at each puzzle.
+"""
+
+import json
+import os
+import pathlib
+import random
+import tempfile
+import unittest
+from dataclasses import replace
+
+from conclave.bugs import planted
+from conclave.course import discover, raft_rules, tasks
+from conclave.playground import puzzles
+from conclave.playground.runner import Runner
+from conclave.playground.session import Session
+from conclave.puzzles import catalog
+from conclave.puzzles.search import Unavailable
+from conclave.scenarios.syntax import parse
+from conclave.submissions.build import build_word
+from paths import ROOT
+from playing import alarms, endings, random_moves, reference
+
+SLOW = 30
+PUZZLES = catalog.puzzles()
+# A part of the reference solution's line that enforces each rule.
+LINES = {
+    "double-vote": "voted_for", "half-the-votes": "majority(voters)",
+    "forgotten-vote": "await_store_sync", "stubborn-leader": "(FOLLOWER",
+    "late-vote": "is_standing", "careless-voter": "last_log_index >=",
+    "small-quorum": "majority(count)", "lost-write": "await_durable",
+    "own-disk": "await_durable", "long-log": "last_log_term !=",
+    "old-leader": "args.term ==", "unchecked-log": "prev_log_term",
+    "late-request": "== entry.term", "late-acknowledgement": "answer.term",
+    "deposed-leader": "> round", "old-term": "== lead.term",
+    "unsynced-log": "durable < wanted", "stale-read": "await_leadership",
+    "new-leader-read": "knows_commits", "double-write": "sequence >"}
+
+
+def step(text, **request):
+    return json.loads(Session(reference()).answer(
+        "step", json.dumps({"text": text, "line": 999, **request})))
+
+
+class OnTheReference(unittest.TestCase):
+    def test_each_changes_the_line_of_its_rule(self):
+        self.assertEqual([*LINES], [*PUZZLES])
+        for name, part in LINES.items():
+            removed = [line for line in reference().change(name).diff
+                       if line.startswith("-")]
+            self.assertIn(part, "".join(removed), name)
+
+    def test_the_witness_wins_and_parts_from_the_unchanged_run(self):
+        for puzzle in PUZZLES.values():
+            with self.subTest(puzzle.name):
+                start, won = step(puzzle.text), step(puzzle.solved_text)
+                self.assertEqual((start["alerts"], start["caption"]),
+                                 ([], puzzle.opening))
+                self.assertEqual([one[1] for one in won["alerts"]],
+                                 ["Goal reached"])
+                self.assertGreater(won["live"]["puzzle"]["parts_at"],
+                                   start["line"])
+                same = step(puzzle.solved_text, unchanged=True)
+                self.assertLessEqual({one[0] for one in same["alerts"]},
+                                     {"note"})
+                self.assertFalse(puzzle.solution_path(ROOT).exists())
+
+    def test_no_moves_win_on_the_unchanged_code(self):
+        """Each attempt leaves the witness at a random point."""
+        for puzzle in PUZZLES.values():
+            for seed in range(int(os.environ.get("TAKEOVERS", 2))):
+                rng = random.Random(f"{puzzle.name}{seed}")
+                solved = parse(puzzle.solved_text)
+                text = solved.text_until(rng.choice(solved.stops())) \
+                    + random_moves(rng, solved, 20)
+                outcome, = endings(replace(parse(text), is_unchanged=True))
+                self.assertEqual(alarms(outcome), [], text)
+
+    def test_the_recordings_are_up_to_date(self):
+        self.assertEqual(
+            [path.name for path, text in puzzles.generated(reference()).items()
+             if path.read_text(encoding="utf-8") != text], [], "run make docs")
+
+    def test_a_wrong_name_or_lab_is_explained(self):
+        self.assertIn("did you mean 'double-vote'",
+                      step("lab election\npuzzle double-vot\n")["error"])
+        self.assertIn("needs the line 'lab election'",
+                      step("lab kv\npuzzle double-vote\n")["error"])
+
+    def test_headers_name_existing_steps_tests_and_rules(self):
+        self.assertEqual({one.name for one in catalog.load(catalog.SCRIPTS)},
+                         {*PUZZLES})
+        courses = discover.load_all(ROOT / "labs")
+        trial = reference().build(parse("lab election")).test.trial
+        known = {*raft_rules.known_to(trial.proxy), *(
+            f"{one.lab.name}/{test.name}" for one in courses
+            for test in one.lab.with_checks(one.tests))}
+        steps = {task.id for one in courses
+                 for task in tasks.of_lab(ROOT / "labs" / one.lab.folder)}
+        for puzzle in PUZZLES.values():
+            self.assertIn(puzzle.after, steps)
+            self.assertEqual({*puzzle.failures} - known, set(), puzzle.name)
+
+
+class OnOtherCode(unittest.TestCase):
+    def runner(self, load, name):
+        scratch = tempfile.TemporaryDirectory()
+        self.addCleanup(scratch.cleanup)
+        folder = ROOT / build_word() / "selftest-puzzles"
+        planted.plant(load(planted.path_of(ROOT / "solution", name)), ROOT,
+                      folder)
+        return Runner(ROOT, folder, pathlib.Path(scratch.name))
+
+    def test_another_design_has_puzzles_and_keeps_its_files(self):
+        runner = self.runner(planted.load_design, "elects-in-rounds")
+        path = runner.folder / "2-election/election.c"
+        before = path.read_bytes()
+        self.assertIn("voted_for", "".join(runner.change("double-vote").diff))
+        self.assertEqual(path.read_bytes(), before)
+        with self.assertRaisesRegex(Unavailable, "not started the lab repl"):
+            runner.change("careless-voter")
+        self.assertFalse(puzzles.shows_harm(runner, PUZZLES["double-vote"]))
+
+    def test_code_that_breaks_the_rule_shows_the_harm_instead(self):
+        runner = self.runner(planted.load, "votes-twice")
+        puzzle = PUZZLES["double-vote"]
+        with self.assertRaisesRegex(Unavailable, "even without a change"):
+            runner.change(puzzle.name)
+        self.assertTrue(puzzles.shows_harm(runner, puzzle))
+        scenario = parse(puzzle.harm_text)
+        alert, = Session(runner).step(scenario, scenario.stops()[-1])["alerts"]
+        self.assertEqual(alert[:2], ["bad", "The harm"])
+        self.assertIn("The harm: ", puzzles.recorded_harm(puzzle))
