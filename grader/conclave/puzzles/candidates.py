@@ -44,7 +44,8 @@ class Code:
     def diff(self, mutant: Mutant) -> List[str]:
         """The statement around a change. A line starts with a sign."""
         first, last = mutant.statement
-        new = mutant.new if mutant.new.strip("; \t") else ""
+        new = mutant.new if mutant.new.strip("; \t") \
+            else re.sub(r"(?s)\S.*", "/* removed */", mutant.old)
         rows = [(sign, line.expandtabs(4)) for sign, lines in (
             (" ", self._lines(mutant, first, mutant.line - 1)),
             ("-", mutant.old.split("\n")), ("+", new.split("\n")),
