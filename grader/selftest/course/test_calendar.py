@@ -13,7 +13,8 @@ import update
 from class_results import Results
 from classroom.marks import lateness
 from classroom.results.store import Graded
-from conclave.course import course_file, discover, kit, official, schedule
+from conclave.course import (course_file, discover, kit, official, schedule,
+                             tasks)
 from conclave.learn import route
 from conclave.submissions import hand_in
 from packing import __main__ as packing
@@ -153,7 +154,9 @@ class Packages(WithCalendar):
         self.assertIn("official maximum", (taught / page).read_text())
         self.assertEqual(sorted(os.listdir(taught / "reference")),
                          ["1-rpc", "7-register"])
-        self.assertEqual(list(taught.glob("labs/*/hints.md")), [])
+        lab = taught / page.parent
+        self.assertEqual([hint for task in tasks.of_lab(lab)
+                          for hint in tasks.hints(lab, task)], [])
 
     def test_an_untracked_lab_is_left_out_or_explained(self):
         known = {name for name in tracked(ROOT) if "7-register" not in name}
