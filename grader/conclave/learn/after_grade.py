@@ -46,12 +46,12 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     if step is None:
         return "pack your work. Run: make submission" \
             if submission == root / "labs" else ""
-    before = progress.steps[:progress.steps.index(step)][-1:]
+    previous = progress.steps[:progress.steps.index(step)][-1:]
     code = progress.code(step.folder)
     if code.is_started and code.has_own_design and seen and \
             progress.verdict(step).passed is None and not any(
                 one.id in seen or one.id in progress.skipped
-                or progress.verdict(one).passed for one in before):
+                or progress.verdict(one).passed for one in previous):
         # Neither the code nor a check shows whether that step is open.
         return f"find your next step. Run: {progress.command}"
     return f"{step.id} ({step.subject}). Run: {progress.command}"

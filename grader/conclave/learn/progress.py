@@ -143,8 +143,10 @@ class Progress:
             or task == step.id and before != self._own_code(step))
 
     def _own_code(self, step: Step) -> str:
-        return self.code(step.folder).digest_without(
-            function for other in self.of_lab(step)
+        """In a design of the student's own, any edit may be for any task."""
+        code = self.code(step.folder)
+        return code.digest_without(
+            function for other in self.of_lab(step) if not code.has_own_design
             for function in other.task.code if function not in step.task.code)
 
     # The verdicts
