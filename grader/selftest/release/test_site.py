@@ -164,7 +164,7 @@ class Site(unittest.TestCase):
             path: Entry(text.encode()) for path, text in {
                 **{f"docs/{one}.md": "# D" for one in kit.PAGES},
                 "course.ini": f"[course]\nguidance = {level}\n",
-                "README.md": f"# {title}\n\nB\n\n| Lab |\n|---|\n"
+                "README.md": f"# {title}\n\nB\n\nC\n\n| Lab |\n|---|\n"
                              f"| [{title}](labs/1-a/README.md) |\n",
                 "labs/1-a/README.md":
                     f"# {title}\n\n### Step 1 of 1: A (a/1)\n\n{DIRECTIVE}"
