@@ -168,24 +168,20 @@ def _problem(outcome: Outcome, remarks: List[Line]) -> List[Line]:
 
 
 def _context(session: Session, outcome: Outcome) -> List[Line]:
-    """Two facts about a failed test, neither of which names a cause: the other
+    """Two facts about a failed test, neither of which names a cause: the
     steps that it uses, and the code that is new since the last "Done"."""
     if not outcome.test:
         return []
     progress, step = session.progress, session.step
-    owners = tasks.owners(progress.root / "labs" / step.folder, outcome.test)
-    steps = progress.of_lab(step)
-    # A test that waits for a later step needs that step's code too.
-    checks = {dict(one.tests)[outcome.test.rpartition("/")[2]]
-              for one in owners}
-    used = [one for one in steps if one.task.code
-            and (one.task in owners or one.task.label in checks)]
-    lines = []
-    if len(used) > 1 or used and outcome is session.outcome \
-            and step not in used:
-        lines += _field("test uses", "; ".join(
-            "this step" if one is step else called(progress, one)
-            for one in used))
+    # An earlier step's test is in that step's check.
+    checks = {check for one in progress.of_lab(step)
+              for name, check in one.task.tests
+              if f"{step.lab}/{name}" == outcome.test}
+    number = progress.position(next(
+        (one for one in progress.of_lab(step) if one.task.label in checks),
+        step))
+    lines = _field("test uses", f"your code for steps 1 to {number}") \
+        if number > 1 else []
     with contextlib.suppress(OSError):
         for last in session.history.checkpoints(step)[:1]:
             changed = [name for one in session.history.changes(last, step)

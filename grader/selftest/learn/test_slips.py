@@ -65,11 +65,11 @@ class Slips(unittest.TestCase):
     def test_a_term_that_is_read_after_the_sync(self) -> None:
         text = self.screen("election/2", ELECTION, *LATE_TERM)
         self.assertIn("Set the reply's term", text)
-        self.assertNotIn("test uses", text)
 
-    def test_an_earlier_task_is_named_without_blame(self) -> None:
-        self.assertRegex(self.screen("election/3", ELECTION, *LATE_TERM),
-                         r"test uses step 2, [^;]*; this step")
+    def test_the_steps_that_a_test_uses_are_named_without_blame(self) -> None:
+        text = self.screen("election/3", ELECTION, *LATE_TERM)
+        self.assertIn("test uses your code for steps 1 to 3", text)
+        self.assertNotIn("it tests", text)
 
     def test_a_timeout_in_milliseconds(self) -> None:
         self.assertIn("microseconds", self.screen(
