@@ -3,7 +3,7 @@
 # Every variable that the Makefile and what it includes take from a person; no other
 # variable of theirs may have one of these names.
 GIVEN := ARGS BASE BUG BUILD CFLAGS COURSE DATA DIR FLAVOUR FORM FROM GUESTS GUIDANCE HUNT KEEP KIT \
-         LAB LABS LDFLAGS MEMCHECK MEMCHECK_BASE MEMCHECK_LABS SCENARIO TASK TOUR \
+         LAB LABS LDFLAGS MEMCHECK MEMCHECK_BASE MEMCHECK_LABS HARM PUZZLE SCENARIO TASK TOUR \
          NAME NODES OUT PART PORT SEALED SECRET SEED SINCE SPARES STAGES SUBMISSION TEST V WERROR WITH \
          $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
          $(foreach name,$(NAMES),$(addprefix $(name).,app below flags))
