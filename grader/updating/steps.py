@@ -18,6 +18,7 @@ import tempfile
 from typing import Dict, List, Mapping, Optional, Sequence, Set
 
 Checks = Dict[str, List[str]]  # a step's label -> the tests of its check
+_FAILED = ("failed", "crashed", "timeout")
 
 
 class Steps:
@@ -33,17 +34,21 @@ class Steps:
         self._added = {label: added for label, tests in self._now.items()
                        if (added := [one for one in tests if one not in known])
                        and before}
-        self._new_steps = [label for label in self._now
-                           if label not in before and before]
+        fresh = [one for one in self._now if one not in before and before]
+        gone = before.keys() - self._now.keys()
+        self._split = [one for one in fresh if re.sub(r"\D", "", one) in gone]
+        self._new = [one for one in fresh if one not in self._split]
 
     def news(self, graded: Set[str]) -> List[str]:
         """`graded` has the tests with points, such as "rpc/echo"."""
-        checks = [f"{self._id(test)} (step {label})"
-                  for label, tests in self._added.items() for test in tests
-                  if self._id(test) not in graded]
-        return [f"{what}: {', '.join(names)}" for what, names in (
-            ("New steps", [self._id(one) for one in self._new_steps]),
-            ("New checks, without points", checks)) if names]
+        checks = [f"{', '.join(names)} (step {label})"
+                  for label, tests in self._added.items()
+                  if (names := [one for one in tests
+                                if self._id(one) not in graded])]
+        return [f"{what}: {text}" for what, text in (
+            ("Steps were split into", ", ".join(self._split)),
+            ("New steps", ", ".join(map(self._id, self._new))),
+            ("New checks, without points", "; ".join(checks))) if text]
 
     def to_run(self) -> List[str]:
         """The tests whose results setbacks() needs."""
@@ -57,7 +62,7 @@ class Steps:
         found = []
         for label, tests in self._added.items():
             failed = [test for test in tests
-                      if status.get(self._id(test)) == "failed"]
+                      if status.get(self._id(test)) in _FAILED]
             proof = {status.get(self._id(test)) for test in self._proof(label)}
             if failed and proof - {None} == {"passed"}:
                 found.append(f"{self._id(label)}, because your code fails "

@@ -154,7 +154,7 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
 @test("A chunk resets the election timer, however long it waits for the "
       "disk", part="B",
       points=1, peers=[2, 3], config=PATIENT, worlds=("sim",), about="silence",
-      rule="labs/4-persistence/README.md, Common mistakes: every chunk counts "
+      rule="labs/4-persistence/README.md, Task 13a: every chunk counts "
            "as a message from the leader, even while the disk is slow",
       needs="install_in_chunks")
 async def heard_while_busy(c: Any) -> None:
