@@ -103,7 +103,7 @@ async def candidate_yields(c: Any) -> None:
 
 
 @_check("A sync outlives its request", config=SLOW_STORE,
-        rule="labs/3-replication/replica.h, await_durable")
+        rule="labs/3-replication/README.md, Task 1b")
 async def sync_outlives_request(c: Any) -> None:
     """A request's deadline passes in a sync. The node must keep running."""
     two, _ = await sit(c, 2, 3)
