@@ -24,6 +24,7 @@ import tempfile
 from dataclasses import dataclass
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional
 
+from ..common import config_keys
 from ..common.failure import GraderError
 from ..engine.workers import fork_with_pipe
 from ..processes import process, reaper
@@ -87,7 +88,8 @@ class Player:
         bench = self._bench
         words = bench.sandbox.wrap(
             [bench.sandbox.python, "-B", "-m", "conclave.hunting.play"],
-            TOOL, readable=[_GRADER, bench.simulator.with_name(CHECKER)])
+            TOOL, readable=[_GRADER, config_keys.SOURCE,
+                            bench.simulator.with_name(CHECKER)])
         with theirs:
             self._process = subprocess.Popen(
                 words, stdin=theirs.fileno(), stdout=subprocess.DEVNULL,
