@@ -8,24 +8,39 @@
 #include "client.h"
 #include "client_table.h"
 
-/* What to do instead of what people know from Redis; each name between blanks. */
+#define SCRIPTS \
+    " eval evalsha eval_ro evalsha_ro fcall fcall_ro function script "
+#define COLLECTIONS                                                            \
+    " lpush rpush lpop rpop blpop brpop lrange llen hset hget hgetall hincrby" \
+    " sadd srem smembers sismember zadd zrange zrem zscore xadd xread "
+
+/* What to do instead of what people know from Redis. The first row that fits
+ * the command and this store counts. */
 static const struct {
-    const char *names;
+    const char *names; /* each between blanks */
+    const char *needs; /* a command that the store must have, or NULL */
     const char *hint;
 } hints[] = {
-    {" eval evalsha eval_ro evalsha_ro fcall fcall_ro function script ",
+    {SCRIPTS, "watch",
      "scripts are not supported; use WATCH, MULTI and EXEC for atomic updates"},
-    {" lpush rpush lpop rpop blpop brpop lrange llen hset hget hgetall hincrby "
-     "sadd srem smembers sismember zadd zrange zrem zscore xadd xread ",
+    {SCRIPTS, NULL, "scripts are not supported"},
+    {COLLECTIONS, "watch",
      "only string values are supported; encode a list or hash as a string, and "
      "update it with WATCH, MULTI and EXEC"},
-    {" subscribe psubscribe ssubscribe publish spublish monitor ",
+    {COLLECTIONS "spop smove set mset mget del unlink expire multi watch ",
+     "sismember",
+     "this store has only the key 'set', from which nothing can be removed "
+     "(SADD, SMEMBERS), and the key 'counter' (INCRBY, GET)"},
+    {" subscribe psubscribe ssubscribe publish spublish monitor ", "get",
      "subscriptions are not supported; poll the key instead"},
 };
 
 static const char *hint_for(struct bytes name)
 {
     for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++) {
+        if (hints[i].needs &&
+            !client_table_find(PORT_RESP, bytes_text(hints[i].needs)))
+            continue;
         const char *at = hints[i].names + 1;
         while (*at) {
             size_t len = strcspn(at, " ");

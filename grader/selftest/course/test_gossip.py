@@ -5,11 +5,13 @@ import re
 import tempfile
 import unittest
 
+import conclave
 from conclave.bugs import planted
 from conclave.demo import convergence
 from conclave.reports import timeline
 from graded import results
 from paths import ROOT
+from sim_world import holds
 
 SLOW = 10
 
@@ -47,6 +49,18 @@ class Reports(unittest.TestCase):
         opened, = (one for one in run["steps"]
                    if one["n"] == run["openings"][0][1])
         self.assertIn(last, opened.get("sent", ()), run["openings"])
+
+    def test_a_refusal_describes_this_store(self):
+        @conclave.test("Refusals fit the store", points=1, nodes=1)
+        async def refusals(c):
+            for words, wanted in ((("SREM", "set", "x"), "only the key 'set'"),
+                                  (("SET", "x", "1"), "only the key 'set'"),
+                                  (("EVAL", "x", 0), "not supported")):
+                reply = str(await c.cmd(1, *words))
+                c.check(wanted in reply and "MULTI" not in reply, wanted,
+                        reply)
+
+        holds(self, "gossip", refusals, [1])
 
     def test_the_demo_tells_late_writes_from_lost_ones(self):
         for missing, text in (
