@@ -234,10 +234,10 @@ async def logs_repaired(c: Any) -> None:
 
 
 @_check("A majority commits an entry, and a minority does not",
-        ids=[0, 1, 2, 4, 6], peers=[0, 2, 4, 6], rule=LEADERS + " 4")
+        ids=[0, 1, 2, 4, 15], peers=[0, 2, 4, 15], rule=LEADERS + " 4")
 async def followers_commit(c: Any) -> None:
     """One of four followers stores the no-op, and later three do."""
-    seats = await follow(c, 2, 4, 6, 0, logs=_SAME_LOGS)
+    seats = await follow(c, 2, 4, 15, 0, logs=_SAME_LOGS)
     for seat in seats[:3]:
         seat.holding = True
     term = await until_led(c, *seats)

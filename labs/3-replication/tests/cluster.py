@@ -21,13 +21,14 @@ async def agreement(c):
 
 
 @test("Each large entry is sent to each follower once",
-      part="C", points=1, nodes=5,
+      part="C", points=1, ids=range(16),
+      before={"1.8": {"ids": (1, 2, 3, 4, 5)}},
       config=BRISK, needs="agreement", worlds=("sim",),
       rule="Raft paper, section 5.3 (nextIndex)")
 async def large_entries(c):
-    """Ten commands of 20,000 bytes are committed. This test runs only in the
-    simulator, because on a busy machine calls time out and are correctly
-    retried."""
+    """The largest possible cluster commits ten commands of 20,000 bytes. This
+    test runs only in the simulator, because on a busy machine calls time out
+    and are correctly retried."""
     made = await c.log.commit(b"first")
     start = len(c.frames)
     total = 0
