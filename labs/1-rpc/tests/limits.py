@@ -5,7 +5,8 @@ This test runs only in the simulator, because it measures durations.
 
 from __future__ import annotations
 
-from typing import Any
+import asyncio
+from typing import Any, Awaitable
 
 from .endings import SLACK_MS
 from .messages import Service
@@ -23,6 +24,30 @@ TIMED = {
     "a health check": ("GROUP.ADD", 0, "TIMEOUT"),
     "a PING": ("RPC.PING", 0),
 }
+_OTHER_CALLS_MS = 300
+
+
+async def _amid_calls(c: Any, seat: Seat, limit_ms: int, wait: Awaitable[Any],
+                      both_ways: bool = False) -> None:
+    """Other calls keep arriving during a wait, and restart no time limit."""
+    async def disturb() -> None:
+        for _ in range(limit_ms // _OTHER_CALLS_MS - 1):
+            await c.sleep(_OTHER_CALLS_MS)
+            await seat.ask(Service.ECHO)
+            if both_ways:
+                with c.story.quiet():
+                    await begin(c, 1, "RPC.CALL", seat.id, "echo", "other",
+                                "TIMEOUT", _OTHER_CALLS_MS // 2)
+
+    if not c.kit_at_least("1.8") or limit_ms < 2 * _OTHER_CALLS_MS:
+        await wait
+        return
+    c.note(f"meanwhile, a new call starts every {_OTHER_CALLS_MS} ms")
+    disturbing = asyncio.ensure_future(disturb())
+    try:
+        await wait
+    finally:
+        disturbing.cancel()
 
 
 def check_duration(c: Any, start_ms: float, limit_ms: int, what: str,
@@ -37,7 +62,8 @@ async def check_timeouts(c: Any, seat: Seat) -> None:
     for limit_ms in 1, c.rng.randint(1200, 1800):
         for what, words in TIMED.items():
             start_ms = c.now_ms()
-            await c.cmd(1, *words, limit_ms)
+            await _amid_calls(c, seat, limit_ms, c.cmd(1, *words, limit_ms),
+                              both_ways=True)
             check_duration(c, start_ms, limit_ms, f"without a reply, {what}",
                            CALLS)
         seat.asked_on = await seat.peer.accept(1)  # the PING closed the stream
@@ -48,7 +74,7 @@ async def check_budget(c: Any, seat: Seat) -> None:
     budget_ms = c.rng.randint(1200, 1800)
     await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=budget_ms)
     for ended, pause_ms in enumerate((budget_ms - SLACK_MS, 2 * SLACK_MS)):
-        await c.sleep(pause_ms)
+        await _amid_calls(c, seat, pause_ms, c.sleep(pause_ms))
         c.check((await served(c, 1, "sleep"))[1] == ended, rule=HANDLERS,
                 expected="a handler's wait ends when the request's budget of "
                          f"{budget_ms} ms is over",
@@ -61,7 +87,7 @@ async def check_keep_time(c: Any, seat: Seat) -> None:
     for pause_ms, outcome, what in (
             (KEEP_MS - SLACK_MS, REFUSED, "refused shortly before"),
             (KEEP_MS + 2 * SLACK_MS, 0, "served well after")):
-        await c.sleep(pause_ms)
+        await _amid_calls(c, seat, pause_ms, c.sleep(pause_ms))
         reply = await seat.call(Service.ECHO, client=8, sequence=1)
         c.check(reply["outcome"] == outcome, rule=ONCE, observed=short(reply),
                 expected=f"at a full table, a new client is {what} the old "
@@ -109,7 +135,7 @@ async def _check_drain_time(c: Any, seat: Seat) -> None:
     await c.sleep(SLACK_MS)
     start_ms = c.now_ms()
     await c.terminate(1)
-    await c.exited(1)
+    await _amid_calls(c, seat, DRAIN_MS, c.exited(1))
     check_duration(c, start_ms, DRAIN_MS,
                    "with a request in progress, a drain",
                    f"{SERVICE}, await_service_drain")
@@ -123,8 +149,9 @@ async def _check_drain_time(c: Any, seat: Seat) -> None:
                    "drain_ms": DRAIN_MS}, wraps_ms=KEEP_MS // 2)
 async def at_limits(c: Any) -> None:
     """Timeouts, a request's budget, once_keep_ms and drain_ms must end neither
-    early nor late. A group has no members, one member and MAX_NODES members,
-    and a quorum needs all of them or one more."""
+    early nor late, although other calls keep coming. A group has no members,
+    one member and MAX_NODES members, and a quorum needs all of them or one
+    more."""
     seats = await around(c, 1, *PEERS)
     checks = [check_timeouts, check_budget, check_keep_time]
     # The table compares times itself, so the clock wraps during its check.

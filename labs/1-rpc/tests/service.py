@@ -100,7 +100,8 @@ async def overload(c):
     """serve_max (4) requests are blocked in their handlers. Five more must be
     refused, with a reason. The health method and Raft's methods must not be
     refused. After the four are unblocked and answered, a new request must be
-    served."""
+    served. In the simulator, four handlers then keep running although their
+    callers leave, and the limit must still hold."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
     calls = [await seat.ask(Service.ECHO, body=b"in")
@@ -132,6 +133,29 @@ async def overload(c):
             expected="a new request is served after the four have finished")
     check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
                  "number of requests being served")
+    if c.kit_at_least("1.8") and c.proxy.name == "sim":
+        await _check_abandoned(c, seat)
+
+
+async def _check_abandoned(c: Any, seat: Seat) -> None:
+    """A request is being served until its handler returns."""
+    stream = await seat.peer.dial(1)
+    call, *_ = [await seat.ask(Service.HOLD, on, delay_ms=LONG_MS,
+                               budget_ms=budget_ms)
+                for on, budget_ms in ((None, LONG_MS), (stream, LONG_MS),
+                                      (None, 200), (None, LONG_MS))]
+    await until_served(c, 1, "hold", [4, 0, 0], "four handlers that ignore "
+                                                "cancellation have started")
+    await seat.ask_on.send("CANCEL", Service.HOLD, call)
+    stream.reset()
+    c.note("one request is cancelled, one loses its stream, and one expires")
+    await c.sleep(300)
+    with c.hint("A request uses its slot until its handler returns, even if "
+                "its caller has left."):
+        check_refused(c, await seat.call(Service.ECHO), "while four handlers "
+                      "are still running")
+        check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 4,
+                     "number of requests being served")
 
 
 async def burst(c: Any, seat: Seat) -> int:
