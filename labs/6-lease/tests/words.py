@@ -57,7 +57,7 @@ PROGRESS = "a crashed leader is replaced (Raft paper, section 5.2)"
 async def refused(c: Any, seat: Any, term: int, why: str, rule: str = PROMISE,
                   hint: Optional[str] = None) -> int:
     """The node does not vote: the term that it says it is in."""
-    msg = await seat.ask_vote(term, 99, term - 1)
+    msg = await seat.ask_vote(term, 99 if term > 1 else 0, term - 1)
     c.check(not msg["granted"], expected="the vote is refused: " + why,
             observed=f"node {seat.node} granted the vote, in term "
                      f"{msg['term']}",
@@ -68,7 +68,7 @@ async def refused(c: Any, seat: Any, term: int, why: str, rule: str = PROMISE,
 async def granted(c: Any, seat: Any, term: int, why: str,
                   hint: Optional[str] = None) -> None:
     """The node votes."""
-    msg = await seat.ask_vote(term, 99, term - 1)
+    msg = await seat.ask_vote(term, 99 if term > 1 else 0, term - 1)
     c.check(msg["granted"] and msg["term"] == term,
             expected=f"the vote is granted in term {term}: {why}",
             observed=f"{'granted' if msg['granted'] else 'refused'}, in term "

@@ -148,6 +148,8 @@ class Place(Seat):
 
     def begin(self) -> None:
         """From now on it answers, and sends heartbeats."""
+        if self.c.kit_at_least("1.8"):
+            self.held.clear()  # Their stream ended with the node's restart.
         self._tasks = [asyncio.ensure_future(self._serve()),
                        asyncio.ensure_future(self._beat())]
 
@@ -280,6 +282,11 @@ class Monitor(Place):
         self.fails = False       # while idle, it answers: its disk has refused
         self.is_brief = False    # it answers who asks for a change, and no View
         self._waiting: List[Any] = []            # View calls
+
+    def begin(self) -> None:
+        if self.c.kit_at_least("1.8"):
+            self._waiting.clear()  # Their stream ended with the node's restart.
+        super().begin()
 
     async def take(self, frame: Any) -> None:
         if frame.method == Method.VIEW:
