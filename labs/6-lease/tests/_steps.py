@@ -26,8 +26,8 @@ _leader = functools.partial(_voter, part="B", needs="no_round", rule=LEASE,
 
 @_voter("A promise lasts election_min_ms, and a vote starts none", rule=ENDS)
 async def promise_expires(c: Any) -> None:
-    """The leader sends one heartbeat. The voter's wall clock jumps forward, and
-    later backward."""
+    """The leader sends one heartbeat. The voter's wall clock jumps forward,
+    and later backward."""
     two, three = await sit(c, 2, 3)
     heard_ms = c.now_ms()
     await two.append(3)

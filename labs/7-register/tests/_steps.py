@@ -22,7 +22,7 @@ _check = functools.partial(test, part="B", points=0, graded=False,
                            peers=[2, 3], worlds=("sim",))
 _BOTH = frozenset((LOCAL_READ, LOCAL_WRITE))
 _OLD, _NEW = Cell((4, 9), b"old"), Cell((5, 7), b"new")
-_NEWEST = ("labs/7-register/README.md, step register/3a: a Get returns the "
+_NEWEST = ("labs/7-register/README.md, register/3a: a Get returns the "
            "newest value among the replies")
 
 
@@ -53,7 +53,7 @@ async def _check_ends(c: Any, asked: Asked, began_ms: float,
     await c.sleep(began_ms + LIMIT_MS + TOLERANCE_MS - c.now_ms())
     c.check(asked.is_answered, rule=TRIES, node=1, hint=hint or None,
             expected=f"{asked.text} returns within {LIMIT_MS} ms",
-            observed=f"it was still waiting after {LIMIT_MS + TOLERANCE_MS} ms")
+            observed=f"it still waits after {LIMIT_MS + TOLERANCE_MS} ms")
 
 
 async def _check_quiet(c: Any, peers: Sequence[Replica]) -> None:
@@ -165,8 +165,9 @@ async def get_needs_a_majority(c: Any) -> None:
 
 @_check("A Get asks again after every kind of failed call", rule=TRIES)
 async def get_retries(c: Any) -> None:
-    """Node 3 is silent, and only node 2 has the value. Node 2 loses, refuses or
-    fails a LocalRead, or sends a malformed reply. Finally it does all four."""
+    """Node 3 is silent, and only node 2 has the value. Node 2 loses, refuses
+    or fails a LocalRead, or sends a malformed reply. Finally it does all
+    four."""
     two, three = peers = await replicas(c, 2, 3)
     _silence(c, [three])
     faults = {"loses": None, "refuses": REFUSED, "fails": FAILED,
@@ -176,7 +177,7 @@ async def get_retries(c: Any) -> None:
         c.note("node 2 " + ", then ".join(
             f"{name} a LocalRead" for name in names) + ", and then works")
         two.refusals = {LOCAL_READ: [faults[name] for name in names]}
-        with c.hint("Ask the node again, and count only a reply that decodes."):
+        with c.hint("Ask again, and count only a reply that decodes."):
             await Asked(c, "GET", f"x{number}").gives(_NEW.value)
 
 

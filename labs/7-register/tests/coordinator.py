@@ -162,7 +162,7 @@ async def writes_back(c):
 
 @test("A Get writes nothing if all replies agree", part="B", points=1, nodes=3,
       peers=[2, 3],
-      rule="labs/7-register/README.md, step register/5: a Get of an idle register takes one "
+      rule="labs/7-register/README.md, register/5: a Get of an idle register takes one "
       "phase")
 async def quiet_read(c):
     """The test reads a key that has the same value on all three nodes, and then a

@@ -11,7 +11,7 @@ from conclave import Lab
 
 from . import (active, backup, cluster, detector,
                drawn, equal, front, primary, rules,
-               sizes, views)
+               sizes, views, _backup_steps, _steps)
 from .messages import MESSAGES
 
 LAB = Lab(
@@ -24,4 +24,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (detector, views, primary, drawn, backup,
-         front, cluster, active, equal, sizes)
+         front, cluster, active, equal, sizes, _steps, _backup_steps)

@@ -57,7 +57,7 @@ async def late_checkpoint(c):
         seen = len(three.executes)
         await asked
         c.check(len(three.executes) > seen, node=2, rule="labs/8-failover/README.md, "
-                "Task 9: the front end retries until it gets a reply",
+                "failover/9: the front end retries until it gets a reply",
                 observed="node 2 did not resend the command",
                 expected="node 2 resends the command to the primary, node 3, which has "
                 "not replied")
@@ -207,7 +207,12 @@ async def leads_again(c):
     is the primary again."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
-    state = three.latest()  # an empty one, with which node 3 was let in
+    # An empty state, with which node 3 was let in.
+    await replaced_in_a_pause(c, monitor, three, three.latest())
+
+
+async def replaced_in_a_pause(c, monitor, three, state):
+    """Node 2 leads, and this state replaces its own while a reply is held."""
     three.holding = True
     one = await Request(c).begin("INCRBY", "n", 7)
     await c.until(lambda: three.held, what="node 2 sends the update")

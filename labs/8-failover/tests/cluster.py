@@ -48,7 +48,7 @@ async def nothing_left(c: Any, before: Sequence[int], done: int, limit_s: float 
 
         await c.until(is_tidy, limit_s=limit_s, what=f"node {node} has about as many "
                       f"coroutines as it had before the {done} commands",
-                      rule="labs/8-failover/README.md, Task 9: a command's coroutines "
+                      rule="labs/8-failover/README.md, failover/9: a command's coroutines "
                       "end once it has its reply",
                       hint="Run `make debug` and use `co list` to see what the "
                       "coroutines are waiting for.")

@@ -203,7 +203,7 @@ async def former_life(c):
 @test("Messages from an earlier incarnation do not show that a node is alive",
       part="A", points=1,
       nodes=3, peers=[1, 3], config={"detect_ms": 400}, worlds=("sim",),
-      needs="former_life", rule="labs/8-failover/README.md, Task 2")
+      needs="former_life", rule="labs/8-failover/README.md, failover/2")
 async def last_words(c):
     """Node 3 dies in incarnation 7 and is suspected. Then messages from incarnation
     6 arrive. Node 3 restarts and dies again while those messages continue."""

@@ -94,6 +94,11 @@ async def equal_again(c):
     again. Several requests share an update, including duplicates, late
     requests and errors. Node 2 then restarts and receives these updates as a
     backup. At that time, one of the requests is waiting at node 2."""
+    await repeats_own_updates(c, ALONE[:1])
+
+
+async def repeats_own_updates(c: Any, waiting: Any) -> None:
+    """The scenario of equal_again, with the requests that wait at the backup."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     await says(c, 2, b"OK", "SET", "long", "x" * LONG_BYTES)
@@ -106,7 +111,7 @@ async def equal_again(c):
     value, updates = await c.cmd(2, "GET", "n"), since_the_state(three)
     await restart(c, 2, monitor, three)
     await monitor.set(THREE)
-    await leads_after(monitor, three, Member(2, 2), updates, ALONE[:1])
+    await leads_after(monitor, three, Member(2, 2), updates, waiting)
     await says(c, 2, value, "GET", "n", rule=EQUAL, hint=(
         "Node 2 had this value when it made the updates. Check that the "
         "updates carry exactly the requests executed since the last state. A "

@@ -12,7 +12,7 @@ from .messages import Method, View, command
 from .drawn import DETECT_MS
 from .words import REFUSED, Place, around
 
-AGAIN = ("labs/8-failover/README.md, Task 9: the front end retries with the "
+AGAIN = ("labs/8-failover/README.md, failover/9: the front end retries with the "
          "same client ID and sequence number until it gets a reply")
 LIMIT = ("labs/8-failover/server.h, await_group_execute: returns RPC_TIMEOUT "
          "after GROUP_LIMIT_MS")

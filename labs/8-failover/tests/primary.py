@@ -198,11 +198,11 @@ async def state_first(c):
     await outlast(c)
     one.check_waits("node 3 may be a member and does not have the update",
                     rule=JOINING,
-                    hint="Look at the code that releases replies (Task 10). It "
+                    hint="Look at the code that releases replies. It "
                          "must also wait for a server that has been proposed "
                          "to the monitor, but is in no view yet.")
     c.check(c.proxy.name != "sim" or len(three.updates) > seen + 1, node=2,
-            rule="labs/8-failover/README.md, Task 10: the primary resends an "
+            rule="labs/8-failover/README.md, failover/10c: the primary resends an "
                  "update until each member accepts the update",
             expected="an unacknowledged update is sent again",
             observed="the update was sent only once in more than four "
@@ -236,7 +236,7 @@ async def asks_to_join(c: Any, monitor: Any, *others: Place) -> None:
         await c.until(lambda: sum(
             one.method == Method.JOIN and one.type == "REQUEST" and one.to == seat.id
             for one in c.frames[since:]) > repeats,
-                      rule="labs/8-failover/README.md, Task 12: a server that is not a "
+                      rule="labs/8-failover/README.md, failover/12a: a server that is not a "
                       "member keeps asking the primary to join",
                       what=f"node 2 keeps sending Join to the primary, {seat.me}",
                       hint="Look up the primary again for each attempt. Keep "
@@ -264,7 +264,7 @@ async def accuses(c: Any, monitor: Any, others: List[Place]) -> None:
         await c.sleep(2000 * monitor.idle)
         monitor.idle = False
         await c.until(lambda: not gone & set(monitor.view.members),
-                      rule="labs/8-failover/README.md, Task 13: removing failed "
+                      rule="labs/8-failover/README.md, failover/13: removing failed "
                       "members", what="node 2, a member, asks the monitor to remove "
                       + " and ".join(map(str, sorted(gone))),
                       hint="Every member must keep asking to remove a "

@@ -29,9 +29,9 @@ HELD = ("labs/8-failover/server.h: a reply is sent only when every member "
         "has an update that covers the request")
 ORDER = "labs/8-failover/README.md, Part C: backups apply updates in order"
 ONCE = "labs/8-failover/server.h, await_group_execute: a command executes once"
-JOINING = ("labs/8-failover/README.md, Task 12: a joining server counts as a "
+JOINING = ("labs/8-failover/README.md, failover/12b: a joining server counts as a "
            "member before the monitor adds it")
-LEAVING = ("labs/8-failover/README.md, Task 13: a server counts as a member "
+LEAVING = ("labs/8-failover/README.md, failover/13: a server counts as a member "
            "until a view excludes it")
 
 
