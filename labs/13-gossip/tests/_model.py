@@ -17,6 +17,8 @@ from conclave.observed.history import listed
 
 LIMIT_S = 20
 REPLY_LIMIT_MS = 100
+MAX_ELEMENTS, MAX_ELEMENT_BYTES, MAX_RESTARTS = 2000, 64, 20
+_ROUND_TRIP_MS = 480  # a working link takes less than 500
 _MAX_SECOND_BYTES = 10_000_000
 CONVERGES = ("connected nodes have the same writes within 20 s "
              "(labs/13-gossip/README.md, Task 3)")
@@ -53,6 +55,22 @@ async def keep_links(c: Cluster, pairs: Sequence[Sequence[int]]) -> None:
                     await c.cut(one, other)
     c.note("all links are cut except "
            + ", ".join(f"{one}-{other}" for one, other in pairs), "link")
+
+
+async def slow_chain(c: Cluster, chain: Sequence[int]) -> None:
+    """The sparsest and slowest network that the assignment allows. Each link
+    divides its round trip between its two directions in another way."""
+    links = list(zip(chain, chain[1:]))
+    await keep_links(c, links)
+    if not is_simulated(c) or not c.kit_at_least("1.8"):
+        return
+    with c.story.quiet():
+        for place, (one, other) in enumerate(links):
+            there_ms = _ROUND_TRIP_MS * place // (len(links) - 1)
+            await c.link(one, other, delay_ms=there_ms)
+            await c.link(other, one, delay_ms=_ROUND_TRIP_MS - there_ms)
+    c.note(f"a round trip over each of these links takes {_ROUND_TRIP_MS} ms",
+           "delay")
 
 
 class Model:

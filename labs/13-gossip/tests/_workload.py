@@ -12,7 +12,7 @@ from conclave.common.table import Table
 from conclave.language.cluster import Cluster
 from conclave.observed.frames import HEAD_BYTES, method_name
 
-from ._model import Model
+from ._model import LIMIT_S, MAX_ELEMENTS, Model
 
 MESSAGES = "messages per write"
 BYTES = "bytes per write"
@@ -23,6 +23,7 @@ FAULTY_BUDGETS = {**BUDGETS, DELAY: 3000}
 
 _WRITES, _WRITE_MS, _TAIL_MS = 400, 20, 2000
 _WRITES_PER_INCREMENT = 16
+_IDLE_S, _ELEMENTS_PER_COMMAND = 40, 100
 
 
 def _element(c: Cluster) -> bytes:
@@ -89,6 +90,26 @@ async def measure(c: Cluster, model: Model) -> Dict[str, float]:
             BYTES: sum(HEAD_BYTES + one.size for one in messages) / _WRITES,
             SHARE: 100 * sent[busiest] / max(1, len(messages)),
             DELAY: await _delay_ms(c, nodes, added_ms)}
+
+
+async def idle_bytes(c: Cluster, element_bytes: int) -> float:
+    """What a node sends per second, long after the largest set has spread."""
+    model = Model(c)
+    with c.story.quiet():
+        for _ in range(MAX_ELEMENTS // _ELEMENTS_PER_COMMAND):
+            await model.add(c.ids[0], *(c.rng.randbytes(element_bytes)
+                                        for _ in range(_ELEMENTS_PER_COMMAND)))
+    c.note(f"node {c.ids[0]} accepts {MAX_ELEMENTS:,} elements of "
+           f"{element_bytes} bytes")
+    await model.sleep(LIMIT_S * 1000)
+    await model.converged()
+    start = len(c.frames)
+    await model.sleep(_IDLE_S * 1000)
+    c.note(f"no client writes for {_IDLE_S} s")
+    messages = _messages(c.frames[start:])
+    _note_traffic(c, messages)
+    return sum(HEAD_BYTES + one.size
+               for one in messages) / len(c.ids) / _IDLE_S
 
 
 def _note_traffic(c: Cluster, messages: Sequence[Frame]) -> None:

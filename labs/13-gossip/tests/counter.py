@@ -2,7 +2,7 @@
 
 from conclave import test
 
-from ._model import CONVERGES, Model, keep_links
+from ._model import CONVERGES, LIMIT_S, MAX_RESTARTS, Model, keep_links
 
 
 @test("Each increment counts exactly once at every node", part="B", points=3,
@@ -33,7 +33,7 @@ async def decrements(c):
         await model.converged()
 
 
-@test("A restarted node's old and new writes both count", part="B", points=4,
+@test("A restarted node's old and new writes both count", part="B", points=3,
       needs=("set_spreads", "decrements"), rule=CONVERGES)
 async def restarts(c):
     """Node 1 restarts twice while it is cut off, and accepts writes before it
@@ -53,7 +53,31 @@ async def restarts(c):
 
 
 # With real processes, it would mostly wait.
-@test("Nodes converge after random faults", part="B", points=4, nodes=6,
+@test("The writes of many earlier runs reach nodes that start late", part="B",
+      points=2, ids=range(16), start=False, worlds=("sim",), needs="restarts",
+      rule=CONVERGES)
+async def many_runs(c):
+    """One node restarts 20 times, and one other node learns the writes of each
+    run. The first node then stays down. A minute later, the other 14 nodes
+    start and accept writes too. The amounts grow to 56 bits."""
+    model = Model(c, base=3)
+    author, witness, *late = c.rng.sample(c.ids, len(c.ids))
+    await c.start(witness)
+    for _ in range(1 + MAX_RESTARTS):
+        await c.start(author)
+        await model.write(author)
+        await model.converged()
+        await model.kill(author)
+    await model.sleep(3 * LIMIT_S * 1000)
+    c.note(f"node {author} has now been down for {3 * LIMIT_S} s")
+    for node in late:
+        await c.start(node)
+    await model.write(witness, *late)
+    await model.converged()
+
+
+# With real processes, it would mostly wait.
+@test("Nodes converge after random faults", part="B", points=3, nodes=6,
       seeds=3, worlds=("sim",), needs="restarts", rule=CONVERGES)
 async def random_faults(c):
     """Partitions, bad links and restarts overlap with writes. One node stays

@@ -2,7 +2,7 @@
 
 from conclave import test
 
-from ._model import AVAILABLE, CONVERGES, LIMIT_S, Model, keep_links
+from ._model import AVAILABLE, CONVERGES, LIMIT_S, Model, slow_chain
 
 
 @test("A node serves its clients without any other node", part="A", points=2,
@@ -73,9 +73,10 @@ async def partition_heals(c):
 @test("Nodes pass on the elements of other nodes", part="A", points=3, nodes=5,
       needs="set_spreads", rule=CONVERGES)
 async def relays(c):
-    """Five nodes form a chain, and each reaches only its neighbors."""
+    """Five nodes form a chain, and each reaches only its neighbors. In the
+    simulator, a round trip takes almost half a second."""
     model, chain = Model(c), c.rng.sample(c.ids, 5)
-    await keep_links(c, list(zip(chain, chain[1:])))
+    await slow_chain(c, chain)
     for node in chain:
         await model.add(node)
     await model.converged()

@@ -1,10 +1,13 @@
 """Part C: the list of live members. Its requirements are durations, so these
 tests run only in the simulator."""
 
+import asyncio
+
 from conclave import test
+from conclave.common import wraps
 
 from ._lists import LISTS, lists_become, lists_stay
-from ._model import LIMIT_S, Model, keep_links
+from ._model import LIMIT_S, Model, keep_links, slow_chain
 
 _PART = {"part": "C", "worlds": ("sim",), "rule": LISTS}
 
@@ -38,7 +41,7 @@ async def long_partition(c):
     await model.converged()
 
 
-@test("A node that only some peers can reach stays on every list", points=3,
+@test("A node that only some peers can reach stays on every list", points=2,
       nodes=5, start=False, needs="crash_noticed", **_PART)
 async def partly_reachable(c):
     """Node 5 loses its links to all but two peers. Wall clocks disagree."""
@@ -49,6 +52,38 @@ async def partly_reachable(c):
     for node in c.rng.sample(c.ids[:4], 2):
         await c.cut(node, 5)
     await lists_stay(c, c.ids, LIMIT_S + 5)
+
+
+@test("The lists are right along a slow chain, while clients write", points=1,
+      nodes=5, start=False, needs="partly_reachable", **_PART)
+async def distant_members(c):
+    """Five nodes form a chain whose round trips take almost half a second.
+    Clients keep writing, and the clocks of four nodes pass 2^31 or 2^32
+    microseconds or milliseconds. Then one end of the chain crashes."""
+    model, chain = Model(c), c.rng.sample(c.ids, 5)
+    for turn, node in enumerate(chain, 1):
+        uptime_us = wraps.uptime_us(turn, (LIMIT_S + 10) * 1000)
+        if uptime_us is not None:
+            await c.proxy.command("uptime", node, uptime_us)
+            c.note(f"the clock of node {node} {wraps.describe(uptime_us)}")
+    await slow_chain(c, chain)
+    await c.start()
+    await model.sleep(LIMIT_S * 1000)
+    writers = chain[1:]
+
+    async def write():
+        while True:
+            await c.cmd(c.rng.choice(writers), "INCR", "counter")
+            await c.sleep(700)
+
+    writing = asyncio.ensure_future(write())
+    try:
+        await lists_stay(c, c.ids, 12)
+        await c.kill(chain[0])
+        await lists_stay(c, writers, LIMIT_S, is_exact=False)
+        await lists_stay(c, writers, 3)
+    finally:
+        writing.cancel()
 
 
 @test("A restarted node returns to every list", points=2,
