@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from typing import Any, Callable, List
 
 from conclave import test
@@ -19,6 +20,7 @@ from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
 
 _COMPACTING = {"nodes": 3, "config": dict(BRISK, snapshot_log_bytes=20_000,
                                           segment_bytes=8192)}
+_LOCK_MS = 60_000
 # Shows how many versions the commands before it have taken.
 _PROBE = ("SET", "probe", b"x"), ("GETM", "probe")
 
@@ -299,6 +301,58 @@ async def read_index_applied(c: Any) -> None:
     write = asyncio.ensure_future(_write_soon(c))
     await says(c, 1, b"29", "GET", "x", rule=c.spec.rule)
     await write
+
+
+@_step("7", "C", "Reads are correct while keys keep expiring", nodes=3,
+       config=dict(BRISK, heartbeat_ms=150, rpc_timeout_ms=140,
+                   election_min_ms=600, election_max_ms=900))
+async def reads_while_keys_expire(c: Any) -> None:
+    """Links take 20 ms, and a key expires every 20 ms for three seconds. One
+    client reads, while others keep renewing a lock. A slow read only gets a
+    note, because kit 1.7 taught a loop of ticks that causes it."""
+    node = await leader(c)
+    reader, writer = await c.client(node), await c.client(node)
+    await c.link("*", "*", delay_ms=20)
+    for one in c.ids:  # so that several entries commit together
+        await c.disk.set(one, sync_us=20_000)
+    lives_ms = range(200, 3200, 20)
+    await writer.send(b"".join(
+        encode_command("SET", f"key {one}", 1, "PX", one) for one in lives_ms))
+    for _ in lives_ms:
+        await writer.reply()
+    set_ms, slowest_ms = c.now_ms(), 0.0
+    await c.sleep(lives_ms[0] + 20)
+
+    async def renew() -> None:
+        holders = [await c.client(node) for _ in range(5)]
+        for holder in itertools.cycle(holders):
+            await holder.send(encode_command("SET", "lock", 1, "PX", _LOCK_MS))
+            await c.sleep(17)
+
+    renewing = asyncio.ensure_future(renew())
+    try:
+        while (began_ms := c.now_ms()) < set_ms + 1500:
+            gone = max(one for one in lives_ms if set_ms + one < began_ms - 2)
+            await reader.send(encode_command("GET", f"key {gone}")
+                              + encode_command("PTTL", "lock"))
+            value, left_ms = await reader.reply(), await reader.reply()
+            slowest_ms = max(slowest_ms, c.now_ms() - began_ms)
+            c.check(value is None, observed=describe_reply(value), node=node,
+                    expected=f"'key {gone}' is gone, because it expired "
+                             "before the read began")
+            c.check(isinstance(left_ms, int) and left_ms <= _LOCK_MS,
+                    expected=f"a key that is set with PX {_LOCK_MS} has at "
+                             f"most {_LOCK_MS} ms left",
+                    observed=describe_reply(left_ms), node=node,
+                    hint="Writes are applied while a read waits. Do not pass "
+                         "a now_ms that is before the state's time.")
+    finally:
+        renewing.cancel()
+    if slowest_ms > 1000:
+        c.proxy.advice.append(
+            f"a read took {slowest_ms / 1000:.1f} s while keys kept expiring. "
+            "This costs no points, but one KV_TICK per read is enough: the "
+            "read may show keys that expire while it waits")
 
 
 async def _write_soon(c: Any) -> None:

@@ -13,6 +13,7 @@ from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, leader, number,
                     says, version_of)
 
 KIB = 1024
+MAX_KEYS = 1023  # a request has up to 1024 words, and one is its name
 PIECES = "handout/raft/machine.h, struct machine: snapshot"
 
 
@@ -45,6 +46,13 @@ async def keys(c):
     await says(c, one, 2, "DEL", "a", "no", "b", "a")
     await says(c, one, [None, None], "MGET", "a", "b")
     await says(c, one, 0, "DEL", "a")
+    if c.kit_at_least("1.8"):
+        many = [f"key {number}" for number in range(MAX_KEYS)]
+        with c.hint("A command can have up to KV_MAX_KEYS keys."):
+            await says(c, one, b"OK", "SET", many[-1], "last")
+            await says(c, one, [None] * (MAX_KEYS - 1) + [b"last"], "MGET", *many)
+            await says(c, one, MAX_KEYS, "EXISTS", *many[-1:] * MAX_KEYS)
+            await says(c, one, 1, "DEL", *many)
     await says(c, one, 1, "DBSIZE")
 
 
