@@ -30,6 +30,8 @@
  *
  * store_compact only hides entries, so that tests can run labs 2 and 3 on a
  * compacted log. The files keep every entry, and a restart resets the base to 0.
+ * It may also move an empty log to a high index. The files do not record that, so
+ * a test that does so never restarts the node.
  *
  * Two files of everything are naive on purpose. Doing better is lab 4.
  */
@@ -57,7 +59,8 @@ struct held_entry {
 static struct {
     uint64_t term;              /* Figure 2's currentTerm */
     int voted_for;              /* Figure 2's votedFor, or NO_NODE */
-    struct held_entry *entries; /* entries[0] has index 1 */
+    struct held_entry *entries; /* entries[0] has index skipped + 1 */
+    uint64_t skipped;           /* indexes before it; see store_compact */
     size_t count;               /* entries in use */
     size_t room;                /* entries allocated */
     uint64_t base;              /* entries up to this index are hidden */
@@ -260,7 +263,11 @@ void store_compact(uint64_t index, uint64_t term)
 {
     if (index <= store.base)
         return;
-    if (index > store.count || store_term_at(index) != term)
+    if (store.count == 0) {
+        store.skipped = index - 1;
+        hold_entry(term, (struct bytes){0});
+    }
+    if (store_term_at(index) != term)
         node_fatal("cannot compact the log up to entry %llu of term %llu, "
                    "because the log does not hold that entry",
                    (unsigned long long)index, (unsigned long long)term);
@@ -274,22 +281,22 @@ uint64_t store_log_bytes(void)
 
 uint64_t store_last_index(void)
 {
-    return store.count;
+    return store.skipped + store.count;
 }
 
 uint64_t store_term_at(uint64_t index)
 {
-    if (index == 0 || index < store.base || index > store.count)
+    if (index == 0 || index < store.base || index > store_last_index())
         return 0;
-    return store.entries[index - 1].term;
+    return store.entries[index - store.skipped - 1].term;
 }
 
 struct log_entry store_entry(uint64_t index)
 {
-    if (index <= store.base || index > store.count)
+    if (index <= store.base || index > store_last_index())
         return (struct log_entry){0};
 
-    const struct held_entry *held = &store.entries[index - 1];
+    const struct held_entry *held = &store.entries[index - store.skipped - 1];
     return (struct log_entry){held->term, buf_span(&held->data)};
 }
 
@@ -305,9 +312,9 @@ void store_truncate_after(uint64_t index)
         node_fatal("store_truncate_after(%llu) would delete committed entries: "
                    "the log is compacted up to entry %llu",
                    (unsigned long long)index, (unsigned long long)store.base);
-    if (index >= store.count)
+    if (index >= store_last_index())
         return;
-    drop_entries_after((size_t)index);
+    drop_entries_after((size_t)(index - store.skipped));
     store.changes++;
 }
 

@@ -7,6 +7,8 @@
  *
  * A scripted leader may send a snapshot, so that replication_restored is called.
  * The memory store keeps no snapshot, so the log must hold all of its entries.
+ * The exception is a snapshot that moves an empty log to a very high index, so that
+ * a test can check the width of indexes.
  */
 #include "client.h"
 #include "co.h"
@@ -17,6 +19,8 @@
 #include "rpc.h"
 #include "snapshot.h"
 #include "store.h"
+
+#define HIGH_INDEX (1u << 30) /* no test's log grows that long */
 
 /* COMPACT: moves the log's base over the applied entries, until the next restart.
  * Replies with the new base. */
@@ -41,8 +45,11 @@ static int await_state(void *arg, struct buf *out)
 
 static bool can_install(const struct install_snapshot *args)
 {
+    uint64_t index = args->last_included_index;
+
     return args->term == raft.current_term && args->offset == 0 && args->done &&
-           store_term_at(args->last_included_index) == args->last_included_term;
+           (store_term_at(index) == args->last_included_term ||
+            (store_last_index() == 0 && index > HIGH_INDEX));
 }
 
 /* Serves InstallSnapshot. It refuses whatever it cannot install, and a leader may

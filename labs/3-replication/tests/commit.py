@@ -182,7 +182,7 @@ SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
 
 
 @test("A committed entry is on the disks of a majority", part="B",
-      points=2, peers=[2, 3], needs="commits", config=SLOW_SYNC,
+      points=1, peers=[2, 3], needs="commits", config=SLOW_SYNC,
       rule=COMPLETE,
       about=("leader-completeness", "own-disk"))
 async def own_disk_counts(c):

@@ -323,7 +323,7 @@ async def overtaken_pieces(c):
     and crashes. The follower then receives a snapshot of entries that are in
     its log. Finally, it receives a snapshot whose last index needs more than
     32 bits. That snapshot has two chunks, and a chunk of an older snapshot
-    arrives between them."""
+    arrives between them. The log then continues from that index."""
     two, _ = await sit(c, 2, 3)
     held, far = commands("held", 9), (1 << 32) + 9
     await c.disk.set(1, sync_us=SLOW_US)
@@ -353,6 +353,25 @@ async def overtaken_pieces(c):
         await matches(c, two, 5, far, 5, True,
                       "that entry is the last one in the snapshot")
         two, _ = await sit_again(c, 2, 3)
+    if c.kit_at_least("1.8"):
+        await _continue_far(c, two, far)
+
+
+async def _continue_far(c: Any, two: Any, far: int) -> None:
+    """The log's records, a truncation and the node's own snapshot all have
+    indexes and terms of more than 32 bits."""
+    with c.hint("Store every index and term with 64 bits."):
+        await two.give(far, far, 5, [(far, b"old")] * 3)
+        await two.give(far + 1, far + 2, far, [(far + 1, b"new")] * 2)
+        for takes_snapshot in True, False:
+            two, _ = await sit_again(c, 2, 3)
+            await matches(c, two, far + 1, far + 4, far + 1, True,
+                          "node 1 acknowledged it before the crash")
+            if takes_snapshot:
+                await two.give(far + 1, far + 4, far + 1, commit=far + 3)
+                await c.until(lambda: c.log.reached(1) == far + 3,
+                              what=f"node 1 applies entry {far + 3}")
+                await c.cmd(1, "SNAPSHOT")
 
 
 async def propose_soon(c: Any, data: bytes, wait_s: float) -> None:
