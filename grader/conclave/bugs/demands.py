@@ -1,13 +1,17 @@
-"""Which sentence that demands something is guarded by which test.
+"""Lists each requirement and each promised limit, and the test that guards it.
 
     python3 -m conclave.bugs.demands        # or make demands
 
-writes demands.md in the build folder. Sentences are looked for in the
-assignments, the labs' headers and docs/protocol.md. What guards one, a seeded bug says that
-breaks it: its header quotes a few words of the sentence behind `Against`
-(several sentences: with ` / ` between them), and the test that must catch the
-bug is the guard. A sentence that asks nothing of a submission, or nothing that
-can be seen, is quoted in solution/bugs/N-name/unguarded.md with the reason.
+writes demands.md in the build directory. A requirement is a sentence with a word
+such as "must" in an assignment, a lab's header or docs/protocol.md. A limit is a
+sentence of an assignment or header with a bound, a range, a width or a topology,
+or a header's constant whose name has MAX, LIMIT or CAP.
+
+A guard is a mutation that quotes a few words of the sentence after `Against:`,
+with ` / ` between several quotations. It is a seeded bug, or a rule in
+solution/N-name/mistakes directly below a comment `# Against: words`. A limit's
+guard must go wrong only near that limit. A sentence that asks nothing observable
+of a submission is quoted in solution/bugs/N-name/unguarded.md, with the reason.
 """
 
 from __future__ import annotations
@@ -16,7 +20,7 @@ import pathlib
 import re
 import sys
 from dataclasses import dataclass, field
-from typing import Dict, Iterator, List, Sequence, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
 from ..common.failure import GraderError
 from ..course import discover
@@ -29,9 +33,27 @@ UNGUARDED = "unguarded.md"   # in solution/bugs/: "words: reason"
 _DEMANDS = re.compile(
     r"\b(must|at most|no more than|no sooner|may not|has to|have to|"
     r"never (more|longer|another)|(is|are|and|but) never)\b", re.I)
+_AMOUNT = (r"(\d|half|two|three|four|five|six|seven|eight|nine|ten|sixteen|"
+           r"twenty|`?[A-Z_]*MAX|`?\w+_(max|bytes)\b)")
+_LIMITS = re.compile(
+    r"\b([Uu]p to|less than|fewer than|more than|at least|exceeds?|beyond|"
+    rf"below|over) {_AMOUNT}|(from|has|have|takes?) \d[\d,]* to {_AMOUNT}|"
+    r"\b\d+ bits\b|\bchain of\b|\bany (value|size|length)\b|^#define ")
+_CONSTANT = re.compile(r"^#define \w*(?:MAX|LIMIT|CAP).*", re.M)
+_NO_LIMITS = re.compile(r"\A.*?(?=\n## )|\n## Common mistakes\n.*?(?=\n## |\Z)",
+                        re.S)
+_MISTAKE = re.compile(r"^# Against: (.*(?:\n#.*)*)\n(\S+) (\S+)", re.M)
 _NO_DEMANDS = re.compile(r"\n## (The idea|Read|Questions|How it is graded|"
                          r"Background|Reading|Grading|"
                          r"Before you begin)\n.*?(?=\n## |\Z)", re.S)
+
+
+class Guard(NamedTuple):
+    """A mutation that violates the sentences that it quotes."""
+
+    name: str
+    check: str    # the test or step that must catch it
+    against: str
 
 
 @dataclass
@@ -40,7 +62,8 @@ class Demand:
 
     path: str                 # of the text, from the root
     text: str                 # in one line
-    bugs: List[Bug] = field(default_factory=list)
+    is_limit: bool = False
+    bugs: List[Guard] = field(default_factory=list)
     why_not: str = ""         # nobody does
 
 
@@ -49,8 +72,10 @@ def _prose(path: pathlib.Path) -> str:
     pictures."""
     text = path.read_text(encoding="utf-8")
     if path.suffix == ".h":
-        return "\n\n".join(re.sub(r"\n\s*\* ?", "\n", one) for one in
-                           re.findall(r"/\*(.*?)\*/", text, re.S))
+        comments = [re.sub(r"\n\s*\* ?", "\n", one)
+                    for one in re.findall(r"/\*(.*?)\*/", text, re.S)]
+        return "\n\n".join(comments + [one.partition("/*")[0] for one
+                                       in _CONSTANT.findall(text)])
     return _NO_DEMANDS.sub("\n", re.sub(r"```.*?```", "", text, flags=re.S))
 
 
@@ -65,9 +90,32 @@ def find(root: pathlib.Path) -> List[Demand]:
     for lab in sorted((root / "labs").iterdir()):
         if not (lab / "parts.py").exists():
             paths += [lab / "README.md", *sorted(lab.glob("*.h"))]
-    return [Demand(str(path.relative_to(root)), one)
-            for path in paths if path.exists()
-            for one in _sentences(_prose(path)) if not one.endswith("?")]
+    found = []
+    for path in filter(pathlib.Path.exists, paths):
+        prose, limits = _prose(path), _limits(path)
+        found += [Demand(str(path.relative_to(root)), one, one in limits)
+                  for one in _sentences(prose) if not one.endswith("?")]
+    return found
+
+
+def _limits(path: pathlib.Path) -> List[str]:
+    """An assignment's introduction and its common mistakes promise nothing."""
+    if path.name == "protocol.md":
+        return []
+    prose = _prose(path)
+    return list(filter(_LIMITS.search, _sentences(
+        prose if path.suffix == ".h" else _NO_LIMITS.sub("", prose))))
+
+
+def _guards(root: pathlib.Path, bugs: Sequence[Bug]) -> List[Guard]:
+    found = [Guard(bug.name, bug.caught_by[0], bug.against)
+             for bug in bugs if bug.against]
+    for path in sorted(root.glob("solution/*/mistakes")):
+        lab = path.parent.name.partition("-")[2]
+        found += [Guard(name, f"{lab}/{label}",
+                        " ".join(words.replace("\n#", " ").split()))
+                  for words, label, name in _MISTAKE.findall(path.read_text())]
+    return found
 
 
 def _reasons(bugs: pathlib.Path) -> Dict[str, str]:
@@ -83,14 +131,14 @@ def guarded(root: pathlib.Path, bugs: Sequence[Bug]
     """
     demands = find(root)
     strays = []
-    for bug in bugs:
+    for bug in _guards(root, bugs):
         for words in filter(None, bug.against.split(" / ")):
             meant = [one for one in demands if words in one.text]
             for one in meant:
                 one.bugs.append(bug)
             strays += [] if meant else [f"{bug.name}: {words}"]
     demands = [one for one in demands
-               if one.bugs or _DEMANDS.search(one.text)]
+               if one.bugs or one.is_limit or _DEMANDS.search(one.text)]
     reasons = _reasons(root / "solution" / "bugs")
     for words, why in reasons.items():
         meant = [one for one in demands if words in one.text]
@@ -103,18 +151,18 @@ def guarded(root: pathlib.Path, bugs: Sequence[Bug]
 def table(demands: Sequence[Demand]) -> str:
     """What stands in demands.md."""
     lines = [
-        "# Requirements and their tests",
+        "# Requirements, limits and their tests",
         "",
-        "Each requirement in an assignment, a header or `docs/protocol.md`,",
-        "the test that checks it, and the seeded bug in `solution/bugs/` "
-        "that violates it."]
-    path = ""
-    for one in demands:
-        if one.path != path:
-            path = one.path
-            lines += ["", f"## {path}", "", "| sentence | guarded by | proved "
-                      "by |", "|---|---|---|"]
-        tests = sorted({f"`{bug.caught_by[0]}`" for bug in one.bugs})
+        "Each requirement and each promised limit, the test or step that checks",
+        "it, and the seeded bug or mistake that violates it."]
+    heading = ""
+    for one in sorted(demands, key=lambda one: one.is_limit):
+        title = f"## {'Limits in ' * one.is_limit}{one.path}"
+        if title != heading:
+            heading = title
+            lines += ["", heading, "", "| sentence | guarded by | proved by |",
+                      "|---|---|---|"]
+        tests = sorted({f"`{bug.check}`" for bug in one.bugs})
         names = [bug.name for bug in one.bugs]
         lines.append(f"| {one.text.strip('| ').replace('|', chr(92) + '|')} | "
                      f"{', '.join(tests) or '-'} | "
@@ -134,7 +182,8 @@ def main(root: pathlib.Path) -> int:
     path = root / build_word() / TABLE
     path.parent.mkdir(exist_ok=True)
     replace_file(path, table(demands))
-    print(f"{path} has {len(demands)} sentences")
+    print(f"{path} has {len(demands)} sentences, of which "
+          f"{sum(one.is_limit for one in demands)} are limits")
     for words in strays:
         print(f"quotation not found: {words}")
     for one in demands:

@@ -48,6 +48,27 @@ class Sentences(unittest.TestCase):
                       "a-bug |", text)
         self.assertIn("| at most 3 | - | a number. |", text)
 
+    def test_limits_are_listed_and_a_mistake_guards_one(self):
+        (self.root / "labs/1-one/one.h").write_text(
+            "#define ONE_MAX_KEYS 9 /* of a call */\n#define ONE_MAGIC 7\n")
+        (self.root / "labs/1-one/README.md").write_text(
+            "# One\n\nPlan up to 9 hours.\n\n## Tasks\n\nSee labs 1 to 4. "
+            "A key has 1 to 64 bytes. Nodes restart up to 20 times.\n")
+        self.reasons.write_text("")
+        (self.root / "solution/1-one").mkdir()
+        (self.root / "solution/1-one/mistakes").write_text(
+            "# Against: up to 20 times /\n#     ONE_MAX_KEYS\n"
+            "2a small one.c 21 => 16\n3 other one.c 64 => 63\n")
+        found, strays = demands.guarded(self.root, [])
+        self.assertEqual(strays, [])
+        self.assertEqual(
+            [(one.text, [bug.check for bug in one.bugs])
+             for one in found if one.is_limit],
+            [("A key has 1 to 64 bytes.", []),
+             ("Nodes restart up to 20 times.", ["one/2a"]),
+             ("#define ONE_MAX_KEYS 9", ["one/2a"])])
+        self.assertIn("## Limits in labs/1-one/one.h", demands.table(found))
+
 
 @unittest.skipUnless((ROOT / "solution" / "bugs").is_dir(),
                      "solution/bugs is missing")

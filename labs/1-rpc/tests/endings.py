@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, List, Optional
 
 from conclave import Failure, Frame, RespError
+from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 
 from .retry import operation
@@ -411,6 +412,16 @@ async def lose_streams(c: Any, seat: Seat) -> None:
         await next_ping(c, seat, loss)
 
 
+async def _keep_calling(c: Any, node: int) -> None:
+    """Outgoing calls say nothing about whether the peer is alive."""
+    c.note(f"node 1 calls node {node} every {PERIOD_MS // 3} ms")
+    client = await c.client(1)
+    for _ in range(9):
+        await client.send(encode_command("RPC.CALL", node, "echo", "x",
+                                         "TIMEOUT", PERIOD_MS // 4))
+        await c.sleep(PERIOD_MS // 3)
+
+
 @peer_test("Each peer is pinged independently of the others",
            part="C", points=1,
            ids=[0, 1, 3, 4, 7], peers=[0, 3, 4, 7], worlds=("sim",),
@@ -420,16 +431,19 @@ async def lose_streams(c: Any, seat: Seat) -> None:
                 "does not delay other PINGs. Match each PONG to its PING by "
                 "call id.")
 async def keepalive_pace(c):
-    """Node 0 is silent, node 3 keeps repeating its first PONG, node 4 replies
-    slowly but in time, and node 7 replies immediately. The streams to nodes 0
-    and 3 must be closed, and the other two nodes must be pinged every
-    keepalive_ms. Then node 7's stream ends several times in different ways,
+    """Node 0 is silent although node 1 keeps calling it. Node 3 keeps
+    repeating its first PONG, node 4 replies slowly but in time, and node 7
+    replies immediately. The streams to nodes 0 and 3 must be closed, and the
+    other two nodes must be pinged every keepalive_ms.
+    Then node 7's stream ends several times in different ways,
     and each new stream must be pinged."""
     zero, three, four, seven = await around(c, 1, 0, 3, 4, 7)
     delays_ms = {three: 0, four: PERIOD_MS * 3 // 4, seven: 0}
     tasks = [asyncio.ensure_future(answer_pings(c, seat, delay, seat is three))
              for seat, delay in delays_ms.items()]
     tasks.append(asyncio.ensure_future(zero.asked_on.closed(60)))
+    if c.kit_at_least("1.8"):
+        tasks.append(asyncio.ensure_future(_keep_calling(c, zero.id)))
     try:
         for seat, periods in (zero, 2), (three, 1):
             await c.sleep(periods * PERIOD_MS + SLACK_MS)

@@ -166,13 +166,13 @@ async def candidate_syncs(c: Any) -> None:
                        term=1, voted_for=1)
 
 
-@_candidate("A candidate asks every peer", ids=[0, 1, 5], peers=[0, 5],
+@_candidate("A candidate asks every peer", ids=[0, 1, 15], peers=[0, 15],
             config=dict(_STEADY, rpc_timeout_ms=50), logs={1: LOG},
             needs="stands", rule=CANDIDATES + " 1")
 async def every_peer_asked(c: Any) -> None:
-    """The peers have the ids 0 and 5, and refuse their votes. The term needs
-    more than 32 bits."""
-    seats, term = await sit(c, 0, 5), 1 << 32
+    """The peers have the ids 0 and 15, and refuse their votes. The term
+    needs more than 32 bits."""
+    seats, term = await sit(c, 0, 15), 1 << 32
     await seats[0].ask_vote(term, 0, 0)
     wanted = {"term": term + 1, "candidate": 1, "last_log_index": len(LOG),
               "last_log_term": LOG[-1]}
