@@ -15,6 +15,7 @@ from paths import ROOT
 from task_cuts import MAX_LINES, Tasks
 
 SLOW = 12
+ELECTIVE_LINES = 70
 SOURCE = """// BEGIN SOLUTION:
 #define LIMIT 3
 enum mode { IDLE, BUSY };
@@ -42,8 +43,8 @@ RULE = "1 a.c in first: if (n > LIMIT)\n  { ... } =>\n"
 
 @functools.lru_cache(maxsize=None)
 def labs():
-    """The cuts of each lab, and whether its steps must be small."""
-    return [(cuts, not one.lab.elective or any(t.uses for t in cuts.tasks))
+    """The cuts of each lab, and whether it is an elective."""
+    return [(cuts, one.lab.elective)
             for one in discover.load_all(ROOT / "labs")
             for cuts in [Tasks(ROOT / "solution" / one.lab.folder)]]
 
@@ -55,18 +56,20 @@ class Labs(unittest.TestCase):
                 self.assertEqual(list(cuts.faults()), [])
 
     def test_each_new_function_is_described(self):
-        for cuts in (one for one, is_small in labs() if is_small):
+        for cuts in (one for one, is_elective in labs() if not is_elective
+                     or any(task.uses for task in one.tasks)):
             with self.subTest(cuts.lab.name):
                 self.assertEqual(list(cuts.undescribed()), [])
 
     @unittest.skipUnless(shutil.which("clang-format"),
                          "clang-format is not installed")
     def test_nine_in_ten_steps_are_small(self):
-        sizes = {task.id: cuts.size(task.label) for cuts, is_small in labs()
-                 for task in cuts.tasks if is_small and task.code}
-        large = {name: size for name, size in sizes.items()
-                 if size > MAX_LINES}
-        self.assertLessEqual(len(large), len(sizes) / 10, large)
+        for is_elective, limit in (False, MAX_LINES), (True, ELECTIVE_LINES):
+            sizes = {task.id: cuts.size(task.label) for cuts, elective in labs()
+                     if elective == is_elective
+                     for task in cuts.tasks if task.code}
+            large = {name: size for name, size in sizes.items() if size > limit}
+            self.assertLessEqual(len(large), len(sizes) / 10, large)
 
     def test_each_fault_fits_its_step(self):
         for cuts, _ in labs():
