@@ -225,9 +225,9 @@ static const struct rule trials[] = {
      "starts one only after it has committed an entry of its own term",
      "Ongaro's thesis, section 4.1, and raft-dev, 10 July 2015; "
      "labs/9-membership/README.md, Part B",
-     "Check that the previous change is committed, not just in the log. Do not "
-     "suspend between checking that a change may start and appending its "
-     "entry, or a second change can start in between."},
+     "The report names the condition that did not hold when the entry was "
+     "sent. Check it, and do not suspend between that check and appending the "
+     "entry. A new voter's match index counts only if it is from this term."},
     {"one-group", "after faults stop, exactly one group serves each key",
      "labs/10-sharding/README.md, Background",
      "Check that a delayed step of an old shard move is ignored. Check that "

@@ -10,6 +10,7 @@ from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
 from .controller import FIVE, all_is_done
 from .orders import Shard, asked, latest
+from .rules import newest
 from .words import (ALONE, HOUR_MS, ONES, all_have_left, ask, ask_together,
                     carry, delete, freeze, install, key_in, map_of, move,
                     refuses, says, word_of)
@@ -145,16 +146,21 @@ async def late_steps(c: Any) -> None:
             await asked(c, c.rng.choice((one.at, 1, 2, 3)), shards)
 
 
-@_step("8", "C", "A move writes one map, and sends all three steps",
+@_step("8", "C", "A move sends all three steps, and finishes its map",
        groups=FIVE)
-async def one_map_a_move(c: Any) -> None:
+async def map_is_finished(c: Any) -> None:
     """Two shards move, and the same move is requested again. Then one of them
     is requested together with a third shard. Replies take 50 ms."""
     await c.link("*", 4, delay_ms=50)
-    for shards, number in (((3, 15), 2), ((3, 15), 2), ((3, 9), 3)):
+    number = 1
+    for shards, is_new in (((3, 15), True), ((3, 15), False), ((3, 9), True)):
         await move(c, 4, 2, *shards)
         await all_is_done(c)
         all_have_left(c)
-        found = (await map_of(c, 5))[0]
-        c.check(found == number, expected=f"the map has the number {number}",
-                observed=f"it has the number {found}")
+        before, number = number, (await map_of(c, 5))[0]
+        c.check((number > before) == is_new,
+                expected="the map's number rises exactly if a shard moves",
+                observed=f"it was {before}, and is now {number}")
+        c.check(number == newest(c), observed=f"it has the number {number}",
+                expected="the finished map has the number of its steps, "
+                f"{newest(c)}")

@@ -10,23 +10,23 @@ from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says, word_of
 from .messages import END, PREPARE
 from .words import (CUT_MS, FIVE, HELD, SPREAD, abort, asked, at_rest, becomes,
                     commit, end, gets, prepare, sent, spread, transacting,
-                    until_sent, votes, votes_yes)
+                    until_sent, vote_text, votes, votes_yes)
 
 _NOT_A_NUMBER = 6   # kv.h, enum kv_kind
 
 
-def _step(task: str, title: str) -> Callable[[Any], Any]:
+def _step(task: str, title: str, **config: int) -> Callable[[Any], Any]:
     is_participant = task < "7"
     return test(title, part="A" if is_participant else "B", points=0,
                 graded=False, groups={1: [1]} if is_participant else FIVE,
-                config=HELD, worlds=("sim",),
+                config={**HELD, **config}, worlds=("sim",),
                 rule=f"labs/11-transactions/README.md, Task {task}")
 
 
 async def _replies(c: Any, wanted: List[Any], counter: int,
                    *commands: List[Any], home: int = 3) -> None:
     reply = await prepare(c, 3, counter, *commands, home=home)
-    c.check(reply == wanted, observed=f"it returned {reply!r}",
+    c.check(reply == wanted, observed=f"it returned {vote_text(reply)}",
             expected=f"the Prepare of transaction {counter} returns Yes with "
             f"the replies {wanted!r}")
 
@@ -118,23 +118,29 @@ async def refusal_alone(c: Any) -> None:
     reply = await prepare(c, 3, 1, ["SET", first, "new"], ["INCR", word],
                           ["SET", last, "new"])
     c.check(str(reply).startswith(f"REFUSED {_NOT_A_NUMBER} "),
-            expected="the vote is VOTE_REFUSED, followed by the reply of INCR, "
+            expected="the vote is VOTE_REFUSED, followed by INCR's reply, "
             f"whose kind is KV_NOT_A_NUMBER ({_NOT_A_NUMBER})",
             observed="the vote is followed by a reply of kind "
             + str(reply).split()[1] if word_of(reply) == "REFUSED"
-            else f"the Prepare returned {reply!r}")
+            else f"the Prepare returned {vote_text(reply)}")
     await gets(c, asked(c, 1, "MGET", first, last), "a read of the other keys",
                [None, None], c.spec.rule)
 
 
-@_step("3", "A transaction locks exactly the keys that it names")
+@_step("3", "A transaction locks exactly the keys that it names",
+       lock_ms=100)
 async def exact_locks(c: Any) -> None:
-    """A transaction reads one missing key and compares another. Other
-    transactions use those keys, and keys that begin in the same way."""
+    """A transaction reads one missing key and writes another. The node
+    restarts, and two seconds pass. Other transactions then use those keys, and
+    keys that begin in the same way."""
     name = f"{{{key_in(3)}}}".__add__
     await votes_yes(c, 3, 1, ["GET", name("ab")], ["SETNX", name("c"), "x"],
                     home=2)
-    with c.hint("The vote gives the holder's ID, shard and home shard."):
+    await c.restart(1)
+    await ask(c, 1, "DBSIZE")
+    await c.sleep(2000)
+    with c.hint("A lock lasts until its End. The vote gives the holder's ID, "
+                "shard and home shard."):
         for counter, command in enumerate((
                 ["SET", name("ab"), "x"], ["SETNX", name("c"), "y"],
                 ["MGET", name("free"), name("ab")]), 2):
@@ -151,25 +157,35 @@ async def exact_locks(c: Any) -> None:
 @_step("4", "Repeated steps get the first result")
 async def repeated_steps(c: Any) -> None:
     """Prepares, Ends and Forgets arrive twice at the home shard, and Ends ask
-    for both outcomes. Two transactions have the same counter."""
+    for both outcomes. Two transactions have the same counter, and one is
+    prepared again after two minutes."""
     key = key_in(3)
     for counter, writer, value in ((1, 7, 1), (1, 8, 2), (2, 7, 3)):
         for _ in range(2):
             reply = await prepare(c, 3, counter, ["INCR", key], writer=writer)
-            c.check(reply == [value], observed=f"it returned {reply!r}",
+            c.check(reply == [value], observed=vote_text(reply),
                     expected=f"each copy of the Prepare returns Yes with "
                     f"{value}")
         await commit(c, 3, counter, writer=writer)
         for wish in ("ABORT", "COMMIT", "ABORT"):
             await end(c, 3, counter, wish, "COMMITTED", writer=writer)
-    await votes_yes(c, 3, 3, ["INCR", key])
+    brief = key_in(3, "brief")
+    await says(c, 1, b"OK", "SET", brief, "x", "PX", 60_000)
+    await votes_yes(c, 3, 3, ["INCR", key], ["DEL", brief])
+    await c.sleep(120_000)
+    await votes_yes(c, 3, 3, ["INCR", key], ["DEL", brief])
     await abort(c, 3, 3)
     await end(c, 3, 3, "COMMIT", "ABORTED")
+    await says(c, 1, None, "GET", brief, rule=c.spec.rule,
+               hint="This key expired before the abort. A repeated Prepare "
+               "must not change the transaction's record.")
+    await votes_yes(c, 3, 4, ["GET", key])
+    await commit(c, 3, 4)
     await gets(c, asked(c, 1, "GET", key), "a read of the key", b"3",
                c.spec.rule)
     for counter, writer in ((1, 8), (1, 8), (2, 7)):
         await says(c, 1, b"OK", "TXN", "FORGET", 3, counter, writer)
-    with c.hint("A Forget drops exactly the record with its ID."):
+    with c.hint("A commit is remembered until the Forget with its ID."):
         await end(c, 3, 1, "ABORT", "COMMITTED")
         await abort(c, 3, 1, writer=8)
 
@@ -257,7 +273,8 @@ async def refused_anywhere(c: Any) -> None:
 @_step("7d", "A transaction waits for a lock, and keeps its ID")
 async def waits_for_locks(c: Any) -> None:
     """Another transaction holds a key in the last of three shards for six
-    seconds, and commits. lock_ms is one hour."""
+    seconds, and commits. Meanwhile, the coordinator runs a third transaction.
+    lock_ms is one hour."""
     keys = await spread(c)
     await becomes(c, transacting(c, 4, *(["INCR", key] for key in keys)),
                   [1, 1, 1], c.spec.rule)
@@ -275,5 +292,8 @@ async def waits_for_locks(c: Any) -> None:
     stamps = {one.stamp for one in later}
     c.check(len(stamps) == 1, expected="the waiting transaction keeps its ID",
             observed=f"the locked shard got Prepares with {len(stamps)} IDs")
+    free = key_in(SPREAD[0] + 1)
+    await becomes(c, transacting(c, 4, ["INCR", free], ["INCR", free]), [1, 2],
+                  c.spec.rule)
     await commit(c, SPREAD[2], counter, writer=writer + 1)
     await becomes(c, task, [2, 2, 3], c.spec.rule)

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, List, Optional, Sequence, Set, Tuple
 
 from conclave import Failure, RespError
+from conclave.language.calls import result_text
 from conclave_lab_10_sharding.words import (ALONE, HOUR_MS, ask, key_in,
                                             move, word_of)
 
@@ -43,13 +44,20 @@ async def prepare(c: Any, shard: int, counter: int, *commands: Sequence[Any],
     return await ask(c, node, *head, *words)
 
 
+def vote_text(reply: Any) -> str:
+    """The reply to a Prepare, with the names of txn_entry.h."""
+    return result_text(("TXN", "PREPARE"), reply) or (
+        f"VOTE_YES with the replies {reply!r}" if isinstance(reply, list)
+        else repr(reply))
+
+
 async def votes_yes(c: Any, shard: int, counter: int, *commands: Sequence[Any],
                     **more: int) -> List[Any]:
     """A Prepare that must be answered by yes: the replies. more: as in prepare."""
     reply = await prepare(c, shard, counter, *commands, **more)
     c.check(isinstance(reply, list), rule=SHARD,
             expected=f"shard {shard} prepares transaction {counter}",
-            observed=f"it returned {reply!r}")
+            observed=f"it returned {vote_text(reply)}")
     return reply
 
 
@@ -59,8 +67,9 @@ async def votes(c: Any, wanted: str, shard: int, counter: int,
     reply = await prepare(c, shard, counter, *commands, **more)
     c.check(isinstance(reply, RespError) and f"{reply} ".startswith(f"{wanted} "),
             rule=SHARD,
-            expected=f"shard {shard} votes {wanted} on transaction {counter}",
-            observed=f"it returned {reply!r}")
+            expected=f"shard {shard} answers the Prepare of transaction {counter} with "
+            + (result_text(("TXN", "PREPARE"), RespError(wanted)) or f"VOTE_{wanted}"),
+            observed=f"it returned {vote_text(reply)}")
 
 
 async def end(c: Any, shard: int, counter: int, wish: str, became: str,
