@@ -86,6 +86,7 @@ class Story:
                 for one in list(self._steps)[-MAX_STEPS:]] + self.conclusion
 
     def add(self, now_ms: float, text: str, fault: str = "") -> None:
+        self._poll = 0.0, ""
         if _is_quiet.get():
             return
         if len(text) > MAX_TEXT:  # A command's result matters most.
@@ -94,7 +95,7 @@ class Story:
             text = f"{head[:room]}...{arrow}{result}" if head and room >= MAX_TEXT // 3 \
                 else text[:MAX_TEXT] + "..."
         self.count += 1
-        self._started, self._scripted, self._poll = [], [], (0.0, "")
+        self._started, self._scripted = [], []
         self._steps.append(Step(self.count - self._merged, now_ms, text, fault))
 
     def add_node(self, now_ms: float, node: int, is_scripted: bool) -> None:
@@ -114,10 +115,11 @@ class Story:
         self._started, self._scripted = started, scripted
 
     def add_command(self, now_ms: float, text: str) -> None:
-        """Like add, but a quiet command is kept until the next step."""
+        """Like add, but a quiet command is kept until the next step, even
+        a quiet one."""
+        self.add(now_ms, text)
         if _is_quiet.get():
             self._poll = now_ms, text
-        self.add(now_ms, text)
 
     def last_poll(self, until_ms: float) -> List[str]:
         """The line of the last quiet command, if no step has followed it."""

@@ -8,7 +8,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 10
+SLOW = 15
 WORK = ROOT / (os.environ.get("BUILD") or "build") / "endless-snapshot"
 START = "void state_snapshot(bool is_first, struct buf *piece)\n{\n"
 
@@ -33,6 +33,6 @@ class EndlessSnapshot(unittest.TestCase):
                  "--json", out],
                 cwd=ROOT, text=True, stdout=subprocess.PIPE)
             test, = json.loads(out.read_text())["labs"][0]["tests"]
-            self.assertEqual(test["status"], "crashed", done.stdout)
-            self.assertIn("snapshot never ends", test["observed"])
+            self.assertEqual(test["status"], "failed", done.stdout)
+            self.assertIn("snapshot that never ends", test["observed"])
             self.assertNotRegex(done.stdout, r"\n  (cause|location) ")

@@ -67,11 +67,11 @@ static void on_snapshot_piece(uint64_t chunks, uint64_t bytes)
         bytes <= SPARE_SNAPSHOT_BYTES + heap * MAX_EXPANSION)
         return;
     snprintf(how, sizeof(how),
-             "endless loop: its snapshot never ends. The state machine's "
+             "takes a snapshot that never ends: the state machine's "
              "snapshot function has returned %llu chunks with %llu bytes, far "
              "more than the state can hold, and no empty chunk",
              (unsigned long long)chunks, (unsigned long long)bytes);
-    guest_end(END_BUSY, "endless-snapshot", how);
+    guest_end(END_WRONG, "endless-snapshot", how);
 }
 
 void runaway_watch_snapshots(struct host *host)
