@@ -380,7 +380,8 @@ async def says_what_it_knows(c):
         await c.sleep(1000)
         c.check(len(two.asked_for) == sent,
                 expected="node 1 sends no more requests once the client has its reply",
-                observed="node 2 received another request", node=1, rule=TRIES)
+                observed="node 2 received another request", node=1, rule=TRIES,
+                hint="Cancel and join a phase's calls also when it has failed.")
     stamps = {stamp_of(msg) for msg in two.requests(LOCAL_WRITE)
               if msg["value"] == b"2"}
     c.check(len(stamps) == 1,

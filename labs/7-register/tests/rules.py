@@ -16,6 +16,11 @@ from .words import (REPLICA, UNIQUE, Cell, Stamp,
                     shown, stamp_of)
 
 
+_READ = ("A replica returned one of these values. Either two Sets chose this timestamp, "
+         "or the value was damaged on its way: the bytes from cell_get are valid only "
+         "until the next cell_put, which can run during any wait.")
+
+
 class Answer(NamedTuple):
     """A replica's answer that went well, and what it was asked."""
 
@@ -39,12 +44,8 @@ def answers(frames: List[Frame]) -> Iterator[Answer]:
             yield Answer(request, one, request.msg["key"], stamp_of(told.msg))
 
 
-@rule(source=UNIQUE, hint="Two Sets that saw the same timestamp need "
-                          "different writers, even at one node or across a "
-                          "restart. If no client set one of the values, "
-                          "check your use of cell_get: the bytes that "
-                          "cell_get returns are valid only until the next "
-                          "cell_put, which can run during any wait.")
+@rule(source=UNIQUE, hint="Two Sets that saw the same timestamp need different "
+      "writers, even at one node or across a restart.")
 def one_stamp(c: Any) -> Optional[Breach]:
     """Values of a register that have equal timestamps are equal."""
     known: Dict[Tuple[bytes, Stamp], Tuple[bytes, Frame]] = {}
@@ -59,7 +60,8 @@ def one_stamp(c: Any) -> Optional[Breach]:
             return Breach(f"only one value has counter {stamp[0]} and writer "
                           f"{stamp[1]}", "two values have that timestamp: "
                           f"{shown(Cell(stamp, other))} and "
-                          f"{shown(Cell(stamp, value))}", frames=[first.n, frame.n])
+                          f"{shown(Cell(stamp, value))}", frames=[first.n, frame.n],
+                          hint="" if first.type == frame.type == "REQUEST" else _READ)
     return None
 
 

@@ -17,6 +17,7 @@ import itertools
 from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from conclave import Failure, Frame, RespError, Seat
+from conclave.observed.commands import short
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 
@@ -171,7 +172,7 @@ def shown(cell: Cell) -> str:
     """For people: '"new" (counter 5, writer 7)'."""
     if cell.stamp == NEVER:
         return "empty, never written"
-    value = cell.value[:20].decode(errors="replace")
+    value = short(cell.value, 20)
     return f'"{value}" (counter {cell.stamp[0]}, writer {cell.stamp[1]})'
 
 
@@ -218,7 +219,9 @@ class Asked:
         await self.c.sleep(200)
         self.c.check(not self._task.done(),
                      expected=f"{self.text} waits: {why}",
-                     observed="node 1 has already replied", node=1)
+                     observed="node 1 has already replied", node=1,
+                     hint="A result needs replies from more than half of all "
+                          "nodes, in each phase that it depends on.")
 
     async def gives(self, wanted: Any) -> None:
         """It is answered by this value, or by an error of this kind."""

@@ -131,7 +131,8 @@ async def in_office_again(c):
     view = await monitor.set(THREE)
     c.note("node 3 rejects the update and reports that view")
     await three.asked_on.reply(three.held[-1], taken=False, view=view.span())
-    await until_known(c, view)
+    with c.hint("Learn the view in every reply to an update, also in a rejection."):
+        await until_known(c, view)
 
 
 @test("Fifty requests share one checkpoint", part="C", points=1, nodes=3,
