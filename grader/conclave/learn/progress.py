@@ -39,6 +39,9 @@ class Verdict(NamedTuple):
     has_ever_passed: bool = False
 
 
+_UNCHECKED = Verdict()
+
+
 class Progress:
     """The progress of one directory of labs."""
 
@@ -53,6 +56,7 @@ class Progress:
         self._path = root / build_word() / "learn" / \
             f"{digest(submission.resolve())}.json"
         self._code: Dict[str, LabCode] = {}
+        self._keys: Dict[str, str] = {}  # by directory
         self._verdicts: Dict[str, Verdict] = {}
         self._opened = "", ""  # a task, and its code when it was first shown
         with contextlib.suppress(OSError, ValueError):
@@ -121,6 +125,7 @@ class Progress:
     def reread(self) -> None:
         """Must be called after a file has changed."""
         self._code.clear()
+        self._keys.clear()
 
     def code(self, folder: str) -> LabCode:
         if folder not in self._code:
@@ -152,7 +157,7 @@ class Progress:
     # The verdicts
 
     def verdict(self, step: Step) -> Verdict:
-        return self._verdicts.get(step.id, Verdict())
+        return self._verdicts.get(step.id, _UNCHECKED)
 
     def is_checked(self, step: Step) -> bool:
         """Whether the verdict is about the current code."""
@@ -189,8 +194,10 @@ class Progress:
                          "".join(f"{one}\n" for one in sorted(self.skipped)))
 
     def _key(self, step: Step) -> str:
-        return digest([self._kit,
-                       *(self.code(one).digest for one in step.stack)])
+        if step.folder not in self._keys:
+            self._keys[step.folder] = digest([
+                self._kit, *(self.code(one).digest for one in step.stack)])
+        return self._keys[step.folder]
 
     @functools.cached_property
     def _kit(self) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import pathlib
 from dataclasses import dataclass
 from typing import List, Optional, Set, Tuple
@@ -23,11 +24,11 @@ class Step:
     stack: Tuple[str, ...]   # that lab's directory and those below it
     new_code: Tuple[Function, ...]  # the functions that no earlier task has
 
-    @property
+    @functools.cached_property
     def id(self) -> str:
         return self.task.id
 
-    @property
+    @functools.cached_property
     def lab(self) -> str:
         return self.folder.partition("-")[2]
 

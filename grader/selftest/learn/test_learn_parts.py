@@ -63,7 +63,10 @@ class WithLabs(unittest.TestCase):
         hints = f"labs/{LAB}/{tasks.HINTS}"
         self.assertIn(hints, files.package(ROOT, courses))
         package = files.package(ROOT, courses, plan=plan)
-        self.assertNotIn(hints, package)
+        self.assertTrue(all(progress.recipe(one) for one in progress.steps
+                            if one.folder == LAB and one.task.code))
+        self.assertIn(b"### Recipe", package[hints].content)
+        self.assertNotRegex(package[hints].content, rb"## Task \w+\s+1\. ")
         self.assertFalse(
             self.plan(package["course.ini"].content.decode()).hints)
         with self.assertRaisesRegex(course_file.BadCourse, "'on' or 'off'"):
