@@ -67,19 +67,26 @@ def _exchanges(frames: Sequence[Frame]) -> List[Exchange]:
     return found
 
 
-def _matters(one: Exchange, scripted: Collection[int], labs: Collection[int],
+def _is_step(one: Exchange, scripted: Collection[int],
              steps_us: Sequence[int]) -> bool:
+    """Whether the test noted a step as soon as its request was answered."""
+    if one.first.type != "REQUEST" or one.first.frm not in scripted \
+            or one.answer is None:
+        return False
+    return any(0 <= step_us - time_us + 1 <= _SAME_TIME_US
+               for time_us in one.answer.delivered_us[:1]
+               for step_us in steps_us[-_RECENT_STEPS:])
+
+
+def _matters(one: Exchange, scripted: Collection[int], labs: Collection[int]
+             ) -> bool:
     first, answer = one.first, one.answer
     if first.type == "CANCEL":
         return first.frm in scripted
     if first.type == "PING":  # Nodes send keepalives all the time.
         return first.frm in scripted or first.to in scripted and not answer
-    if first.frm in scripted:
-        return not (answer and any(
-            0 <= step_us - time_us + 1 <= _SAME_TIME_US
-            for time_us in answer.delivered_us[:1]
-            for step_us in steps_us[-_RECENT_STEPS:]))
-    return first.to in scripted or first.method in labs
+    return first.frm in scripted or first.to in scripted \
+        or first.method in labs
 
 
 def _line(same: Sequence[Exchange]) -> str:
@@ -105,13 +112,14 @@ def lines(frames: Sequence[Frame], cited: Collection[int],
     proof: List[List[Exchange]] = []
     groups: Dict[Tuple[int, str, str], List[Exchange]] = {}
     for one in _exchanges(frames):
-        if any(number in shown for number in one.numbers):
+        if any(number in shown for number in one.numbers) or \
+                _is_step(one, scripted, steps_us):
             continue
         if any(number in cited for number in one.numbers):
             proof.append([one])
         elif count and one.first.n >= start \
                 and (one.answer or one.first).time_us >= start_us \
-                and _matters(one, scripted, labs, steps_us):
+                and _matters(one, scripted, labs):
             groups.setdefault((one.first.frm, *one.content()), []).append(one)
     for one, in proof:  # The same request to another node adds nothing.
         groups.pop((one.first.frm, *one.content()), None)
