@@ -91,4 +91,7 @@ class Code:
                     2 * fit + 2 * self.is_starter(one)
                     + distances.get(one.function, _FAR),
                     _OPERATORS.index(one.operator))
-        return sorted(ranks, key=ranks.__getitem__)
+        distinct: Dict[Tuple[str, int, str], Mutant] = {}
+        for one in sorted(ranks, key=ranks.__getitem__):
+            distinct.setdefault((one.file, one.line, one.new), one)
+        return list(distinct.values())

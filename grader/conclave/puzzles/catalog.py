@@ -112,5 +112,7 @@ def harm_of(reported: TestResult, tests: Sequence[TestResult]) -> str:
         reported.at_start or reported.verdict.waited)
     words = [reported.broken, reported.name * is_wrong,
              *(one.broken for one in tests if not one.passed)]
-    return next((name for word in words for name, one in puzzles().items()
+    lab = reported.name.partition("/")[0]
+    nearest = sorted(puzzles().values(), key=lambda one: one.changes != lab)
+    return next((one.name for word in words for one in nearest
                  if word in one.failures), "")

@@ -81,10 +81,9 @@ def starter_code(sources: Iterable[bytes]) -> str:
 
 
 def of_file(name: str, text: str) -> List[Mutant]:
-    """All changes to a text without comments, in the order of its lines."""
-    return list({(one.line, one.old, one.new): one
-                 for one in reversed(list(_File(name, text).mutants()))
-                 if not _NOISE.search(one.old)}.values())[::-1]
+    """All changes to a text without comments. Two may have the same result."""
+    return [one for one in _File(name, text).mutants()
+            if not _NOISE.search(one.old)]
 
 
 class _File:
