@@ -17,12 +17,13 @@ from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable
 from ..submissions.older import BadKit
-from . import changes_page, hint_page, route, screen, task_page, terminal
+from . import (changes_page, hint_page, puzzles, route, screen, task_page,
+               terminal)
 from .check import Check, Outcome
 from .interactive import Interactive
 from .progress import Progress
 from .screen import Line
-from .session import EXPLAIN, Job, Session
+from .session import EXPLAIN, VERIFY, Job, Session
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -54,6 +55,9 @@ def parser() -> argparse.ArgumentParser:
         help="save your current code as a checkpoint, undo those changes, "
              "and exit")
     add("--list", action="store_true", help="print all tasks and exit")
+    add("--puzzles", action="store_true",
+        help="print each puzzle with the line of yours that it changes, or "
+             "why it is not available, and exit")
     return made
 
 
@@ -70,6 +74,8 @@ def main() -> int:
         if options.restore is not None:
             _print([Line(changes_page.restore(session, options.restore))])
             return 0
+        if options.puzzles:
+            return _print_puzzles(session.progress)
         if session.step.task.optional:
             return _print_optional(session, options)
         if options.check:
@@ -189,6 +195,14 @@ def _print_changes(session: Session, options: argparse.Namespace) -> None:
     _print(lines)
 
 
+def _print_puzzles(progress: Progress) -> int:
+    for steps in puzzles.unchecked_gates(progress):
+        progress.record(grade(progress, Job(VERIFY, steps).args).passed)
+    for line in puzzles.listing(progress):
+        _print([line])
+    return 0
+
+
 def _print_optional(session: Session, options: argparse.Namespace) -> int:
     step, width = session.step, terminal.DEFAULT_SIZE[0]
     was_found = _request_help(session, options)
@@ -212,7 +226,8 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
     was_found = _request_help(session, options)
     lines = [*screen.header(session), *task_page.lines(session, width),
              *hint_page.lines(session, width), *screen.result(session),
-             *screen.own_failure(session), Line(), *screen.status(session)]
+             *screen.own_failure(session), Line(), *screen.status(session),
+             *puzzles.harm_notice(session, has_keys=False)]
     if first is not step and progress.is_done(first):
         lines[:0] = [Line(f"Done: {first.subject} ({first.id})"),
                      *map(Line, warnings), Line()]
@@ -230,6 +245,9 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
     elif following:
         lines.append(Line(f"Next: {following.id} ({following.subject})"))
     _print(lines + _help(session, options, was_found, command))
+    for line in puzzles.printed_offer(session, list(filter(
+            progress.is_done, (first, step)))):
+        _print([line])
     outcome = session.outcome
     return EXIT_GRADER if outcome and outcome.builds and not outcome.passed \
         else 0

@@ -10,7 +10,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from typing import Sequence
+from typing import Sequence, Union
 
 from ..reports.explanation import short_path
 
@@ -75,12 +75,15 @@ def _give_terminal(group: int) -> None:
     signal.signal(signal.SIGTTOU, previous)
 
 
-def browse(page: pathlib.Path) -> str:
-    """A text browser cannot show the pages, so none is started."""
+def browse(page: Union[pathlib.Path, str]) -> str:
+    """Opens a file or an address. A text browser cannot show the pages, so
+    none is started."""
+    name, address = (page, page) if isinstance(page, str) else \
+        (short_path(page), page.absolute().as_uri())
     if not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
-        return f"Open this page in a browser: {short_path(page)}"
+        return f"Open this page in a browser: {name}"
     subprocess.Popen(
-        [sys.executable, "-m", "webbrowser", page.absolute().as_uri()],
+        [sys.executable, "-m", "webbrowser", address],
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL, start_new_session=True)
-    return f"Opening {short_path(page)}"
+    return f"Opening {name}"
