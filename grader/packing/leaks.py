@@ -1,7 +1,7 @@
 """No line of the solution, of a hidden test or of a seeded bug is handed out.
 
 A line is secret if it stands between the marks of a master, in a file of
-solution/hidden, in a model answer, or is what a seeded bug puts in or says of
+solution/hidden or solution/quiz, in a model answer, or is what a seeded bug puts in or says of
 itself. Short lines
 say nothing alone: two people who close a scope write the same; three of them in
 a row do. Some of these pieces are the common idiom of both sides (a loop over
@@ -70,6 +70,10 @@ def _secret_lines(solution: pathlib.Path) -> Iterator["tuple[str, List[str]]"]:
         yield _name(solution, path), [
             line for line in path.read_text().splitlines()
             if not _IMPORT.match(line)]
+    for path in sorted(solution.glob("quiz/*.scenario")):
+        yield _name(solution, path), [  # The search's patterns are public.
+            line for line in path.read_text().splitlines()
+            if not line.startswith(("# look:", "# near:", "# failures:"))]
     for path in sorted(solution.glob("*/answers.md")):
         yield _name(solution, path), path.read_text().splitlines()
     for path in sorted((solution / "bugs").rglob("*.patch")):
