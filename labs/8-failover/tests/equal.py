@@ -98,7 +98,7 @@ async def equal_again(c):
 
 
 async def repeats_own_updates(c: Any, waiting: Any) -> None:
-    """The scenario of equal_again, with the requests that wait at the backup."""
+    """The scenario of equal_again, with requests that wait at the backup."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)
     await says(c, 2, b"OK", "SET", "long", "x" * LONG_BYTES)

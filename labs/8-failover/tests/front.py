@@ -12,8 +12,8 @@ from .messages import Method, View, command
 from .drawn import DETECT_MS
 from .words import REFUSED, Place, around
 
-AGAIN = ("labs/8-failover/README.md, failover/9: the front end retries with the "
-         "same client ID and sequence number until it gets a reply")
+AGAIN = ("labs/8-failover/README.md, failover/9: the front end retries with "
+         "the same client ID and sequence number until it gets a reply")
 LIMIT = ("labs/8-failover/server.h, await_group_execute: returns RPC_TIMEOUT "
          "after GROUP_LIMIT_MS")
 # What becomes of a command's first attempt. A right design may wait so long
