@@ -1,15 +1,15 @@
 /*
  * progress.c - Lab 3: what a leader knows of each follower's log.
- *
+ */
+// BEGIN SOLUTION:
+/*
  * What has to be right is in two sentences (Figure 2, Rules for Servers,
  * Leaders, rule 3):
  *
  *     "If successful: update nextIndex and matchIndex for follower."
  *     "If AppendEntries fails because of log inconsistency: decrement nextIndex
  *     and retry."
- */
-// BEGIN SOLUTION:
-/*
+ *
  * match is knowledge, and entries are committed by it: it rises, and only to
  * what a reply of this term confirms. next is a guess: a wrong one costs a
  * rejection, as long as
