@@ -15,7 +15,7 @@ _CALL = re.compile(r"\b(\w+)\s*\(")
 _FAR = 5  # the distance of a function that no match calls
 # Among changes that fit equally well, the narrower ones come first.
 _OPERATORS = ("half sync operand bound count guard branch truth loop call "
-              "update assignment").split()
+              "update assignment role").split()
 
 
 class Code:

@@ -158,9 +158,10 @@ class _File:
                 before in ("=", "return", "(", "&&", "||", "?", ":"):
             end = self.mate[at + 1]
             sign, value = self.tokens[end + 1], self.tokens[end + 2]
+            done = "PROPOSED_OK" if "leadership" in token else "OK"
             yield ("sync", at, end + 2, str(sign == "==").lower()) \
-                if sign in ("==", "!=") and value == "OK" else \
-                ("sync", at, end, "OK")
+                if sign in ("==", "!=") and value == done else \
+                ("sync", at, end, done)
         elif _BOUND.fullmatch(token) and self.tokens[at + 1] == "(":
             comma, end = self._reach(at + 1, 1, (",",)) + 1, self.mate[at + 1]
             if comma != end:
@@ -203,6 +204,8 @@ class _File:
             end = self.mate[at + 1]
             if tokens[end + 1] != ";" or tokens[at - 1] == "}":
                 yield "loop", at + 2, end - 1, "false"
+        elif token == "FOLLOWER" and tokens[at - 1] in ("(", ","):
+            yield "role", at, at, "raft.role"
         elif token == "++" and tokens[at - 1] == "=":
             yield "count", at, at, ""
         elif token in ("return", "="):
