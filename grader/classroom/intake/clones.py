@@ -11,12 +11,15 @@ import os
 import pathlib
 import re
 import subprocess
-from typing import Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
 from .archives import Broken
 from .attempt import COMMIT, TAG, Attempt
 
 MAX_COMMITS = 1000
+MAX_BRANCHES = 20
+CHECKED_OUT, MERGED = "", "*"  # No branch can have these names.
+_CODE = ("*.c", "*.h", "*12-hunt/*.py")
 _LIMIT_S = 600
 _TAGGED_COMMIT = re.compile(r"submit/\d{4}.*-([0-9a-f]{7,40})")
 
@@ -50,11 +53,56 @@ def commits(clone: pathlib.Path) -> Tuple[Attempt, ...]:
         listed = _git(clone, "rev-list", "--first-parent", "--timestamp",
                       f"--max-count={MAX_COMMITS}", "HEAD", "--").decode()
         return tuple(
-            Attempt(COMMIT, commit, datetime.datetime.fromtimestamp(
-                int(seconds), datetime.timezone.utc).isoformat())
+            Attempt(COMMIT, commit, _iso(seconds))
             for seconds, commit in map(str.split, listed.splitlines()))
     except (Broken, ValueError, OverflowError, OSError):
         return (Attempt(COMMIT, "", ""),)
+
+
+def _iso(seconds: str) -> str:
+    return datetime.datetime.fromtimestamp(
+        int(seconds), datetime.timezone.utc).isoformat()
+
+
+def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
+            ) -> Dict[str, List[str]]:
+    """The dates of the commits that change code, by branch. Other branches
+    list only what the checked-out branch and the submitted commits lack."""
+    def dates(*revisions: str) -> Dict[str, str]:
+        listed = _git(clone, "rev-list", "--timestamp", "--full-history",
+                      f"--max-count={MAX_COMMITS}", *revisions, "--", *_CODE)
+        return {commit: _iso(seconds) for seconds, commit
+                in map(str.split, listed.decode().splitlines())}
+
+    try:
+        own = dates("--first-parent", "HEAD")
+        found = {CHECKED_OUT: own, MERGED: {
+            commit: when for commit, when in dates("--no-merges", "HEAD").items()
+            if commit not in own}}
+        for ref in _refs(clone, "--no-merged=HEAD", "--sort=-committerdate",
+                         f"--count={MAX_BRANCHES}", "refs/heads", "refs/remotes"):
+            name = re.sub(r"^refs/(heads|remotes/[^/]+)/", "", ref)
+            if name != "HEAD":
+                found.setdefault(ascii(name)[1:-1], {}).update(
+                    dates("--no-merges", ref, "--not", "HEAD", *submitted))
+    except (Broken, ValueError, OverflowError, OSError):
+        return {}  # commits() reports a damaged clone.
+    return {name: list(some.values()) for name, some in found.items() if some}
+
+
+def _refs(clone: pathlib.Path, *args: str) -> List[str]:
+    """Raises Broken."""
+    return os.fsdecode(_git(clone, "for-each-ref", "--format=%(refname)", *args)
+                       ).split("\n")[:-1]
+
+
+def submit_tags(clone: pathlib.Path) -> List[str]:
+    """The names of Classroom 50's tags."""
+    try:
+        return [ascii(ref)[1:-1].removeprefix("refs/tags/")
+                for ref in _refs(clone, "refs/tags/submit")]
+    except Broken:
+        return []
 
 
 def tagged(clone: pathlib.Path, tags: Sequence[Tuple[str, str]]

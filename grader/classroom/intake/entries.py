@@ -19,6 +19,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from ..common.trouble import Trouble
+from . import classroom50
 from .attempt import Attempt
 from .platforms import METADATA, ROSTER, Said, is_scores, numbered_by, said_by_name
 
@@ -61,6 +62,7 @@ class Entry:
             "platform": numbered_by(self.shown) * bool(self.people),
             "late": self.attempt.is_late if self.attempt else self.late, "when": self.when,
             "offered": [list(one) for one in self.offered],
+            **({"clone": own.clone} if own.clone else {}),
             "attempt": self.attempt and list(self.attempt),
             "partners": list(self.partners), "partner_ids": {
                 plain(one.student): {"name": one.name, "id": one.id,
@@ -160,7 +162,13 @@ def find(folder: pathlib.Path) -> Tuple[List[Entry], List[str]]:
         else:
             groups.setdefault(_whose(path, said), []).append(path)
     taken: Set[str] = set()
-    return [_apart(_latest(paths), taken) for paths in groups.values()], refused
+    found = [_apart(_latest(paths), taken) for paths in groups.values()]
+    logins = {one.id for entry in found for one in entry.people}
+    return found, refused + [
+        f"{classroom50.SCORES} has a submission of {printable(login)}, but no "
+        "clone belongs to it; download the assignment again"
+        for login, one in classroom50.students(folder).items()
+        if one.pushes and login not in logins]
 
 
 def _whose(path: pathlib.Path, said: Optional[Said]) -> str:

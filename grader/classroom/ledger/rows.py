@@ -19,7 +19,7 @@ from conclave.common import times
 
 from ..common import sheet
 from ..marks import lateness
-from ..marks.overrides import EVERYBODY, Override
+from ..marks.overrides import EVERYBODY, HELD, Override
 from ..reports.standing import Class
 from ..results import store
 from ..results.store import Graded
@@ -148,6 +148,8 @@ def _decision(over: Override) -> Tuple[str, str]:
     score = over.score
     if over.worth is not None:
         value = f"worth {over.worth:g}" + ", total stays" * over.total_stays
+    elif score.is_held:
+        value = HELD
     elif score.is_relative:
         value = f"{score.points:+g}" + " %" * score.is_share
     else:

@@ -52,7 +52,7 @@ class Attempts:
         if offered and offered[0].kind == TAG:
             return offered[0]._replace(when=None)
         if offered and offered[0].kind == COMMIT and time:
-            return _commit_at(offered, time, late.zone if late else None)
+            return _commit_at(offered, _commit_limit(one, time, late))
         return None
 
     def _saved(self, student: str, one: Graded, time: Time) -> List[Attempt]:
@@ -100,7 +100,7 @@ class Attempts:
     def _other_time(self, student: str, one: Graded, sources: Sources) -> str:
         """Whether a platform's work has another attempt's time."""
         time = lateness.listed_time(one, self._late)
-        if not time or not is_checked(one):
+        if not time or not is_checked(one) or _follows_extension(one, self._late):
             return ""
         when, work, why = time.isoformat(), one.meta["sha256"], ""
         records = [old for old in self._history.get(student, ()) if old.times]
@@ -148,25 +148,49 @@ def is_checked(one: Graded) -> bool:
     return "upload" in one.meta and bool(one.meta.get("id"))
 
 
-def _commit_at(commits: Sequence[Attempt], time: Time,
-               zone: Optional[datetime.tzinfo]) -> Optional[Attempt]:
+def _is_plain_clone(one: Graded) -> bool:
+    return any(kind == COMMIT for kind, *_ in one.meta.get("offered", ())[:1])
+
+
+def _follows_extension(one: Graded, late: Optional[Late]) -> bool:
+    """Whether an extension selects a clone's commit, and not the listed time."""
+    time = lateness.last_submitted(one, late)
+    return bool(late and time and _is_plain_clone(one) and lateness.is_extended(one, late)
+                and times.latest(time, late.zone) < lateness.deadline_of(one, late))
+
+
+def _commit_limit(one: Graded, time: Time, late: Optional[Late]) -> datetime.datetime:
+    if late and _follows_extension(one, late):
+        time = lateness.deadline_of(one, late)
+    limit = times.latest(time, late.zone if late else datetime.timezone.utc)
+    return limit.replace(second=limit.second or 59)  # Tables omit seconds.
+
+
+def cutoff(one: Graded, late: Optional[Late]) -> Optional[datetime.datetime]:
+    """The time up to which a clone's commits were graded; None for all."""
+    earlier = lateness.earlier_attempt(one)
+    time = times.from_iso(earlier.when) if earlier and earlier.when else \
+        lateness.last_submitted(one, late)
+    return _commit_limit(one, time, late) if time else None
+
+
+def _commit_at(commits: Sequence[Attempt], limit: datetime.datetime) -> Optional[Attempt]:
     """None for the newest commit, whose files are checked out."""
-    limit = times.latest(time, zone or datetime.timezone.utc)
-    limit = limit.replace(second=limit.second or 59)  # Tables omit seconds.
     found = next((one for one in commits if one.when
                   and datetime.datetime.fromisoformat(one.when) <= limit),
                  Attempt(COMMIT, "", None))
     return None if found == commits[0] else found._replace(when=None)
 
 
-def explanation(one: Graded) -> str:
+def explanation(one: Graded, late: Optional[Late]) -> str:
     """For the student, if not simply the last download was graded."""
     attempt = graded_in(one.meta)
     if attempt is None:
         return ""
     if attempt.when is None:
+        limit = "extended deadline" if _follows_extension(one, late) else "submission time"
         return (f"commit {attempt.id[:10]} was graded, because later commits "
-                "came after the submission time") * (attempt.kind == COMMIT)
+                f"came after the {limit}") * (attempt.kind == COMMIT)
     which = f"the submission of {times.from_iso(attempt.when)}" \
         if attempt.when else "an earlier submission"
     return f"{which} was graded, because the last came after the lab closed"

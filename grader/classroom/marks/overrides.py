@@ -6,6 +6,7 @@
     {"student": "bob", "lab": "rpc", "score": "-10 %", "reason": "Style"}
     {"student": "bob", "total": 120, "reason": "Illness"}
     {"student": "dee", "total": "excused", "reason": "Joined late"}
+    {"student": "eve", "total": "held", "reason": "Integrity review"}
     {"student": "carla", "with": "bob", "reason": "Partners"}
 
 read_overrides() checks the form. resolved() then checks every name against the
@@ -34,7 +35,7 @@ from ..results import store
 from ..results.store import Graded
 from ..roster.identity import Directory
 
-EVERYBODY, FULL, EXCUSED = "*", "full", "EX"
+EVERYBODY, FULL, EXCUSED, HELD = "*", "full", "EX", "held"
 TEST, PART, LAB, TOTAL, WITH = _WHAT = ("test", "part", "lab", "total", "with")
 _KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
          "by", "date")
@@ -51,6 +52,7 @@ class Score:
     is_relative: bool = False
     is_share: bool = False  # of what there is, in per cent
     is_excused: bool = False
+    is_held: bool = False   # It is relative, so it conflicts with no total.
 
     def of(self, before: float, most: float) -> float:
         """The points then; never less than nothing."""
@@ -155,6 +157,10 @@ def _points(data: Mapping[str, Any], what: str, where: str
         if data["student"] == EVERYBODY:
             raise Trouble(f'{where}: "excused" requires one student, not "*"')
         return Score(is_excused=True), None
+    if str(data.get(TOTAL)).lower() == HELD:
+        if data["student"] == EVERYBODY:
+            raise Trouble(f'{where}: "{HELD}" requires one student, not "*"')
+        return Score(is_relative=True, is_held=True), None
     key = TOTAL if what == TOTAL else "score"
     return _score(data.get(key), f'{where}: "{key}"'), None
 

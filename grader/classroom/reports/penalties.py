@@ -13,7 +13,7 @@ from conclave.course.course_file import CourseFile
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
-from ..marks import attempts, doubts, lateness, manual, marks, overrides
+from ..marks import attempts, deadlines, doubts, lateness, manual, marks, overrides
 from ..results import pending, store, summary
 from ..results.store import Graded
 from ..roster import identity
@@ -48,6 +48,7 @@ class Term:
         directory = identity.Directory(rows)
         late = self.policy(results, inputs, rows, labs, warnings)
         attempts.Attempts(results, rows, late).hold_back(inputs.sources)
+        deadlines.hold_back(rows, late)
         points, more = manual.resolved(inputs.columns, directory)
         # Until a result exists, test names cannot be checked.
         waits = not labs and any(one.meta.get("pending") for one in rows)

@@ -15,7 +15,7 @@ from unittest import mock
 from class_results import one_lab, one_test
 from classroom.common.trouble import Trouble
 from classroom.grading import grading, one
-from classroom.intake import entries, platforms
+from classroom.intake import classroom50, entries, platforms
 from classroom.reports import similarity
 from classroom.results import store
 from instant_class import InstantClass
@@ -59,7 +59,7 @@ class WithIntake(InstantClass):
         self.write(name, f"int score = {score};\n")
 
     def do(self, line, status=0):
-        for function in vars(platforms).values():  # as in a new process
+        for function in (*vars(platforms).values(), classroom50.students):  # as in a new process
             getattr(function, "cache_clear", int)()
         return self.command(*line.split(), status=status)
 
@@ -239,7 +239,7 @@ class Clones(WithIntake):
             at = rng.randrange(len(text))
             self.write("d/scores.csv", text[:at] + rng.choice(',"\n\0 ')
                        + text[at + rng.randrange(9):])
-            platforms._scores.cache_clear()
+            classroom50.students.cache_clear()
             platforms._github.cache_clear()
             try:
                 self.assertEqual(len(entries.find(pathlib.Path("d"))[0]), 1)
