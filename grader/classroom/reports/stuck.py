@@ -1,32 +1,45 @@
-"""Where the class is stuck: a page for the middle of the term.
+"""Counts the class by step, for stuck.html and steps.csv.
 
-Each student's first test that did not pass is where they are; tests stand in the
-order in which labs are built. The page counts them and says what most saw there.
-It has no names and no hidden tests, so that it can be shown in the lecture.
+The page has no names and no hidden tests, so that it can be shown in a lecture.
+The table names each student, and is for staff.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Dict, List, Sequence
+from typing import Dict, List, Mapping, Sequence, Tuple
 
-from ..results import summary
+from ..results import steps
+from ..results.steps import Position
 from ..results.store import Graded
+from ..roster import identity
 
-MAX_PLACES = 12   # tests at which people are
-MAX_SEEN = 3      # of what they saw there
+PAGE, TABLE = "stuck.html", "steps.csv"
+
+
+@dataclass
+class Failure:
+    """A test that is the first to fail for some students."""
+
+    title: str
+    hint: str
+    seen: "Counter[str]" = field(default_factory=Counter)
+
+    @property
+    def students(self) -> int:
+        return sum(self.seen.values())
 
 
 @dataclass
 class Place:
-    """A test that is the first not to pass for some."""
+    """A step, and the students who are on it."""
 
-    name: str
-    title: str
-    hint: str
+    id: str
+    heading: str  # "Step 3 of 12: Compare logs"
     students: int = 0
-    seen: "Counter[str]" = field(default_factory=Counter)
+    untouched: int = 0  # of those: they have not edited its functions
+    failures: Dict[str, Failure] = field(default_factory=dict)
 
 
 @dataclass
@@ -41,19 +54,43 @@ class Part:
     begun: int = 0          # who have some of it
 
 
-def places(graded: Sequence[Graded]) -> List[Place]:
-    """Where people are, most first."""
-    found: Dict[str, Place] = {}
-    for one in graded:
-        first = summary.first_failure(one)
-        if first is None:
-            continue
-        place = found.setdefault(first["name"], Place(
-            first["name"], first["title"], first.get("hint", "")))
-        place.students += 1
-        seen = str(first.get("observed") or first["status"]).split("\n")[0]
-        place.seen[seen] += 1
-    return sorted(found.values(), key=lambda one: (-one.students, one.name))
+def positions(tested: Sequence[Graded]) -> Dict[str, Position]:
+    return {one.student: steps.position_of(one) for one in tested}
+
+
+def places(found: Mapping[str, Position]) -> Dict[str, Place]:
+    """Every step by its id, in the order of the labs."""
+    titles = {step: title for one in found.values() for step, title in one.route}
+    labs = [step.partition("/")[0] for step in titles]
+    listed = {step: Place(step, f"Step {labs[:at + 1].count(lab)} of {labs.count(lab)}: {title}")
+              for at, (lab, (step, title)) in enumerate(zip(labs, titles.items()))}
+    for one in found.values():
+        if one.step:
+            listed[one.step].students += 1
+            listed[one.step].untouched += one.state == steps.UNTOUCHED
+        if one.failure:
+            failure = listed[one.step].failures.setdefault(
+                one.failure["name"], Failure(one.failure["title"], one.failure["hint"]))
+            failure.seen[_seen(one)] += 1
+    return listed
+
+
+def _seen(one: Position) -> str:
+    return str(one.failure["observed"] or one.failure["status"]).split("\n")[0] \
+        if one.failure else ""
+
+
+def table(rows: Sequence[Tuple[Graded, str]], found: Mapping[str, Position]
+          ) -> List[List[object]]:
+    """steps.csv. Each row comes with its status, for students without results."""
+    listed = places(found)
+    lines: List[List[object]] = [["student", "name", "status", "step", "title", "test", "actual"]]
+    for one, status in rows:
+        at = found.get(one.student) or Position((), status)
+        lines.append([one.student, identity.real_name(one), at.state, at.step,
+                      listed[at.step].heading if at.step else "",
+                      at.failure["name"] if at.failure else "", _seen(at)])
+    return lines
 
 
 def parts(graded: Sequence[Graded]) -> List[Part]:

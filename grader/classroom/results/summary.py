@@ -38,7 +38,7 @@ def read_all(results: pathlib.Path) -> List[Graded]:
         first = next(iter(failed_public(one)), None)
         found.append(Graded(one.student, one.folder, one.meta, {
             "score": one.score, "max_score": one.max_score,
-            "failure": first and _as_shown(one.result, first["name"]),
+            "failure": first and as_shown(one.result, first["name"]),
             "labs": [{**{name: lab[name] for name in _OF_A_LAB},
                       **{runs: list(map(short, lab.get(runs, ())))
                          for runs in ("tests", "other_tests")}}
@@ -64,10 +64,10 @@ def first_failure(one: Graded) -> Optional[Test]:
         return None
     known: Test = one.result.get("failure") or {}
     return known if known.get("name") == first["name"] else \
-        _as_shown(one.full(), first["name"])
+        as_shown(one.full(), first["name"])
 
 
-def _as_shown(result: Dict[str, Any], name: str) -> Test:
+def as_shown(result: Dict[str, Any], name: str) -> Test:
     labs = [{"name": lab["name"], **{
         runs: [test for test in lab.get(runs, ()) if test["name"] == name]
         for runs in ("tests", "other_tests")}} for lab in result["labs"]]

@@ -277,8 +277,8 @@ class Pages(Class):
                   "pending": "1", "no submission": "1"}
         for text, more in (
                 (page, {"median": "4", "with full points": "1"}),
-                (stuck, {"pass all public tests": "1",
-                         "fail a public test": "3"})):
+                (stuck, {"finished all steps": "1",
+                         "still working": "3"})):
             self.assertLessEqual({**counts, **more}.items(), {
                 name: value for value, name in
                 re.findall(r"<b>([\d.]+)</b>([a-z ]+)</div>", text)}.items())
