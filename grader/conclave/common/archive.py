@@ -19,6 +19,8 @@ import tempfile
 import zipfile
 from typing import IO, Dict, Iterator, Tuple
 
+from .failure import GraderError
+
 MAX_BYTES, MAX_FILES = 64 << 20, 10_000
 _UNTRUSTED, _TRUSTED = "untrusted-archives", "archives"
 _NAME = re.compile(r".+\.(tar|tar\.gz|tgz|zip)")
@@ -38,6 +40,15 @@ def is_named(name: str) -> bool:
 
 def is_untrusted(folder: pathlib.Path) -> bool:
     return _UNTRUSTED in folder.resolve().parts
+
+
+def refuse_untrusted(folder: pathlib.Path) -> None:
+    """Call this before code is built without a strong sandbox. Raises GraderError."""
+    if is_untrusted(folder):
+        raise GraderError(
+            "this code is from a student's archive, and may run only in a sandbox. grader/grade "
+            "and make learn use one if it is available (see docs/sandbox.md). If you trust the "
+            "code, unpack the archive yourself, and name that directory")
 
 
 def unpack(path: pathlib.Path, build: pathlib.Path, is_trusted: bool = False) -> pathlib.Path:

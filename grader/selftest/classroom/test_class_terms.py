@@ -1,35 +1,52 @@
 """Generates whole terms with slips, and compares them with term_model.py.
 
-TERM_SEEDS=2000 runs more terms, and TERM_SEEDS=17:18 only seed 17.
+TERM_SEEDS=2000 runs more terms, and TERM_SEEDS=17:18 only seed 17. Terms
+with git clones are slower, so only every fourth seed has one.
 """
 
 import collections
 import os
 import pathlib
 import shutil
+import unittest
 
 from instant_class import InstantClass
+from intake_class import IntakeClass
+from term_clones import CloneTerm
 from term_slips import SlipperyTerm
+
+
+def run_terms(test, kind, usual, step, cases):
+    """The usual seeds must produce each of the cases."""
+    chosen = os.environ.get("TERM_SEEDS")
+    top, counts = pathlib.Path.cwd(), collections.Counter()
+    for seed in range(*map(int, (chosen or usual).split(":")))[::step]:
+        (top / f"{seed}/term").mkdir(parents=True)
+        os.chdir(top / f"{seed}/term")
+        term = kind(test, seed, counts)
+        with test.subTest(seed=seed):
+            try:
+                term.run()
+            except AssertionError as error:
+                test.fail("\n".join([str(term.facts), *term.log,
+                                     f"seed {seed}: {error}"]))
+        shutil.rmtree(top / str(seed))
+    if chosen:
+        print(dict(counts))
+    else:
+        test.assertEqual(set(+counts), cases)
 
 
 class Terms(InstantClass):
     def test_a_grade_follows_the_guide_or_its_change_is_named(self):
-        chosen = os.environ.get("TERM_SEEDS")
-        top, counts = pathlib.Path.cwd(), collections.Counter()
-        for seed in range(*map(int, (chosen or "24").split(":"))):
-            (top / f"{seed}/term").mkdir(parents=True)
-            os.chdir(top / f"{seed}/term")
-            term = SlipperyTerm(self, seed, counts)
-            with self.subTest(seed=seed):
-                try:
-                    term.run()
-                except AssertionError as error:
-                    self.fail("\n".join([str(term.facts), *term.log,
-                                         f"seed {seed}: {error}"]))
-            shutil.rmtree(top / str(seed))
-        if chosen:
-            print(dict(counts))
-        else:
-            self.assertEqual(set(counts),
-                             {"wrong grades", "unrequested falls",
-                              "earlier attempts"})
+        run_terms(self, SlipperyTerm, "24", 1, {
+            "wrong grades", "unrequested falls", "earlier attempts",
+            "running extensions", "held grades", "many missing"})
+
+
+@unittest.skipUnless(shutil.which("git"), "needs git")
+class CloneTerms(IntakeClass):
+    def test_the_right_commit_counts_and_other_work_is_named(self):
+        run_terms(self, CloneTerm, "48", 4, {
+            "moved commits", "branches", "backdated commits", "groups",
+            "uncollected", "lost clones"})

@@ -2,6 +2,7 @@
 
 import contextlib
 import csv
+import datetime
 import io
 import json
 import os
@@ -11,6 +12,7 @@ import unittest
 from unittest import mock
 
 from classroom import cli
+from classroom.marks import deadlines
 from classroom.reports import closing, standing
 from classroom.results import store
 
@@ -39,9 +41,11 @@ class Results(unittest.TestCase):
     def setUp(self):
         self._folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.folder = pathlib.Path(self._folder.name)
-        patch = mock.patch.dict(os.environ, CONCLAVE_COURSE="")
-        patch.start()
-        self.addCleanup(patch.stop)
+        self.now = datetime.datetime(2028, 1, 1, tzinfo=datetime.timezone.utc)
+        for patch in (mock.patch.dict(os.environ, CONCLAVE_COURSE=""),
+                      mock.patch.object(deadlines, "now", lambda: self.now)):
+            patch.start()
+            self.addCleanup(patch.stop)
 
     def tearDown(self):
         self._folder.cleanup()

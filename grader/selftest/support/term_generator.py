@@ -17,7 +17,7 @@ import zipfile
 
 import term_model as model
 from classroom.results import store
-from term_model import EXCUSED, PENDING
+from term_model import EXCUSED, HELD, PENDING
 
 LABS = ("rpc", "election", "replication")
 NAMES = ("ann", "bob", "cem", "dee")
@@ -46,6 +46,10 @@ class Term:
         self.downloads, self.dropped = {}, set()
         self.uploads, self.counts = 0, collections.Counter()
         self.is_from_canvas = seed % 2 == 1  # File names have attempts' ids.
+        last = list(self.facts.labs)[-1]  # Its extensions may still be running.
+        self.facts.labs[last].now = hours = rng.choice((12, 12, 60, 2000))
+        test.now = datetime.datetime.fromisoformat(f"{time(last, hours)}+00:00")
+        self.missing = rng.choice(("", "0"))
         self.write("secret", "the secret of this term")
         for name in self.facts.labs:
             for student in rng.sample(self.facts.students, 2):
@@ -119,7 +123,7 @@ class Term:
     def override(self, name, student):
         lab, rng = self.facts.labs[name], self.rng
         kind, value = rng.choice((("total", 7), ("total", EXCUSED), ("lab", 6),
-                                  ("bonus", 2), ("bonus", -4)))
+                                  ("bonus", 2), ("bonus", -4), (HELD, HELD)))
         if lab.overrides.pop((student, kind), None) is None and \
                 student not in lab.canvas_ex:
             lab.overrides[student, kind] = value, rng.choice(OVERRIDES)
@@ -182,7 +186,7 @@ class Term:
                 + "".join(f"{who},{rows[who]}\n" for who in rows))
         for (who, kind), (value, file) in sorted(
                 lab.overrides.items(), key=lambda one: one[0][1] == "bonus"):
-            entry = {"total": value} if kind == "total" else {
+            entry = {"total": value} if kind in ("total", HELD) else {
                 "lab": name, "score": f"{value:+}" if kind == "bonus"
                 else value}
             found.setdefault(file, ("--overrides", []))[1].append(
@@ -270,6 +274,7 @@ class Term:
         self.rng.shuffle(options)
         self.in_force[name] = set(contents)
         options.append(("--column", name, "--canvas", self.export(name)))
+        options += [("--missing", self.missing)] * bool(self.missing)
         self.last = (*self.grade_or_report(name),
                      *(word for option in options for word in option))
         self.checked(*self.last)
@@ -351,6 +356,12 @@ class Term:
         posted = test.table(results / "canvas.csv", "Student") \
             if (results / "canvas.csv").exists() else {}
         test.assertFalse(self.dropped & set(rows))
+        counted = [row["status"] for row in rows.values()
+                   if row["status"] not in (PENDING, EXCUSED)]
+        absent = counted.count("no submission")
+        self.counts["many missing"] += "have no work in this lab" in page
+        test.assertEqual("have no work in this lab" in page,
+                         absent > 1 and 4 * absent > len(counted))
         test.assertFalse(any("Quiz (2)" in row for row in posted.values()))
         for (lab, student), grade in self.wanted().items():
             if lab != name:
@@ -371,9 +382,14 @@ class Term:
             line, = re.findall(f"<tr>.*>{student}</span>.*", page)
             test.assertEqual("".join(re.findall("<b .*?>(.*?)</b>", line)),
                              final)
-            if posted and row["status"] != "no submission":
-                test.assertEqual(posted[student][f"{name} (1)"],
-                                 "EX" if grade == EXCUSED else final)
+            if posted:
+                test.assertEqual(
+                    posted[student][f"{name} (1)"],
+                    self.missing if row["status"] == "no submission" else
+                    "EX" if grade == EXCUSED or student in
+                    self.facts.labs[name].canvas_ex else final)
+            self.counts["running extensions"] += "so far" in row["why"]
+            self.counts["held grades"] += "held back" in row["why"]
             shown = store.read_json(folder / "for-student/result.json")
             if is_number and shown["labs"]:
                 test.assertEqual(shown["score"], grade[0])

@@ -7,7 +7,7 @@ points, overrides and late entries remember which file holds them.
 import math
 from dataclasses import dataclass, field
 
-PENDING, EXCUSED = "pending", "excused"
+PENDING, EXCUSED, HELD = "pending", "excused", "held"
 TESTS, MANUAL = 10, {"Questions": 20, "Interview": 10}  # their maxima
 
 
@@ -19,6 +19,7 @@ class Lab:
     points: dict = field(default_factory=dict)  # file: {student: points}
     overrides: dict = field(default_factory=dict)  # (student, kind): (x, file)
     canvas_ex: set = field(default_factory=set)
+    now: float = math.inf  # hours after the deadline
 
 
 @dataclass
@@ -44,6 +45,8 @@ def grades(facts):
         for name, lab in facts.labs.items():
             found[name, student], used = _grade(facts, lab, student, left)
             left -= used
+            if (student, HELD) in lab.overrides:
+                found[name, student] = PENDING
     return found
 
 
@@ -84,6 +87,7 @@ def _grade(facts, lab, student, left):
         earned, most = earned + (points or 0), most + MANUAL[column]
     earned += max(0, own.get("lab", score) + own.get("bonus", 0)) - score
     extension, _ = lab.extensions.get(student, (0, ""))
+    is_pending |= not score and lab.now <= 24 * extension
     days = max(0, math.ceil(hours / 24) - extension)
     free = min(days, left)
     percent = 100 if days > facts.closed_after_days else \
