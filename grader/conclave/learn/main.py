@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import itertools
 import pathlib
 import signal
 import sys
@@ -11,11 +12,13 @@ from typing import List, Optional, Sequence
 
 from ..command import names, watch
 from ..command.options import UsageError
+from ..common import archive
 from ..common.failure import GraderError
 from ..course import course_file, guidance
 from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable
+from ..submissions.build import build_word
 from ..submissions.older import BadKit
 from . import (changes_page, hint_page, puzzles, route, screen, task_page,
                terminal)
@@ -37,7 +40,9 @@ def parser() -> argparse.ArgumentParser:
     add("name", nargs="?", default="", metavar="NAME",
         help="start in this lab (election) or at this task (election/3)")
     add("--submission", metavar="DIR", type=pathlib.Path,
-        default=ROOT / "labs", help="your labs (default: labs/)")
+        default=ROOT / "labs",
+        help="your labs (default: labs/), or an archive from `make "
+             "submission`, which runs in the sandbox")
     add("--hint", action="count", default=0,
         help="show a hint, as the key h does: that of a failed test, the "
              "task's hints, and then its recipe; repeat it for the next")
@@ -88,7 +93,8 @@ def main() -> int:
         _print([*screen.header(session),
                 Line(f"To continue, run: {session.progress.command}")])
         return 0
-    except (UsageError, BadOfficial, BadKit, GraderError) as error:
+    except (UsageError, BadOfficial, BadKit, GraderError,
+            archive.BadArchive) as error:
         print(f"learn: {error}", file=sys.stderr)
         return EXIT_GRADER if isinstance(error, GraderError) else EXIT_USAGE
     except KeyboardInterrupt:
@@ -99,13 +105,17 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
     """A session in the named lab or at the named task. Raises UsageError."""
     folders = sorted((path.parent.name for path in ROOT.glob("labs/*/lab.mk")),
                      key=lambda one: (one.find("-"), one))
+    if submission.is_file():
+        submission = archive.unpack(submission, ROOT / build_word())
     if not any((submission / one).is_dir() for one in folders):
         raise UsageError(f"{submission} contains no lab, such as 1-rpc/")
     if submission.resolve() == ROOT / "labs":
         submission = ROOT / "labs"
     folder, label = names.split(name, folders)
     if name and folder is None:
-        raise UsageError(f"'{name}' is neither a lab nor a task like rpc/1; "
+        raise UsageError(f"to open an archive, use --submission {name}"
+                         if archive.is_named(name) else
+                         f"'{name}' is neither a lab nor a task like rpc/1; "
                          f"the labs are {', '.join(folders)}")
     progress = Progress(ROOT, submission, course_file.find(ROOT),
                         (folder or "").partition("-")[2])
@@ -121,6 +131,10 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
                 f"{folder} has no graded task '{label}'; its tasks are "
                 + ", ".join(one.task.label for one in in_lab))
         scope = [optional]
+    if archive.is_untrusted(submission) and not name:
+        # The student may have been given the solutions of the first labs.
+        scope = list(itertools.dropwhile(
+            lambda one: not progress.code(one.folder).is_started, scope)) or scope
     return Session(progress, scope)
 
 

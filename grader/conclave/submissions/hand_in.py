@@ -8,6 +8,7 @@ the mark.
 
 from __future__ import annotations
 
+import contextlib
 import io
 import pathlib
 import sys
@@ -146,6 +147,11 @@ def _pack(submission: Submission, mine: List[Lab], path: pathlib.Path,
              for name, content in submission.files(lab).items()}
     files[older.TOLD] = "".join(f"{lab.folder} {submission.kits.of(lab)}\n"
                                 for lab in mine).encode()
+    for name in ".skipped", ".guided":  # so that staff see the same screen
+        with contextlib.suppress(BadFile):
+            content = read_regular(submission.folder / name)
+            if content is not None:
+                files[name] = content
     files.update(written)
     path.parent.mkdir(parents=True, exist_ok=True)
     with tarfile.open(path, "w:gz") as archive:
