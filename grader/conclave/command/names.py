@@ -144,7 +144,8 @@ def _find(courses: Sequence[Course], name: str, with_parts: bool
             or [(course, test) for course in courses
                 for test in course.lab.checks if test.name == name]
             or [one for one in tests
-                if with_parts and one[1].part.lower() == name.lower()]
+                if with_parts and one[1].part.lower().replace("-", "")
+                == name.lower().replace("-", "")]
             or [one for one in tests if one[1].name.startswith(name + "_")])
 
 

@@ -310,8 +310,8 @@ def _lab_end(progress: Progress, step: Step) -> List[Line]:
         return []
     optional = [one.label for one in tasks.of_lab(
         progress.root / "labs" / step.folder) if one.optional]
-    return [Line(f"The code of {step.folder} is done. Fill in its answers.md, "
-                 "then run: make submission", GREEN),
+    return [Line(f"The code of {step.folder} is done. When its answers.md is "
+                 "complete, run: make submission", GREEN),
             *map(Line, filter(None, [maximum.note(progress.root,
                                                   [step.lab])])),
             *(Line(f"Optional steps: {', '.join(optional)}. To read one, run: "

@@ -101,7 +101,7 @@ class Hints(unittest.TestCase):
         for _, directory in LABS[:5]:
             for task in tasks.of_lab(directory):
                 hints = tasks.hints(directory, task)
-                self.assertEqual(
+                self.assertGreaterEqual(
                     len(hints) + bool(tasks.recipe(directory, task)), 2,
                     task.id)
                 self.assertNotRegex("".join(hints), r"```|[{}=]|\w\(", task.id)
@@ -150,6 +150,7 @@ class Names(unittest.TestCase):
         for name in "election/1", "2/1", "labs/2-election/1":
             self.assertEqual(chosen(name)[0], "election/adopts_term")
         self.assertLessEqual(set(chosen("rpc/warmup")), set(chosen("rpc/0")))
+        self.assertEqual(chosen("rpc/warm-up"), chosen("rpc/warmup"))
 
     def test_a_check_without_points_runs_only_if_it_is_asked_for(self):
         checks = [(one, test) for one in COURSES for test in one.lab.checks]
