@@ -12,6 +12,7 @@
  *     TXN END shard counter writer ABORT      become of it
  *     TXN FORGET shard counter writer         OK
  *     TXN RECENT                              see txn_status.c
+ *     TXN STORED key                          this node's copy, even if locked
  *
  * The steps go to whichever group has the shard. Tests play dead coordinators
  * with them.
@@ -23,6 +24,7 @@
 #include "cancel.h"
 #include "client.h"
 #include "kv_ask.h"
+#include "kv_pairs.h"
 #include "sharding_app.h"
 #include "txn_app.h"
 #include "txn_lanes.h"
@@ -270,10 +272,25 @@ static void transfer(struct client_request *request)
     free(list.all);
 }
 
-static const struct client_part parts[] = {
-    {"end", 6, 6, end},           {"forget", 5, 5, forget},
-    {"prepare", 7, 0, prepare},   {"recent", 2, 2, txn_status_put},
-    {"transfer", 5, 7, transfer}, {0}};
+/* For the playground, where a GET would resolve an abandoned lock. */
+static void stored(struct client_request *request)
+{
+    const struct pair *pair = pairs_count() > 0 ? pair_find(request->argv[2])
+                                                : NULL;
+
+    if (pair)
+        resp_bulk(request->reply, buf_span(&pair->value));
+    else
+        client_put_null(request);
+}
+
+static const struct client_part parts[] = {{"end", 6, 6, end},
+                                           {"forget", 5, 5, forget},
+                                           {"prepare", 7, 0, prepare},
+                                           {"recent", 2, 2, txn_status_put},
+                                           {"stored", 3, 3, stored},
+                                           {"transfer", 5, 7, transfer},
+                                           {0}};
 
 void txn_words_start(void)
 {
