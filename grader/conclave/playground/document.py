@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import re
+import string
 from typing import Any, Dict, Sequence, Tuple
 
 from ..reports.bundle import bundle
@@ -56,6 +57,7 @@ def step(title: str, stops: Sequence[int], line: int,
             "title": title}
 
 
-def figure(caption: str, view: View) -> str:
-    """An SVG file of a narrated step."""
-    return picture.figure(view, caption, _picture_style())
+def figure(question: str, answers: Sequence[str], view: View) -> str:
+    """An SVG file of a step that asks a question."""
+    lettered = map("{}. {}".format, string.ascii_uppercase, answers)
+    return picture.figure(view, [question, *lettered], _picture_style())

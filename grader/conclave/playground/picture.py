@@ -16,6 +16,7 @@ from .shapes import Box, button, path, svg, text
 from .view import MessageView, NodeView, View
 
 _WIDTH = 580
+_TEXT_X = 60  # of a figure's text
 _NODE_SIZE = 120 + 96j
 # Clockwise, with x from -1 to 1 and y from 0 to 1.
 _RINGS = ([0], [-1, 1], [0, 1 + 1j, -1 + 1j],
@@ -40,8 +41,8 @@ def draw(view: View) -> str:
     return ring + svg(tables.WIDTH, height, 'class="tables"', parts)
 
 
-def figure(view: View, caption: str, css: str) -> str:
-    """An SVG file."""
+def figure(view: View, paragraphs: Sequence[str], css: str) -> str:
+    """An SVG file, with text below the picture."""
     width = _WIDTH + 10 + tables.WIDTH
     parts = [f"<style>{css}</style>",
              '<rect class="paper" width="100%" height="100%"/>']
@@ -51,9 +52,11 @@ def figure(view: View, caption: str, css: str) -> str:
         left, height = 0, max(height, side_height)
         parts.append(svg(tables.WIDTH, side_height, f'x="{_WIDTH + 6}"', side))
     parts.append(svg(_WIDTH, _height(view), f'x="{left}"', _ring(view)))
-    for line in textwrap.wrap(caption, 88):
-        height += 30
-        parts.append(text(complex(width / 2, height - 6), line, "large"))
+    for paragraph in paragraphs:
+        for line in textwrap.wrap(paragraph, 88):
+            height += 30
+            parts.append(text(complex(_TEXT_X, height - 6), line,
+                              "large left"))
     return svg(width, height + 20, 'xmlns="http://www.w3.org/2000/svg"', parts)
 
 

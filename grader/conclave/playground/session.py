@@ -19,7 +19,7 @@ from ..diagnosis.sources import short_path
 from ..observed.record import Violation
 from ..puzzles import catalog
 from ..puzzles.search import Unavailable
-from ..scenarios import initial, syntax
+from ..scenarios import initial, questions, syntax
 from ..scenarios.scenario import Scenario
 from ..scenarios.syntax import BadScenario
 from ..submissions.build import NotBuilt
@@ -129,12 +129,17 @@ class Session:
         caption = scenario.captions().get(line)
         # A caption is true only of the run that its author intended.
         is_broken = scenario.is_changed or scenario.harm
-        if outcome.impossible or outcome.unmet or outcome.failure \
-                or outcome.violations and not is_broken or not caption:
+        is_off_script = bool(
+            outcome.impossible or outcome.unmet or outcome.failure
+            or outcome.violations and not is_broken)
+        if is_off_script or not caption:
             caption = outcome.sentence
         step = document.step(scenario.title, scenario.stops(), line,
                              [*outcome.film, (caption, outcome.view)])
-        return {**step, "alerts": self._alerts(scenario, line, outcome)}
+        question = questions.view_at(scenario.questions, line)
+        return {**step, "alerts": self._alerts(scenario, line, outcome),
+                "question": question and {**question,
+                                          "is_off_script": is_off_script}}
 
     def _alerts(self, scenario: Scenario, line: int,
                 outcome: Outcome) -> List[List[str]]:

@@ -14,6 +14,7 @@ _CELLS_X, _CELLS_WIDTH = 44, 336
 _INDEX_XS = 402, 453  # of nextIndex and matchIndex
 _MIN_COLUMNS, _MAX_COLUMNS = 4, 12
 _LINE_CHARACTERS = 48
+_NOTE_CHARACTERS = 54
 _TERM_COLORS = 8
 
 _Row = Tuple[int, str]  # a height, and elements that are centered on y = 0
@@ -98,6 +99,9 @@ def _log(node: NodeView, columns: Dict[int, float],
 
 
 def _panel(rows: Sequence[Sequence[str]]) -> Iterator[_Row]:
+    note = ""
+    if len(rows[-1]) < len(rows[0]):
+        *rows, (note,) = rows
     widths = [min(max(map(len, column)), 24) + 2 for column in zip(*rows)]
     scale = min(1.4, _LINE_CHARACTERS / sum(widths))
     for number, row in enumerate(rows):
@@ -105,6 +109,8 @@ def _panel(rows: Sequence[Sequence[str]]) -> Iterator[_Row]:
             text(10 * scale * sum(widths[:at]), cell,
                  "left" if number else "left dim", int(scale * widths[at]))
             for at, cell in enumerate(row))
+    for line in textwrap.wrap(note, _NOTE_CHARACTERS):
+        yield 22, text(0, line, "left dim small")
     yield 14, ""
 
 

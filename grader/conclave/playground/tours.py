@@ -6,6 +6,9 @@ shows, so that pages and figures need neither a build nor that solution.
 
 A recording's first line has the title. Each further line has a
 step's line number, a caption, and the parts of the view that have changed.
+From a question to its outcome, a step's last line ends with a QuestionView.
+
+An assignment's figure shows the tour's first question, without the outcome.
 """
 
 from __future__ import annotations
@@ -18,6 +21,7 @@ from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, NamedTuple,
                     Optional, Sequence, Tuple)
 
 from ..course.results import replace_file
+from ..scenarios.questions import Question, view_at
 from ..submissions.build import build_word
 from . import document
 from .view import View
@@ -31,28 +35,27 @@ _HERE = pathlib.Path(__file__).resolve().parent
 
 class Tour(NamedTuple):
     lab: str
-    figure: int           # the step, from 1, that the assignment shows
     tasks: Sequence[int]  # those that it illustrates
 
 
 # In the order of the course.
 TOURS = {
-    "lost-reply": Tour("rpc", 7, [9, 10]),
-    "first-election": Tour("election", 3, [1, 2, 4]),
-    "split-vote": Tour("election", 4, [5, 6]),
-    "stale-candidate": Tour("election", 3, [3]),
-    "broken-link": Tour("election", 7, [7]),
-    "replication": Tour("replication", 4, [1, 4, 5, 6]),
-    "minority": Tour("replication", 5, [8]),
-    "figure7": Tour("replication", 3, [2, 9]),
-    "figure8": Tour("replication", 5, [7]),
-    "sync": Tour("persistence", 2, [1, 2, 4]),
-    "snapshot": Tour("persistence", 5, [8, 10, 13, 14]),
-    "deposed-read": Tour("kv", 4, [7, 8, 9]),
-    "retry": Tour("kv", 6, [10]),
-    "write-back": Tour("register", 4, [3, 4, 5]),
-    "dead-coordinator": Tour("transactions", 4, [1, 7, 9]),
-    "gossip": Tour("gossip", 3, [3, 4, 6]),
+    "lost-reply": Tour("rpc", [9, 10]),
+    "first-election": Tour("election", [1, 2, 4]),
+    "split-vote": Tour("election", [5, 6]),
+    "stale-candidate": Tour("election", [3]),
+    "broken-link": Tour("election", [7]),
+    "replication": Tour("replication", [1, 4, 5, 6]),
+    "minority": Tour("replication", [8]),
+    "figure7": Tour("replication", [2, 9]),
+    "figure8": Tour("replication", [7]),
+    "sync": Tour("persistence", [1, 2, 4]),
+    "snapshot": Tour("persistence", [8, 10, 13, 14]),
+    "deposed-read": Tour("kv", [7, 8, 9]),
+    "retry": Tour("kv", [10]),
+    "write-back": Tour("register", [3, 4, 5]),
+    "dead-coordinator": Tour("transactions", [1, 7, 9]),
+    "gossip": Tour("gossip", [3, 4, 6]),
 }
 
 
@@ -69,15 +72,17 @@ def _rows(path: pathlib.Path) -> List[Any]:
         return list(map(json.loads, file))
 
 
-def recorded(title: str, steps: Iterable[Tuple[int, str, Outcome]]) -> str:
+def recorded(title: str, steps: Iterable[Tuple[int, str, Outcome]],
+             questions: Sequence[Question] = ()) -> str:
     """The recording of some steps, each with its line and its caption."""
-    rows: List[object] = [title]
+    rows: List[Any] = [title]
     last: Any = {}
     for line, caption, outcome in steps:
         for text, view in (*outcome.film, (caption, outcome.view)):
             rows.append([line, text, {key: value for key, value in view.items()
                                       if value != last.get(key)}])
             last = view
+        rows[-1] += filter(None, [view_at(questions, line)])
     return "".join(json.dumps(row, separators=(",", ":")) + "\n"
                    for row in rows)
 
@@ -86,12 +91,15 @@ def page_of(recording: pathlib.Path, remark: str) -> str:
     title, *rows = _rows(recording)
     steps: Dict[int, List[Tuple[str, View]]] = {}
     view: Any = {}
-    for line, caption, changes in rows:
+    questions = {}
+    for line, caption, changes, *question in rows:
+        questions[line] = question[0] if question else None
         view = {**view, **changes}
         steps.setdefault(line, []).append((caption, view))
     return document.html({
         "code": remark,
-        "steps": [document.step(title, list(steps), line, pictures)
+        "steps": [{**document.step(title, list(steps), line, pictures),
+                   "question": questions[line]}
                   for line, pictures in steps.items()]})
 
 
@@ -127,11 +135,13 @@ def generated(runner: Runner, *names: str) -> Dict[pathlib.Path, str]:
     for name in names or TOURS:
         scenario = parse(text_of(name))
         captions = scenario.captions()
-        steps = list(zip(captions, runner.run(scenario, *captions,
+        steps = dict(zip(captions, runner.run(scenario, *captions,
                                               has_films=True)))
-        files[_recording(name)] = recorded(scenario.title, (
-            (line, captions[line], outcome) for line, outcome in steps))
-        line, outcome = steps[TOURS[name].figure - 1]
+        files[_recording(name)] = recorded(
+            scenario.title,
+            ((line, captions[line], steps[line]) for line in steps),
+            scenario.questions)
+        first = scenario.questions[0]
         files[runner.root / f"docs/images/tour-{name}.svg"] = \
-            document.figure(captions[line], outcome.view)
+            document.figure(first.text, first.answers, steps[first.line].view)
     return files

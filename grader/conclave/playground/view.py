@@ -45,7 +45,7 @@ class View(TypedDict):
     sides: Sequence[Sequence[int]]
     cuts: Sequence[Sequence[int]]
     clients: Sequence[Tuple[int, str, str]]    # node, request and reply
-    panels: Sequence[Sequence[Sequence[str]]]  # tables, each with a header
+    panels: Sequence[Sequence[Sequence[str]]]  # a header, rows and any note
     has_logs: bool
     has_tables: bool
     leader: int                  # of the highest term; 0 if there is none
@@ -79,6 +79,8 @@ def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
 
 def _lines(player: Player, node: int, columns: Dict[str, str]) -> List[str]:
     state = player.states[node]
+    if player.coordinates(node):
+        return ["coordinator", f"group {player.c.spec.members[node].group}"]
     if state.role == "down" or state.term is None or state.vote is None:
         return [f"{name} {value}" for name, value in columns.items()][:2]
     vote = "no vote" if state.vote < 0 else f"voted for {state.vote}"
@@ -126,6 +128,7 @@ async def view_of(player: Player,
         sides=player.sides, cuts=sorted(player.cuts), clients=clients,
         delivered=sorted({"{}>{}".format(*one.link)
                           for one in player.delivered}),
-        panels=[[one.header, *one.rows] for one in overview.panels],
+        panels=[[one.header, *one.rows, *[[one.note]] * bool(one.note)]
+                for one in overview.panels],
         has_logs=has_logs, leader=leader,
         has_tables=bool(has_logs or clients or scenario.profile.demo.commands))

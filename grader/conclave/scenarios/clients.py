@@ -38,16 +38,17 @@ class Request:
     value: Any = None          # the reply
     first_term: int = 0        # the node's term at the request
     last_term: int = 0         # and at the end of the move with the reply
+    run: int = 0               # how often the node had started by then
 
     @property
     def reply(self) -> str:
         """It is empty while the client waits."""
-        return _reply_text(self.value) if self.answered_at else ""
+        return reply_text(self.value) if self.answered_at else ""
 
 
-def _reply_text(value: Any) -> str:
+def reply_text(value: Any) -> str:
     if isinstance(value, list):
-        return ", ".join(map(_reply_text, value)) or "(empty)"
+        return ", ".join(map(reply_text, value)) or "(empty)"
     if isinstance(value, bytes):
         return repr(value.decode(errors="replace"))[1:-1] or '""'
     return "(nil)" if value is None \
@@ -56,7 +57,7 @@ def _reply_text(value: Any) -> str:
 
 def written_value(data: bytes) -> str:
     """The value in a ledger's entry."""
-    return _reply_text(re.sub(rb" \(\d+\) *$", b"", data))
+    return reply_text(re.sub(rb" \(\d+\) *$", b"", data))
 
 
 async def let_tasks_run() -> None:

@@ -16,6 +16,7 @@ from ..language.client import pairs_in
 from ..language.cluster import Cluster
 from ..language.kv_history import kind_of
 from ..observed.raft_state import NO_VOTE
+from . import details
 from .clients import Clients, let_tasks_run, written_value
 from .labs import Profile
 from .messages import compact
@@ -92,7 +93,8 @@ class Inspector:
             and demo.writes.get(one.words[0], "").startswith("KEY"))
         keys = sorted(list(written)[:2])
         reports = {}
-        for node in filter(self._c.alive, nodes):
+        running = list(filter(self._c.alive, nodes))
+        for node in running:
             replies = [await self._ask(node, *(
                 one for word in words
                 for one in (keys if word == "{keys}" else [word])))
@@ -103,7 +105,10 @@ class Inspector:
                     self._c.spec.members[node].group, state.applied or 0,
                     state.role == "leader" or not demo.leader, replies)
         # A lab's function may remember earlier reports, even of other runs.
-        return copy.deepcopy(demo.overview)(reports)
+        overview = copy.deepcopy(demo.overview)(reports)
+        await details.extend(overview.panels, self._profile,
+                             self._clients.requests, running, self._ask)
+        return overview
 
     async def facts(self, node: int) -> Dict[str, str]:
         """What `expect` can compare."""

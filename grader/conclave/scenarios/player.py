@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+from collections import Counter
 from typing import (Awaitable, Callable, Dict, Iterator, List, Optional,
                     Sequence, Set, Tuple)
 
@@ -15,7 +16,7 @@ from ..common.failure import Failure
 from ..language.cluster import Cluster
 from ..observed.frames import Method
 from ..worlds.sim_world import SimWorld
-from . import initial, narration
+from . import details, initial, narration
 from .clients import Clients, let_tasks_run
 from .inspector import Inspector
 from .messages import Message, listed
@@ -51,6 +52,7 @@ class Player:
         self.line = 0  # of the latest move
         self.max_calls = _MAX_CALLS
         self.stalled: Set[int] = set()
+        self.runs: Counter[int] = Counter()  # how often each node has started
         self.sides: Sequence[Sequence[int]] = ()
         self.cuts: Set[Tuple[int, int]] = set()  # a partition's links too
         self.clients = Clients(c, scenario.profile)
@@ -70,6 +72,10 @@ class Player:
     def sentence(self) -> str:
         """What the latest move did."""
         return narration.sentence(self._action, self._before, self.states)
+
+    def coordinates(self, node: int) -> bool:
+        return bool(self.c.spec.groups) and details.coordinates(
+            self.clients.requests, node, self.runs[node])
 
     async def start(self) -> None:
         for node, (term, vote) in self.scenario.terms.items():
@@ -355,6 +361,7 @@ class Player:
         await let_tasks_run()
         self.net.command("settle")
         for one in self.c.ids if node is None else [node]:
+            self.runs[one] += 1
             self.net.tick_until(one, _TIMEOUT_MS,
                                 lambda: self.states[one].role != "starting")
         await task
@@ -397,6 +404,7 @@ class Player:
         self._require_up(node)
         text = send(node, *args)
         self.clients.requests[-1].first_term = self.states[node].term or 0
+        self.clients.requests[-1].run = self.runs[node]
         await let_tasks_run()
         self.net.command("settle")
         return f"a client asked node {node} to {text}"

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from . import labs
+from .questions import KEY, Question
 
 IN_FLIGHT, DELIVERED, LOST = "flying", "delivered", "lost"
 PASSIVE = "say", "expect", "show", "config"  # lines that are not actions
@@ -51,6 +52,8 @@ class Scenario:
     terms: Dict[int, Tuple[int, int]] = field(default_factory=dict)  # and vote
     groups: Sequence[Sequence[int]] = ()
     moves: List[Move] = field(default_factory=list)
+    # Each is also among the moves, as a caption.
+    questions: List[Question] = field(default_factory=list)
 
     @property
     def ids(self) -> Tuple[int, ...]:
@@ -99,8 +102,14 @@ class Scenario:
         return said + [line for line in self.positions() if line > last]
 
     def text_until(self, line: int) -> str:
-        """A scenario with this setup and the path to a line."""
+        """A scenario with this setup and the path to a line. It has no
+        questions, because the path may end before their outcomes."""
         kept = {move.line for move in self.path(line)}
         others = {move.line for move in self.moves} - kept
-        return "\n".join(text for number, text in enumerate(self.lines, 1)
+        lines = dict(enumerate(self.lines, 1))
+        for question in self.questions:
+            others.update([question.line, *question.answer_lines])
+            for number in question.key_lines:
+                lines[number] = KEY.sub("", lines[number])
+        return "\n".join(text for number, text in lines.items()
                          if number not in others).rstrip() + "\n"

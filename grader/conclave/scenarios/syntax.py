@@ -6,7 +6,7 @@ import difflib
 import pathlib
 import re
 import shlex
-from typing import Any, Dict, Iterable, List, Tuple
+from typing import Any, Dict, Iterable, List, Optional, Tuple
 
 from ..common.controls import escaped
 from ..common.failure import GraderError
@@ -14,6 +14,7 @@ from ..common.layout import DEFAULTS
 from ..common.sides import split_sides
 from ..observed.raft_state import NO_VOTE
 from . import labs
+from .questions import KEY, Question
 from .scenario import DELIVERED, LOST, Move, Pattern, Scenario
 
 SUFFIX = ".scenario"
@@ -61,7 +62,8 @@ MOVES = {
     "expect": ("nodes facts*", "1 leader term=1 log=1,1"),
     "say": ("text*", "Node 1 is the leader."), "ending": ("text*", "A crash"),
 }
-_VERBS = {**_SETUP, **MOVES}
+_VERBS = {**_SETUP, **MOVES, "question": ("text*", "Can node 5 win?"),
+          "answer": ("text*", "No")}
 _ALIASES = {"kill": "crash", "copy": "duplicate"}
 _SYNONYMS = {"send": "deliver", "receive": "deliver", "lose": "drop",
              "stop": "crash", "start": "restart", "reboot": "restart",
@@ -105,6 +107,8 @@ def parse(text: str, lab: str = DEFAULT_LAB, file: str = "") -> Scenario:
             parser.add(number, escaped(line.strip()))
         except ValueError as error:
             raise BadScenario(str(error), number, file) from None
+    if parser.question:
+        raise BadScenario(parser.question.missing, parser.question.line, file)
     return parser.scenario
 
 
@@ -136,6 +140,7 @@ class _Parser:
 
     def __init__(self, scenario: Scenario):
         self.scenario = scenario
+        self.question: Optional[Question] = None  # until its outcome
         self._ending = 0
         self._args: List[Any] = []  # of the current line
 
@@ -149,6 +154,10 @@ class _Parser:
                 and verb in self.scenario.profile.lacks:
             raise ValueError(f"'{verb}' does not work with the lab "
                              f"{self.scenario.lab}, which this scenario runs")
+        if verb == "expect" and self.question:
+            for key in KEY.findall(code):
+                self.question.set_key(number, key)
+            code = KEY.sub("", code)
         words = line.split() if "text*" in _VERBS[verb][0] else [
             first, *re.sub(r" ?(?:-(?=>))?([,=>]) ?", r"\1",
                            " ".join(code.lower().split()[1:])).split()]
@@ -166,12 +175,32 @@ class _Parser:
         if verb in _SETUP and not is_of_ending:
             self._set_up(verb, *self._args)
             return
+        self._follow_question(number, verb)
+        if verb == "answer":
+            return
         if len(self.scenario.moves) == MAX_MOVES:
             raise ValueError(f"a scenario may have at most {MAX_MOVES} moves")
         if verb == "ending":
             self._ending = number
-        self.scenario.moves.append(
-            Move(number, code, verb, self._args, self._ending))
+        self.scenario.moves.append(Move(
+            number, code, "say" if verb == "question" else verb, self._args,
+            self._ending))
+
+    def _follow_question(self, number: int, verb: str) -> None:
+        question = self.question
+        if question is None:
+            if verb == "answer":
+                raise ValueError("'answer' needs a 'question' line before it")
+            if verb == "question":
+                self.question = Question(number, self._args[0])
+                self.scenario.questions.append(self.question)
+        elif verb in ("question", "ending"):
+            raise ValueError(question.missing)
+        elif verb == "answer":
+            question.add_answer(number, self._args[0],
+                                self.scenario.moves[-1].line)
+        elif verb == "say" and question.key:
+            question.outcome_line, self.question = number, None
 
     def _read_arguments(self, verb: str, words: List[str]) -> None:
         parameters, example = _VERBS[verb]

@@ -180,7 +180,7 @@ class Playground(unittest.TestCase):
         self.assertEqual(self.roles(), ["candidate", "candidate", "follower"])
         page.tap("#undo")
         self.assertEqual((page.text("caption"), page.text("count")),
-                         (narrated, "2 of 7"))
+                         (narrated, "2 of 8"))
         self.assertRegex(self.edit(CORRECT.replace(
             "raft.role = role;", "*(volatile int *)0 = 1;")),
             r"Failure.*node 1.*election\.c:\d+")
@@ -193,6 +193,25 @@ class Playground(unittest.TestCase):
         page.visit(page.run("document.querySelector('#alerts a').href"))
         page.press("ArrowRight")
         self.assertEqual(page.text("caption"), narrated)
+
+    def test_a_tour_asks_for_a_prediction(self):
+        page = self.page
+        page.tap("#open", '[value^="title A first election"]')
+        for address in self.address, self.address + "first-election":
+            page.visit(address)
+            page.press(*["ArrowRight"] * 4)
+            self.assertEqual(page.text("verdict"), "")
+            for key, verdict in (("a", r"You predicted A \(.* is C \("),
+                                 ("c", "Right"), ("PageDown", "The answer")):
+                self.assertIn("term 0", page.labels(".node")[2])
+                page.press(key)
+                self.assertRegex(page.text("verdict"), f"^{verdict}")
+                self.assertIn("term 1", page.labels(".node")[2])
+                page.press("ArrowLeft")
+            page.tap("#answers :last-child")
+            self.assertRegex(page.text("verdict"), "^Right")
+            page.press("Enter")
+            self.assertEqual(page.text("verdict") + page.text("answers"), "")
 
     def test_a_command_and_a_cut_in_another_lab(self):
         page = self.page

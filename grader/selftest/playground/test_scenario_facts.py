@@ -57,12 +57,40 @@ class Facts(unittest.TestCase):
 
     def test_indexes_follow_a_repair_and_a_snapshot(self):
         for name, steps, wanted in (
-                ("figure7", slice(2, 5), [(11, 0), (5, 0), (12, 11)]),
-                ("snapshot", slice(5, 6), [(5, 4)])):
+                ("figure7", slice(3, 6), [(11, 0), (5, 0), (12, 11)]),
+                ("snapshot", slice(6, 7), [(5, 4)])):
             scenario = parse(tours.text_of(name))
             self.assertEqual(
                 [one.view["nodes"][2]["indexes"] for one in
                  reference().run(scenario, *scenario.stops()[steps])], wanted)
+
+    def test_the_session_table_is_each_nodes_own(self):
+        text = ("lab kv\nelect 1 2\nask 1 SESSION\nrun 200\n"
+                "ask 1 REQ 1 4 INCRBY n 7\nrun 200\npartition 3\n"
+                "ask 1 REQ 1 6 INCR n\nrun 120\n")
+        self.assertEqual(played(text).view["panels"][-1][1:], [
+            ["1", "1", "6", "8"], ["2", "1", "6", "8"], ["3", "1", "4", "7"]])
+
+    def test_a_counter_is_split_only_where_that_is_certain(self):
+        text = ("lab gossip\nrun 450\npartition 3\nask 1 INCRBY counter 5\n"
+                "ask 1 DECR counter\nask 3 INCRBY counter {}\n"
+                "run 1000\nrun 1000\n")
+        for amount, rows in ((20, ["1 4 0", "2 4 0", "3 0 20"]),
+                             (4, ["1 ? ?", "2 ? ?", "3 ? ?"])):
+            table = played(text.format(amount)).view["panels"][-1]
+            self.assertEqual(list(map(" ".join, table[1:4])), rows)
+
+    def test_balances_and_the_coordinator_follow_a_transfer(self):
+        scenario = parse(tours.text_of("dead-coordinator"))
+        views = [one.view for one in reference().run(
+            scenario, scenario.stops()[0],
+            *(one.outcome_line for one in scenario.questions))]
+        self.assertEqual(
+            [[row[2] for row in view["panels"][-1][1:3]] for view in views],
+            [["100", "100"], ["100", "100"], ["70", "130"]])
+        self.assertEqual([[one["id"] for one in view["nodes"]
+                           if "coordinator" in one["lines"]]
+                          for view in views], [[], [3], [3]])
 
     def test_a_cut_has_a_direction(self):
         for cut, roles in (("1>2", "candidate 0"), ("2>1", "candidate 1"),

@@ -22,7 +22,12 @@ MISTAKES = (
     "cut 2 2", "ask 1", "ask 1 SET k 'x", "lab rpc\nelect 1 2", "show all",
     "lab register\ndrop 1>2 LocalWrit", "lab rpc\nexpect 1 term=1",
     "log 1 1,2\nterm 1 1", "config pre_vote 2", "partition 1 |",
-    "step\nending a\nconfig pre_vote 1")
+    "step\nending a\nconfig pre_vote 1", "answer No", *(
+        f"question Who?\nanswer 1\n{rest}" for rest in (
+            "answer 2\nsay One.", "expect 1 leader answer=1", "step\nanswer 2",
+            "answer 2\nexpect 1 leader answer=3", "answer 2\n" * 4,
+            "answer 2\nexpect 1 leader answer=1\nending a",
+            "answer 2\nexpect 1 leader answer=1\nexpect 2 down answer=2")))
 
 
 def meaning(text):
@@ -95,6 +100,16 @@ class Syntax(unittest.TestCase):
         self.assertEqual([[move.line for move in path]
                           for path in scenario.paths()], [[1, 3], [1, 5, 6]])
         self.assertEqual(scenario.text_until(5), "step\ncrash 2\n")
+
+    def test_a_takeover_keeps_the_moves_and_drops_the_questions(self):
+        for scenario in map(parse, TEXTS):
+            for line in scenario.positions():
+                taken = parse(scenario.text_until(line))
+                asked = {one.line for one in scenario.questions}
+                self.assertEqual(taken.questions, [])
+                self.assertEqual([move.args for move in taken.moves], [
+                    move.args for move in scenario.path(line)
+                    if move.line not in asked and move.verb != "config"])
 
     def test_a_damaged_move_is_parsed_or_refused_at_its_line(self):
         rng = random.Random(2)

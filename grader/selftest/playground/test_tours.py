@@ -4,6 +4,7 @@ VARIANTS=all runs the tours on every correct variant of their labs, instead of
 a sample. TAKEOVERS=N sets the number of random takeovers at each step.
 """
 
+import json
 import os
 import pathlib
 import random
@@ -89,6 +90,26 @@ class Tours(unittest.TestCase):
         step = Session(reference()).step(scenario, line)
         self.assertNotEqual(step["caption"], caption)
         self.assertIn("committed up to entry 2", step["caption"])
+
+    def test_each_asks_before_it_shows_the_key(self):
+        for name, scenario in SCENARIOS.items():
+            data = tours.page(name).split('id="data">')[1].split("</script")[0]
+            shown = [(step["line"], step["question"]) for step
+                     in json.loads(data)["steps"] if step["question"]]
+            self.assertTrue(scenario.questions, name)
+            self.assertEqual(
+                [(line, one["key"]) for line, one in shown
+                 if one["is_asked"] or one["key"]],
+                [pair for one in scenario.questions for pair
+                 in ((one.line, 0), (one.outcome_line, one.key))], name)
+
+    def test_a_key_that_the_run_contradicts_is_not_confirmed(self):
+        for role, is_wrong in ("candidate", False), ("leader", True):
+            text = ("question What next?\nanswer This\nanswer That\n"
+                    f"timeout 1\nexpect 1 {role} answer=2\nsay That.")
+            step = Session(reference()).step(parse(text), 6)
+            self.assertEqual(step["question"]["is_off_script"], is_wrong)
+            self.assertEqual(graded(text).passed, not is_wrong)
 
     def test_each_is_offered_for_tasks_of_its_lab(self):
         with tempfile.TemporaryDirectory() as scratch:

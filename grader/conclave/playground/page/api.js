@@ -35,6 +35,13 @@ import { byId } from "./dom.js";
  * @property {boolean} stuck The latest move could not be made.
  * @property {string} recording The address of this tour on correct code.
  *
+ * @typedef {object} Question See scenarios/questions.py.
+ * @property {string} text
+ * @property {string[]} answers
+ * @property {boolean} is_asked
+ * @property {number} key
+ * @property {boolean} [is_off_script] The code has not done what the scenario intends.
+ *
  * @typedef {object} Step The cluster after one line.
  * @property {number} line
  * @property {number[]} stops
@@ -49,6 +56,7 @@ import { byId } from "./dom.js";
  * @property {number[][]} cuts
  * @property {[node: number, request: string, reply: string][]} clients
  * @property {string[][]} [alerts] Style, heading and text.
+ * @property {Question | null} [question]
  * @property {Live} [live]
  *
  * @typedef {object} Setup A recording has `steps` and `code`.

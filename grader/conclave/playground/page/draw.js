@@ -4,6 +4,7 @@ import { setup } from "./api.js";
 import { byId, control, make, shape } from "./dom.js";
 import { loadFilm } from "./film.js";
 import { drawPuzzle } from "./puzzle.js";
+import { drawQuestion } from "./question.js";
 
 /** @typedef {import("./api.js").Step} Step */
 
@@ -86,6 +87,7 @@ export function draw(step, isForward) {
   document.title = byId("title").textContent = step.title || "Playground";
   byId("code").textContent = live?.code ?? setup.code ?? "";
   drawPuzzle(live?.puzzle);
+  drawQuestion(step.question);
   byId("alerts").replaceChildren();
   step.alerts?.forEach(addAlert);
   if (live?.puzzle?.difference) addAlert(["note", "Where the runs part", live.puzzle.difference]);
@@ -97,8 +99,9 @@ export function draw(step, isForward) {
   control("back").disabled = line <= stops[0];
   byId("next").classList.toggle("last", line >= stops[stops.length - 1]);
   const isUnsolved = live?.puzzle && line === stops[0] && stops.length > 1;
-  byId("next").textContent = isUnsolved ? "Show a solution" : "Next →";
-  byId("next").classList.toggle("primary", !isUnsolved);
+  const isAsking = document.body.classList.contains("asking");
+  byId("next").textContent = isUnsolved ? "Show a solution" : isAsking ? "Reveal →" : "Next →";
+  byId("next").classList.toggle("primary", !isUnsolved && !isAsking);
   control("position").max = String(positionsOf(step).length - 1);
   control("position").value = String(positionsOf(step).indexOf(line));
   const counted = stops.filter((stop) => stop > 0);

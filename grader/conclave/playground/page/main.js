@@ -170,9 +170,11 @@ function onKey(event) {
   const target = /** @type {Element} */ (event.target);
   if (event.ctrlKey || event.metaKey || event.altKey || target.closest("dialog[open], textarea")) return;
   if (target.id === "position" && event.key.startsWith("Arrow")) return;
-  /** @type {HTMLElement | null} */
-  const button = document.querySelector(`[data-shortcut~="${CSS.escape(event.key)}"]`);
-  if (button?.offsetParent) button.click();
+  const button = [...document.querySelectorAll("button")].find((one) =>
+    one.offsetParent && one.dataset.shortcut?.split(" ").includes(event.key));
+  // A key that is held down stops at a question.
+  if (event.repeat && document.body.classList.contains("asking")) return;
+  if (button) button.click();
   else if (/^[1-9]$/.test(event.key)) openMenu(event.key);
   else if (["Enter", " "].includes(event.key) && keyOf(event)) openMenu(keyOf(event));
   else return;
