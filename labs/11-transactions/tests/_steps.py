@@ -297,3 +297,18 @@ async def waits_for_locks(c: Any) -> None:
                   c.spec.rule)
     await commit(c, SPREAD[2], counter, writer=writer + 1)
     await becomes(c, task, [2, 2, 3], c.spec.rule)
+
+
+@test("Nodes with high and low ids never share a transaction ID", part="C",
+      points=0, graded=False, groups={1: [1], 2: [5], 3: [15]}, config=HELD,
+      worlds=("sim",), about="one_stamp",
+      rule="labs/11-transactions/README.md, Task 10")
+async def distinct_writers(c: Any) -> None:
+    """Node 15 runs a transaction. Node 5 then runs one in each of three
+    incarnations, all in the same shard."""
+    for turn, node in enumerate((15, 5, 5, 5)):
+        if turn > 1:
+            await c.restart(node)
+        key = key_in(0, f"{turn}-")
+        await becomes(c, transacting(c, node, ["INCR", key], ["INCR", key]),
+                      [1, 2], c.spec.rule)

@@ -8,8 +8,8 @@ from conclave import power_cut, test
 
 from .leader import TERM_OF_ANOTHER
 from .log import OLD, Log
-from .words import (ANSWERS, EAGER, TERM, Change, fall_silent, hold, led,
-                    members, voters)
+from .words import (ANSWERS, EAGER, TERM, Change, entry, fall_silent, hold,
+                    led, members, voters)
 
 _FOLLOWER = {"ids": [1, 2, 3, 4, 5], "peers": [2, 3], "spares": [4, 5],
              "config": dict(EAGER, apply_ms=150), "seeds": 3}
@@ -50,10 +50,12 @@ async def campaigns_by_log(c: Any) -> None:
 
 
 @_step("3", "A snapshot of several chunks restores the voters and the keys",
-       ids=[1, 2], spares=[2])
+       ids=[1, 2, 4], peers=[2], spares=[4])
 async def long_snapshot(c: Any) -> None:
-    """The only voter stores three long values, takes a snapshot and
-    restarts."""
+    """Node 1 becomes the only voter, stores three long values, takes a
+    snapshot and restarts."""
+    two, = await voters(c, 2)
+    await two.give(TERM, entries=[(TERM, entry(1))], commit=1)
     store = c.kv.client([1])
     for letter in "abc":
         await store.set(letter, letter * 65_000)
@@ -67,7 +69,7 @@ async def long_snapshot(c: Any) -> None:
 
 
 @_step("4a", "A leader makes one change at a time, and reports its outcome",
-       ids=[1, 2, 15], peers=[2, 15])
+       ids=[1, 2, 4, 15], peers=[2, 15], spares=[4])
 async def one_change(c: Any) -> None:
     """A second request arrives before the first is committed. The cluster then
     shrinks to one voter and grows again. Finally, the leader is deposed during
@@ -98,7 +100,7 @@ async def one_change(c: Any) -> None:
 
 
 @_step("4c", "A request that changes nothing gets OK only if that is true",
-       ids=[1, 2, 3], peers=[2, 3])
+       ids=[1, 2, 3, 4], peers=[2, 3], spares=[4])
 async def nothing_to_change(c: Any) -> None:
     """A removal is repeated before it is committed, and while the followers
     are silent. Finally, a non-voter is removed from a cluster of one voter."""
