@@ -208,7 +208,7 @@ class Playground(unittest.TestCase):
                 self.assertRegex(page.text("verdict"), f"^{verdict}")
                 self.assertIn("term 1", page.labels(".node")[2])
                 page.press("ArrowLeft")
-            page.tap("#answers :last-child")
+            page.tap("#answers > :last-child")
             self.assertRegex(page.text("verdict"), "^Right")
             page.press("Enter")
             self.assertEqual(page.text("verdict") + page.text("answers"), "")
