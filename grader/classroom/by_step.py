@@ -2,7 +2,7 @@
 
     DIR/stuck.html   the page, without names
     DIR/steps.csv    each student's step
-    DIR/.checks/     the checks' results, so that unchanged work is not run again
+    DIR/.checks/     the results, so that unchanged work is not run again
 """
 
 from __future__ import annotations
@@ -27,25 +27,33 @@ CHECKS = ".checks"
 
 def directory(options: argparse.Namespace, plan: CourseFile) -> pathlib.Path:
     """Trouble if it would be among official results or the submissions."""
-    out: pathlib.Path = options.out or (plan.path.parent if plan.path else pathlib.Path()) \
-        / f"{'-'.join(options.lab) or 'class'}-steps"
+    home = plan.path.parent if plan.path else pathlib.Path()
+    name = "-".join(options.lab) or "class"
+    out: pathlib.Path = options.out or home / f"{name}-steps"
     official = [lab.results.resolve() for lab in plan.labs.values()]
     for path in (out.resolve(), *out.resolve().parents):
-        if path in official or (path / store.STUDENTS).is_dir() and any(
-                (path / name).exists() for name in (store.CLASS, store.REPORTED, "marks.csv")):
-            raise Trouble(f"{path} is for official results, which --steps never changes; "
-                          "choose another --out")
+        is_graded = (path / store.STUDENTS).is_dir() and any(
+            (path / file).exists()
+            for file in (store.CLASS, store.REPORTED, "marks.csv"))
+        if path in official or is_graded:
+            raise Trouble(f"{path} is for official results, which --steps "
+                          "never changes; choose another --out")
         if options.submissions and path == options.submissions.resolve():
-            raise Trouble(f"{out} is inside the submissions directory; choose another --out")
+            raise Trouble(f"{out} is inside the submissions directory; choose "
+                          "another --out")
     return out
 
 
 def _status(one: Graded) -> str:
-    return page.PENDING if one.meta.get("pending") else page.MISSING if one.meta.get("absent") \
-        else page.REFUSED if one.meta.get("refused") else page.GRADED
+    if one.meta.get("pending"):
+        return page.PENDING
+    if one.meta.get("absent"):
+        return page.MISSING
+    return page.REFUSED if one.meta.get("refused") else page.GRADED
 
 
-def write(out: pathlib.Path, inputs: Inputs, labs: Sequence[str]) -> Tuple[List[str], List[str]]:
+def write(out: pathlib.Path, inputs: Inputs,
+          labs: Sequence[str]) -> Tuple[List[str], List[str]]:
     """Returns the lines for the terminal, and warnings."""
     checks = out / CHECKS
     current = pending.listed(checks)["submissions"]
@@ -55,19 +63,25 @@ def write(out: pathlib.Path, inputs: Inputs, labs: Sequence[str]) -> Tuple[List[
     rows = [one for one in rows if not one.meta.get("dropped")]
     found = closing.write_steps(
         out, inputs.plan.name, [(one, _status(one)) for one in rows],
-        [one for one in rows if _status(one) == page.GRADED], enrollment.comma(inputs.rosters))
+        [one for one in rows if _status(one) == page.GRADED],
+        enrollment.comma(inputs.rosters))
     lines = [""]
     for place in stuck.places(found).values():
+        causes = Counter({f"failing {name}": one.students
+                          for name, one in place.failures.items()})
+        causes["not started yet"] = place.untouched
         lines.append(f"{place.students:>4}  {place.heading} ({place.id})")
-        lines += [f"{'':8}{count} {text}" for count, text in sorted([
-            (place.untouched, "not started yet"),
-            *((one.students, f"failing {name}") for name, one in place.failures.items())],
-            key=lambda one: -one[0]) if count]
-    states = Counter(found[one.student].state if one.student in found else _status(one)
-                     for one in rows)
-    lines += [f"{states[state]:>4}  {state.capitalize()}" for state in (
-        steps.FINISHED, steps.BROKEN, page.REFUSED, page.PENDING, page.MISSING) if states[state]]
+        lines += [f"{'':8}{count} {text}"
+                  for text, count in causes.most_common() if count]
+    states = Counter(
+        found[one.student].state if one.student in found else _status(one)
+        for one in rows)
+    lines += [
+        f"{states[state]:>4}  {state.capitalize()}"
+        for state in (steps.FINISHED, steps.BROKEN, page.REFUSED, page.PENDING,
+                      page.MISSING) if states[state]]
     lines += ["", f"For a lecture, without names: {out / stuck.PAGE}",
               f"For staff, by student: {out / stuck.TABLE}"]
-    return lines, warnings + [f"{label(one)} was not checked: {one.meta['pending']}"
-                              for one in rows if one.meta.get("pending")]
+    return lines, warnings + [
+        f"{label(one)} was not checked: {one.meta['pending']}"
+        for one in rows if one.meta.get("pending")]

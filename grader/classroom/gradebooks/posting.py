@@ -124,7 +124,8 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
             continue
         if mark.pending:
             there = person.row.value(column)
-            waiting.append(label(one) + f", whose cell has {there}" * bool(there))
+            waiting.append(
+                label(one) + f", whose cell has {there}" * bool(there))
         elif mark.is_missing:
             absent.append(person)
         elif mark.excused and roster.kind == CANVAS:
@@ -157,7 +158,8 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
              "(to replace one, empty its cell): {1}", platform, cells.kept))
         if names]
     _fill_absent(cells, absent, request.missing, filled)
-    filled.warnings += [*_empty_sections(roster, absent), *_before_deadline(told)]
+    filled.warnings += [
+        *_empty_sections(roster, absent), *_before_deadline(told)]
     is_scaled = request.scale and any(mark.max_score != most
                                       for mark in told.present())
     filled.posting = Posting(
@@ -176,19 +178,28 @@ def _empty_sections(roster: Roster, absent: Sequence[Person]) -> List[str]:
     """Canvas can limit a download to the section that is selected."""
     if roster.kind != CANVAS:
         return []
-    column, missing = roster.headings().index("Section"), {one.number for one in absent}
+    column = roster.headings().index("Section")
+    missing = {one.number for one in absent}
     sections: Dict[str, List[bool]] = {}
     for person in filter(enrollment.is_student, roster.people):
-        sections.setdefault(person.row.value(column), []).append(person.number in missing)
-    return [notice("empty-section", "none of the {} students of section '{}' has a submission; "
-                   "check that the download has all sections", len(some), name)
-            for name, some in sections.items() if len(some) > 1 and all(some)]
+        sections.setdefault(person.row.value(column),
+                            []).append(person.number in missing)
+    return [
+        notice(
+            "empty-section",
+            "none of the {} students of section '{}' has a submission; "
+            "check that the download has all sections", len(some), name)
+        for name, some in sections.items() if len(some) > 1 and all(some)]
 
 
 def _before_deadline(told: Class) -> List[str]:
     late = told.policy.late
-    return [notice("not-due", "the lab is not due until {:%Y-%m-%d %H:%M}, so these grades "
-                   "may not be final", late.due)] if late and deadlines.now() < late.due else []
+    return [
+        notice(
+            "not-due",
+            "the lab is not due until {:%Y-%m-%d %H:%M}, so these grades "
+            "may not be final", late.due)
+    ] if late and deadlines.now() < late.due else []
 
 
 def entered_by_hand(roster: Roster, column: int, most: Optional[float],

@@ -1,7 +1,7 @@
 """Reads the scores.csv that Classroom 50's `gh teacher download` writes.
 
-It has a row per submission, newest first, and each member of a group has a copy
-of the group's rows. The column `datetime` is the commit's date, which the
+It has a row per submission, newest first, and each member of a group has a
+copy of the group's rows. The column `datetime` is the commit's date, which the
 student sets. The time of the push is in the tag's name, submit/TIME-COMMIT.
 
     CLASSROOM-ASSIGNMENT-LOGIN      a student's clone, or a legacy group's
@@ -27,7 +27,8 @@ from . import clones
 SCORES = "scores.csv"
 _MARKER = ".classroom50.yaml"  # in each student's repository
 _GROUP = re.compile(r".+-(group-\d+)")
-_TAG_TIME = re.compile(r"submit/(\d{4})-?(\d\d)-?(\d\d)T(\d\d)-?(\d\d)-?(\d\d)Z")
+_TAG_TIME = re.compile(
+    r"submit/(\d{4})-?(\d\d)-?(\d\d)T(\d\d)-?(\d\d)-?(\d\d)Z")
 _REPOSITORY = re.compile(r"https?://[^/]+/[^/]+/([^/]+)/(?:compare|commit)/")
 
 
@@ -59,36 +60,42 @@ def students(folder: pathlib.Path) -> Dict[str, Student]:
     for row in (dict(zip(rows[0].values, one.values)) for one in rows[1:]):
         if not {"username", "datetime", "submission_tag"} <= set(row):
             continue
-        name = f"{row.get('first_name', '')} {row.get('last_name', '')}".strip()
-        student = found.setdefault(row["username"].lower(),
-                                   Student(name, row.get("email", ""), []))
+        name = f"{row.get('first_name', '')} {row.get('last_name', '')}"
+        student = found.setdefault(
+            row["username"].lower(),
+            Student(name.strip(), row.get("email", ""), []))
         if row["datetime"] and row["submission_tag"]:
             try:
-                date = times.earliest(times.read(row["datetime"]), datetime.timezone.utc)
+                date = times.earliest(times.read(row["datetime"]),
+                                      datetime.timezone.utc)
             except times.BadTime as error:
                 raise Trouble(f"{path}: {error}") from None
             link = _REPOSITORY.match(row.get("review_url", ""))
-            student.pushes.append(Push(
-                row["submission_tag"], date.isoformat(), _time_of(row["submission_tag"]),
-                link[1].lower() if link else ""))
+            student.pushes.append(
+                Push(row["submission_tag"], date.isoformat(),
+                     _time_of(row["submission_tag"]),
+                     link[1].lower() if link else ""))
     return found
 
 
 def _time_of(tag: str) -> str:
     found = _TAG_TIME.match(tag)
+    text = "{}-{}-{}T{}:{}:{}+00:00".format(*found.groups()) if found else ""
     try:
-        return datetime.datetime.fromisoformat(
-            "{}-{}-{}T{}:{}:{}+00:00".format(*found.groups())).isoformat() if found else ""
+        return datetime.datetime.fromisoformat(text).isoformat()
     except ValueError:
         return ""
 
 
 def group_name(clone: pathlib.Path) -> str:
     """"group-7" for a group's clone, and otherwise ""."""
-    found, listed = _GROUP.fullmatch(clone.name.lower()), students(clone.parent)
-    is_login = any(clone.name.lower().endswith(f"-{login}") and "group-" in login
-                   for login in listed)
-    return found[1] if found and not is_login and (listed or (clone / _MARKER).exists()) else ""
+    found = _GROUP.fullmatch(clone.name.lower())
+    listed = students(clone.parent)
+    is_login = any(
+        clone.name.lower().endswith(f"-{login}") and "group-" in login
+        for login in listed)
+    return found[1] if found and not is_login and (
+        listed or (clone / _MARKER).exists()) else ""
 
 
 def members(clone: pathlib.Path) -> List[str]:
@@ -99,7 +106,7 @@ def members(clone: pathlib.Path) -> List[str]:
             groups.setdefault(student.pushes[0], []).append(login)
     found = [push for push in groups if push.repository == clone.name.lower()]
     if not found:
-        # Several groups may use one handmade tag, but hardly in the same second.
+        # Groups may share a handmade tag's name, so compare its date too.
         unlinked = [push for push in groups if not push.repository]
         dates = {one.id: one.when for one in clones.commits(clone)}
         found = [push for push, commit in zip(unlinked, clones.tagged(
@@ -110,17 +117,21 @@ def members(clone: pathlib.Path) -> List[str]:
 
 
 def partners(clone: pathlib.Path, login: str) -> List[str]:
-    """The other members of a legacy group, whose clone has its founder's name."""
+    """The other members of a legacy group, whose clone is its founder's."""
     listed = students(clone.parent)
     last = listed[login].pushes[:1]
-    return [who for who, one in listed.items() if last and one.pushes[:1] == last
-            and who != login and not clone.with_name(clone.name[:-len(login)] + who).exists()]
+    return [
+        who for who, one in listed.items()
+        if last and one.pushes[:1] == last and who != login
+        and not clone.with_name(clone.name[:-len(login)] + who).exists()]
 
 
 def facts(clone: pathlib.Path, pushes: Sequence[Push]) -> Dict[str, Any]:
     """What marks/clone_checks.py needs to know, besides the attempts."""
     last = max((one.when for one in pushes), default="")
     known = {one.tag for one in pushes}
-    return {"pushes": [[one.committed, one.pushed] for one in pushes],
-            "uncollected": [tag for tag in clones.submit_tags(clone) if tag not in known
-                            and (_time_of(tag) > last or not pushes)]}
+    return {
+        "pushes": [[one.committed, one.pushed] for one in pushes],
+        "uncollected": [
+            tag for tag in clones.submit_tags(clone)
+            if tag not in known and (_time_of(tag) > last or not pushes)]}

@@ -76,11 +76,14 @@ def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
 
     try:
         own = dates("--first-parent", "HEAD")
-        found = {CHECKED_OUT: own, MERGED: {
-            commit: when for commit, when in dates("--no-merges", "HEAD").items()
-            if commit not in own}}
+        found = {
+            CHECKED_OUT: own, MERGED: {
+                commit: when
+                for commit, when in dates("--no-merges", "HEAD").items()
+                if commit not in own}}
         for ref in _refs(clone, "--no-merged=HEAD", "--sort=-committerdate",
-                         f"--count={MAX_BRANCHES}", "refs/heads", "refs/remotes"):
+                         f"--count={MAX_BRANCHES}", "refs/heads",
+                         "refs/remotes"):
             name = re.sub(r"^refs/(heads|remotes/[^/]+)/", "", ref)
             if name != "HEAD":
                 found.setdefault(ascii(name)[1:-1], {}).update(
@@ -92,8 +95,9 @@ def changes(clone: pathlib.Path, submitted: Sequence[str] = ()
 
 def _refs(clone: pathlib.Path, *args: str) -> List[str]:
     """Raises Broken."""
-    return os.fsdecode(_git(clone, "for-each-ref", "--format=%(refname)", *args)
-                       ).split("\n")[:-1]
+    return os.fsdecode(
+        _git(clone, "for-each-ref", "--format=%(refname)",
+             *args)).split("\n")[:-1]
 
 
 def submit_tags(clone: pathlib.Path) -> List[str]:

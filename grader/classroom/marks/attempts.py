@@ -100,7 +100,8 @@ class Attempts:
     def _other_time(self, student: str, one: Graded, sources: Sources) -> str:
         """Whether a platform's work has another attempt's time."""
         time = lateness.listed_time(one, self._late)
-        if not time or not is_checked(one) or _follows_extension(one, self._late):
+        if not time or not is_checked(one) or _follows_extension(
+                one, self._late):
             return ""
         when, work, why = time.isoformat(), one.meta["sha256"], ""
         records = [old for old in self._history.get(student, ()) if old.times]
@@ -153,13 +154,16 @@ def _is_plain_clone(one: Graded) -> bool:
 
 
 def _follows_extension(one: Graded, late: Optional[Late]) -> bool:
-    """Whether an extension selects a clone's commit, and not the listed time."""
+    """Whether an extension, and not the listed time, selects the commit."""
     time = lateness.last_submitted(one, late)
-    return bool(late and time and _is_plain_clone(one) and lateness.is_extended(one, late)
-                and times.latest(time, late.zone) < lateness.deadline_of(one, late))
+    return bool(
+        late and time and _is_plain_clone(one)
+        and lateness.is_extended(one, late)
+        and times.latest(time, late.zone) < lateness.deadline_of(one, late))
 
 
-def _commit_limit(one: Graded, time: Time, late: Optional[Late]) -> datetime.datetime:
+def _commit_limit(one: Graded, time: Time,
+                  late: Optional[Late]) -> datetime.datetime:
     if late and _follows_extension(one, late):
         time = lateness.deadline_of(one, late)
     limit = times.latest(time, late.zone if late else datetime.timezone.utc)
@@ -174,7 +178,8 @@ def cutoff(one: Graded, late: Optional[Late]) -> Optional[datetime.datetime]:
     return _commit_limit(one, time, late) if time else None
 
 
-def _commit_at(commits: Sequence[Attempt], limit: datetime.datetime) -> Optional[Attempt]:
+def _commit_at(commits: Sequence[Attempt],
+               limit: datetime.datetime) -> Optional[Attempt]:
     """None for the newest commit, whose files are checked out."""
     found = next((one for one in commits if one.when
                   and datetime.datetime.fromisoformat(one.when) <= limit),
@@ -188,7 +193,8 @@ def explanation(one: Graded, late: Optional[Late]) -> str:
     if attempt is None:
         return ""
     if attempt.when is None:
-        limit = "extended deadline" if _follows_extension(one, late) else "submission time"
+        limit = "extended deadline" if _follows_extension(
+            one, late) else "submission time"
         return (f"commit {attempt.id[:10]} was graded, because later commits "
                 f"came after the {limit}") * (attempt.kind == COMMIT)
     which = f"the submission of {times.from_iso(attempt.when)}" \

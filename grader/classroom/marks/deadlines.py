@@ -26,21 +26,24 @@ def now() -> datetime.datetime:
     return datetime.datetime.now(datetime.timezone.utc)
 
 
-def _deadline_after(moment: datetime.datetime, one: Graded, late: Optional[Late]) -> str:
+def _deadline_after(moment: datetime.datetime, one: Graded,
+                    late: Optional[Late]) -> str:
     """The student's own deadline, if work of that moment is still on time."""
     if late:
         due, grace = lateness.deadline_of(one, late), late.grace_minutes
-    elif one.meta.get("until"):  # Without a policy, only a table has deadlines.
-        due, grace = times.latest(times.from_iso(one.meta["until"]), datetime.timezone.utc), 0
+    elif one.meta.get("until"):  # Without a policy, a table may have one.
+        due, grace = times.latest(times.from_iso(one.meta["until"]),
+                                  datetime.timezone.utc), 0
     else:
         return ""
     return f"{due:%Y-%m-%d %H:%M}" * (moment - due <= grace * lateness.MINUTE)
 
 
 def _has_no_work(one: Graded) -> bool:
-    """A clone exists from the first day, so starter code is missing work too."""
+    """A clone exists from the first day, so starter code is no work."""
     return bool(one.meta.get("absent")) or not one.score and any(
-        str(note).endswith(AS_HANDED_OUT) for note in one.meta.get("notes", ()))
+        str(note).endswith(AS_HANDED_OUT)
+        for note in one.meta.get("notes", ()))
 
 
 def hold_back(rows: Sequence[Graded], late: Optional[Late]) -> None:
@@ -49,28 +52,40 @@ def hold_back(rows: Sequence[Graded], late: Optional[Late]) -> None:
         if one.meta.get("pending") or one.score:
             continue
         due = _deadline_after(now(), one, late)
-        if due and (_has_no_work(one) or late and lateness.is_extended(one, late)):
-            what = "nothing was submitted" if one.meta.get("absent") else "no test gives points"
-            one.meta["pending"] = (f"{what} so far, and the deadline is {due}; download the "
-                                   "submissions and grade again after it")
+        if due and (_has_no_work(one)
+                    or late and lateness.is_extended(one, late)):
+            what = "nothing was submitted" if one.meta.get("absent") else \
+                "no test gives points"
+            one.meta["pending"] = (
+                f"{what} so far, and the deadline is {due}; download the "
+                "submissions and grade again after it")
 
 
-def warnings(graded: Sequence[Graded], late: Optional[Late], listed_at: str) -> Iterator[str]:
+def warnings(graded: Sequence[Graded], late: Optional[Late],
+             listed_at: str) -> Iterator[str]:
     """About the students who have a grade. `listed_at` is when the last
     download was graded, or "" if that is unknown."""
     missing = list(filter(_has_no_work, graded))
     if len(missing) > max(_USUAL_MISSING, _USUAL_MISSING_SHARE * len(graded)):
         yield notice(
-            "many-missing", "{} of {} students have no work in this lab: {}; check that the "
-            "download is complete and for this lab, and that the roster is current",
-            len(missing), len(graded), "; ".join(map(label, missing)))
+            "many-missing",
+            "{} of {} students have no work in this lab: {}; check that the "
+            "download is complete and for this lab, and that the roster is "
+            "current", len(missing), len(graded),
+            "; ".join(map(label, missing)))
     for one in graded:
         due = _deadline_after(now(), one, late)
-        if due and late and lateness.is_extended(one, late) and one.score < one.max_score:
-            yield notice("running-extension", "{} has an extension until {}, and may submit "
-                         "again; grade again after it", label(one), due)
+        if due and late and lateness.is_extended(
+                one, late) and one.score < one.max_score:
+            yield notice(
+                "running-extension",
+                "{} has an extension until {}, and may submit "
+                "again; grade again after it", label(one), due)
     early = [label(one) for one in missing if listed_at and _deadline_after(
         datetime.datetime.fromisoformat(listed_at), one, late)]
     if early:
-        yield notice("early-download", "the submissions were graded before the deadline of {}, "
-                     "who had no work then; download them and grade again", "; ".join(early))
+        yield notice(
+            "early-download",
+            "the submissions were graded before the deadline of {}, "
+            "who had no work then; download them and grade again",
+            "; ".join(early))

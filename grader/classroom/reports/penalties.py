@@ -13,7 +13,8 @@ from conclave.course.course_file import CourseFile
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
-from ..marks import attempts, deadlines, doubts, lateness, manual, marks, overrides
+from ..marks import (attempts, deadlines, doubts, lateness, manual, marks,
+                     overrides)
 from ..results import pending, store, summary
 from ..results.store import Graded
 from ..roster import identity

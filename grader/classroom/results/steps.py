@@ -1,14 +1,15 @@
 """The step that a student is on, as `make learn` decides it: the first step
-whose check does not pass in the simulator and that the student has not skipped.
+that was not skipped and whose check does not pass in the simulator.
 
-grading/step_checks.py stores the answer in students/NAME/step.json. For results
-without that file, it follows from the graded tests alone.
+grading/step_checks.py stores the answer in students/NAME/step.json. For
+results without that file, it follows from the graded tests alone.
 """
 
 from __future__ import annotations
 
 import pathlib
-from typing import Any, Collection, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import (Any, Collection, Dict, List, NamedTuple, Optional,
+                    Sequence, Tuple)
 
 from adapters.shown import NOT_BUILT, NOT_RUN, OURS, PASSED
 from conclave.course import tasks
@@ -17,7 +18,8 @@ from . import store, summary
 from .store import Graded
 
 NAME = "step.json"
-FINISHED, FAILING, UNTOUCHED, BROKEN = "finished", "failing", "not started", "does not build"
+FINISHED, FAILING = "finished", "failing"
+UNTOUCHED, BROKEN = "not started", "does not build"
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 Route = Sequence[Tuple[str, str]]  # each step's id and title, in order
 Result = Dict[str, Any]
@@ -48,29 +50,36 @@ def _failures(lab: Result) -> Dict[str, List[summary.Test]]:
     has_simulator = any(test.get("world") != "real" for test in lab["tests"])
     found: Dict[str, List[summary.Test]] = {}
     for test in lab["tests"]:
-        if test.get("hidden") or test["status"] in (PASSED, NOT_RUN, OURS) or \
-                test.get("needs") or has_simulator and test.get("world") == "real":
+        if test["status"] in (PASSED, NOT_RUN, OURS) or test.get("hidden") or \
+                test.get("needs") or \
+                has_simulator and test.get("world") == "real":
             continue
         task = tasks.checked_by(directory, test["name"], test.get("part", ""))
         found.setdefault(task.id if task else lab["name"], []).append(test)
     return found
 
 
-def locate(result: Result, route: Route, skipped: Collection[str] = ()) -> Position:
+def locate(result: Result, route: Route,
+           skipped: Collection[str] = ()) -> Position:
     """Labs before the first one that was started were supplied or left out."""
     labs = result["labs"]
-    first = next((at for at, lab in enumerate(labs) if lab.get("is_begun", True)), 0)
+    first = next(
+        (at for at, lab in enumerate(labs) if lab.get("is_begun", True)), 0)
     for lab in labs[first:]:
-        own = [step for step, _ in route
-               if step.partition("/")[0] == lab["name"] and step not in skipped]
+        own = [
+            step for step, _ in route
+            if step.partition("/")[0] == lab["name"] and step not in skipped]
         if own and not lab.get("is_begun", True):
             return Position(route, UNTOUCHED, own[0])
-        if lab.get("build_log") or any(test["status"] == NOT_BUILT for test in lab["tests"]):
+        if lab.get("build_log") or any(test["status"] == NOT_BUILT
+                                       for test in lab["tests"]):
             return Position(route, BROKEN)
         failures = _failures(lab)
         for step in filter(failures.__contains__, own):
-            test = min(failures[step], key=lambda one: bool(one.get("symptom_of")))
-            return Position(route, FAILING, step, summary.as_shown(result, test["name"]))
+            test = min(failures[step],
+                       key=lambda one: bool(one.get("symptom_of")))
+            return Position(route, FAILING, step,
+                            summary.as_shown(result, test["name"]))
     return Position(route, FINISHED)
 
 
@@ -79,4 +88,5 @@ def position_of(one: Graded) -> Position:
     if stored:
         return Position(**stored)
     result = one.full()
-    return locate(result, [step for lab in result["labs"] for step in whole_route(lab)])
+    return locate(
+        result, [step for lab in result["labs"] for step in whole_route(lab)])

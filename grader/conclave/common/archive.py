@@ -17,7 +17,7 @@ import re
 import tarfile
 import tempfile
 import zipfile
-from typing import IO, Dict, Iterator, Tuple
+from typing import IO, Dict, Iterator, Tuple, cast
 
 from .failure import GraderError
 
@@ -25,8 +25,10 @@ MAX_BYTES, MAX_FILES = 64 << 20, 10_000
 _UNTRUSTED, _TRUSTED = "untrusted-archives", "archives"
 _NAME = re.compile(r".+\.(tar|tar\.gz|tgz|zip)")
 # Only these names are written, so no member can lead out of the directory.
-_MEMBER = re.compile(r"(?P<top>(?:[^/]+/)*?)(?P<name>\d+-[\w-]+/\w[\w .+()-]{0,99}\.(?:c|h|md|py)"
-                     r"|KIT|\.skipped|\.guided)")
+_MEMBER = re.compile(
+    r"(?P<top>(?:[^/]+/)*?)"
+    r"(?P<name>\d+-[\w-]+/\w[\w .+()-]{0,99}\.(?:c|h|md|py)"
+    r"|KIT|\.skipped|\.guided)")
 
 
 class BadArchive(Exception):
@@ -43,24 +45,29 @@ def is_untrusted(folder: pathlib.Path) -> bool:
 
 
 def refuse_untrusted(folder: pathlib.Path) -> None:
-    """Call this before code is built without a strong sandbox. Raises GraderError."""
+    """Call this before a build without a strong sandbox. GraderError."""
     if is_untrusted(folder):
         raise GraderError(
-            "this code is from a student's archive, and may run only in a sandbox. grader/grade "
-            "and make learn use one if it is available (see docs/sandbox.md). If you trust the "
+            "this code is from a student's archive, and may run only in a "
+            "sandbox. grader/grade and make learn use one if it is available "
+            "(see docs/sandbox.md). If you trust the "
             "code, unpack the archive yourself, and name that directory")
 
 
-def unpack(path: pathlib.Path, build: pathlib.Path, is_trusted: bool = False) -> pathlib.Path:
+def unpack(path: pathlib.Path, build: pathlib.Path,
+           is_trusted: bool = False) -> pathlib.Path:
     """The directory with exactly the archive's files. An earlier copy is used
     again unless it has been edited. Raises BadArchive."""
     files = _read(path)
-    digest = hashlib.sha256(ascii(sorted(files.items())).encode()).hexdigest()[:8]
+    digest = hashlib.sha256(ascii(sorted(
+        files.items())).encode()).hexdigest()[:8]
     stem = re.sub(r"[^\w-]+", "_", path.name.partition(".")[0])[:40]
     top = build / (_TRUSTED if is_trusted else _UNTRUSTED)
     top.mkdir(parents=True, exist_ok=True)
-    copies = (top / (f"{stem}-{digest}" + f"-{count}" * (count > 1)) for count in itertools.count(1))
-    folder = next(one for one in copies if not one.exists() or _holds(one, files))
+    copies = (top / (f"{stem}-{digest}" + f"-{count}" * (count > 1))
+              for count in itertools.count(1))
+    folder = next(one for one in copies
+                  if not one.exists() or _holds(one, files))
     if not folder.exists():
         with tempfile.TemporaryDirectory(dir=top) as scratch:
             for name, content in files.items():
@@ -72,10 +79,12 @@ def unpack(path: pathlib.Path, build: pathlib.Path, is_trusted: bool = False) ->
 
 
 def _holds(folder: pathlib.Path, files: Dict[str, bytes]) -> bool:
-    return files == {name: path.read_bytes() for path in (*folder.glob("*"), *folder.glob("*/*"))
-                     for name in [path.relative_to(folder).as_posix()]
-                     for found in [_MEMBER.fullmatch(name)]
-                     if found and not found["top"] and path.is_file()}
+    return files == {
+        name: path.read_bytes()
+        for path in (*folder.glob("*"), *folder.glob("*/*"))
+        for name in [path.relative_to(folder).as_posix()]
+        for found in [_MEMBER.fullmatch(name)]
+        if found and not found["top"] and path.is_file()}
 
 
 def _read(path: pathlib.Path) -> Dict[str, bytes]:
@@ -92,15 +101,21 @@ def _read(path: pathlib.Path) -> Dict[str, bytes]:
                 tops.setdefault(found["top"], {})[found["name"]] = content
                 left -= len(content)
     except Exception as error:  # Each decompressor has its own exceptions.
-        cause = str(error).partition("\n")[0].rstrip(":") or type(error).__name__
-        raise BadArchive(f"{path} cannot be unpacked ({cause}); name a directory, or the "
-                         "archive that make submission writes") from None
-    labs = [top for top, files in tops.items() if any("/" in name for name in files)]
+        cause = str(error).partition("\n")[0].rstrip(":") or repr(error)
+        raise BadArchive(
+            f"{path} cannot be unpacked ({cause}); name a directory, or the "
+            "archive that make submission writes") from None
+    labs = [
+        top for top, files in tops.items()
+        if any("/" in name for name in files)]
     if len(labs) > 1:  # A whole kit has more files in lab directories.
-        labs = [top for top in labs if top.split("/")[-2:-1] == ["labs"]] or labs
+        labs = [top
+                for top in labs if top.split("/")[-2:-1] == ["labs"]] or labs
     if len(labs) != 1:
-        raise BadArchive(f"{path} contains {'several copies of the labs' if labs else 'no lab'}; "
-                         "ask for the archive that make submission writes")
+        raise BadArchive(
+            f"{path} contains "
+            f"{'several copies of the labs' if labs else 'no lab'}; "
+            "ask for the archive that make submission writes")
     return tops[labs[0]]
 
 
@@ -117,10 +132,12 @@ def _members(path: pathlib.Path) -> Iterator[Tuple[str, IO[bytes]]]:
         data = _at_most(file, MAX_BYTES)
     if data.startswith(b"PK"):
         with zipfile.ZipFile(io.BytesIO(data)) as zipped:
-            yield from ((name, zipped.open(name)) for name in zipped.namelist())
+            yield from ((name, zipped.open(name))
+                        for name in zipped.namelist())
         return
     if data.startswith(b"\x1f\x8b"):
-        data = _at_most(gzip.open(io.BytesIO(data)), MAX_BYTES)  # type: ignore[arg-type]
+        data = _at_most(cast(IO[bytes], gzip.open(io.BytesIO(data))),
+                        MAX_BYTES)
     with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as tar:
         for member in tar:
             source = tar.extractfile(member) if member.isreg() else None

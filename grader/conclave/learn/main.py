@@ -134,7 +134,8 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
     if archive.is_untrusted(submission) and not name:
         # The student may have been given the solutions of the first labs.
         scope = list(itertools.dropwhile(
-            lambda one: not progress.code(one.folder).is_started, scope)) or scope
+            lambda one: not progress.code(one.folder).is_started,
+            scope)) or scope
     return Session(progress, scope)
 
 

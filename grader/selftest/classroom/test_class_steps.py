@@ -16,22 +16,26 @@ LAB = ROOT / "labs/2-election"
 
 
 class Steps(IntakeClass):
-    """A submission is the solution, with a comment that names the failing tests."""
+    """A submission is the solution, after a comment with its failing test."""
 
     def setUp(self):
         super().setUp()
-        self.course, = (one for one in discover.load_all(ROOT / "labs", ["election"])
+        self.course, = (one
+                        for one in discover.load_all(ROOT
+                                                     / "labs", ["election"])
                         if one.lab.name == "election")
         self.commands = []
         patch = mock.patch.object(grading, "run", self.grade)
         patch.start()
         self.addCleanup(patch.stop)
         self.write("secret", "the secret of this course")
-        self.write("course.ini", COURSE.replace("[late]", "secret = secret\n[late]"))
+        self.write("course.ini",
+                   COURSE.replace("[late]", "secret = secret\n[late]"))
         self.check = self.course.lab.checks[0]
         self.test = self.course.tests[0]
         for who, failing in (("annika", ""), ("boris", self.check.name),
-                             ("cemil", self.test.name), ("deepa", self.test.name)):
+                             ("cemil", self.test.name), ("deepa",
+                                                         self.test.name)):
             pathlib.Path(f"d/{who}/2-election").mkdir(parents=True)
             self.write(f"d/{who}/2-election/election.c", f"// {failing}\n"
                        + (ROOT / "solution/2-election/election.c").read_text())
@@ -39,40 +43,54 @@ class Steps(IntakeClass):
     def grade(self, command, _scratch, output, *_):
         self.commands.append(command)
         args = dict(zip(command, command[1:]))
-        failing = pathlib.Path(args["--submission"], "2-election/election.c").read_text().split()[1]
+        failing = pathlib.Path(args["--submission"],
+                               "2-election/election.c").read_text().split()[1]
         tests = self.course.tests if "election" in command else [
-            one for one in self.course.lab.checks if f"election/{one.name}" in command]
-        lab = one_lab("election", [one_test(
-            f"election/{one.name}", one.points * (one.name != failing), one.points,
-            "failed" if one.name == failing else "passed", part=one.part,
-            observed=f"{args['--submission']}/x.c is wrong") for one in tests])
+            one for one in self.course.lab.checks
+            if f"election/{one.name}" in command]
+        lab = one_lab("election", [
+            one_test(
+                f"election/{one.name}", one.points * (one.name != failing),
+                one.points, "failed" if one.name == failing else "passed",
+                part=one.part, observed=f"{args['--submission']}/x.c is wrong")
+            for one in tests])
         output.touch()
-        store.write_json(pathlib.Path(args["--json"]), {
-            **lab, "finished": True, "seconds": 1, "labs": [lab], "submission": args["--submission"]})
+        store.write_json(
+            pathlib.Path(args["--json"]), {
+                **lab, "finished": True, "seconds": 1, "labs": [lab],
+                "submission": args["--submission"]})
         return grading.Ended(0, False, "", 0.0)
 
-    def test_both_commands_count_checks_without_points_and_write_one_page(self):
+    def test_both_commands_count_checks_without_points_and_write_one_page(
+            self):
         said = self.do("d --steps --lab election")
-        self.assertFalse({"--secret", "--official", "--hidden"} & set(sum(self.commands, [])))
-        self.assertTrue(all("--sandbox" in command for command in self.commands))
+        self.assertFalse({"--secret", "--official", "--hidden"}
+                         & set(sum(self.commands, [])))
+        self.assertTrue(
+            all("--sandbox" in command for command in self.commands))
         self.assertFalse(pathlib.Path("election-results").exists())
         self.assertIn(f"2 failing election/{self.test.name}", said)
         step, checked = (tasks.checked_by(LAB, one.name, one.part).id
                          for one in (self.test, self.check))
         self.assertEqual(
-            {who: row["step"] for who, row in self.table("election-steps/steps.csv", "name").items()},
+            {
+                who: row["step"] for who, row in self.table(
+                    "election-steps/steps.csv", "name").items()},
             {"annika": "", "boris": checked, "cemil": step, "deepa": step})
         page = pathlib.Path("election-steps/stuck.html").read_text()
         self.assertNotRegex(page, "annika|boris|cemil|deepa")
         self.do("d --lab election", None)
-        self.assertEqual(pathlib.Path("election-results/stuck.html").read_text(), page)
+        self.assertEqual(
+            pathlib.Path("election-results/stuck.html").read_text(), page)
         self.assertEqual(*self.finals("election")[:2])
 
     def test_official_results_are_never_touched(self):
         self.do("d --lab election", None)
         shutil.copytree("election-results", "copy")
-        for out in "election-results", "rpc-results", "copy", "copy/steps", "d/steps":
-            self.assertIn("choose another --out", self.do(f"d --steps --lab election --out {out}", 2))
+        for out in ("election-results", "rpc-results", "copy", "copy/steps",
+                    "d/steps"):
+            self.assertIn("choose another --out",
+                          self.do(f"d --steps --lab election --out {out}", 2))
 
     def test_a_second_run_follows_the_download(self):
         self.do("d --steps --lab election")
@@ -80,7 +98,8 @@ class Steps(IntakeClass):
         self.commands.clear()
         self.do("d --steps --lab election")
         self.assertEqual(self.commands, [])
-        self.assertNotIn("boris", self.table("election-steps/steps.csv", "name"))
+        self.assertNotIn("boris", self.table("election-steps/steps.csv",
+                                             "name"))
 
 
 class Calendar(IntakeClass):
@@ -94,24 +113,31 @@ class Calendar(IntakeClass):
         self.set_day(5)
 
     def book(self, **sections):
-        self.write("book.csv", "Student,ID,SIS Login ID,Section,Lab (1)\n" + "".join(
-            f"{who},{at},{who},{section},\n" for at, (who, section) in enumerate(sections.items(), 1)))
+        self.write(
+            "book.csv", "Student,ID,SIS Login ID,Section,Lab (1)\n" + "".join(
+                f"{who},{at},{who},{section},\n"
+                for at, (who, section) in enumerate(sections.items(), 1)))
 
     def set_day(self, day):
-        self.now = datetime.datetime(2026, 10, day, tzinfo=datetime.timezone.utc)
+        self.now = datetime.datetime(2026, 10, day,
+                                     tzinfo=datetime.timezone.utc)
 
     def posted(self):
-        return [row["Lab (1)"] for row in self.table("rpc-results/canvas.csv", "Student").values()]
+        return [
+            row["Lab (1)"] for row in self.table("rpc-results/canvas.csv",
+                                                 "Student").values()]
 
     def test_a_zero_needs_a_download_from_after_the_extension(self):
         self.do(f"d --lab rpc {self.POST}", 1)
         self.assertEqual(self.posted(), ["10", ""])
         self.set_day(9)
-        self.assertIn("before the deadline of bob", self.do(f"--report rpc-results {self.POST}", 1))
+        self.assertIn("before the deadline of bob",
+                      self.do(f"--report rpc-results {self.POST}", 1))
         self.do(f"d --lab rpc {self.POST}")
         self.assertEqual(self.posted(), ["10", "0"])
         self.write("course.ini", COURSE + "extensions = bob: 2026-10-12\n")
-        self.assertIn("canvas.csv was out of date", self.do("--report rpc-results", 1))
+        self.assertIn("canvas.csv was out of date",
+                      self.do("--report rpc-results", 1))
 
     def test_work_during_an_extension_is_not_final(self):
         for score, cell in (0, ""), (4, "4"):
@@ -125,4 +151,6 @@ class Calendar(IntakeClass):
         self.assertIn("not due until", self.do(f"d --lab rpc {self.POST}", 1))
         self.set_day(9)
         self.book(ann="A", bob="B", cem="B")
-        self.assertIn("section 'B'", self.do(f"d --lab rpc {self.POST}", 1))
+        said = self.do(f"d --lab rpc {self.POST}", 1)
+        self.assertIn("section 'B'", said)
+        self.assertIn("2 of 3 students have no work", said)

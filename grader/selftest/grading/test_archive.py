@@ -15,8 +15,10 @@ from conclave.learn import main as learn
 from conclave.submissions.build import Builder
 from paths import ROOT
 
-FILES = {"2-election/election.c": (ROOT / "solution/2-election/election.c").read_bytes(),
-         ".skipped": b"election/1\n"}
+FILES = {
+    "2-election/election.c": (ROOT
+                              / "solution/2-election/election.c").read_bytes(),
+    ".skipped": b"election/1\n"}
 
 
 class Archives(unittest.TestCase):
@@ -24,7 +26,8 @@ class Archives(unittest.TestCase):
         folder = tempfile.TemporaryDirectory(prefix="cv-test-")
         self.addCleanup(folder.cleanup)
         self.top = pathlib.Path(folder.name)
-        patch = mock.patch.dict("os.environ", BUILD=str(self.top / "build"), CONCLAVE_COURSE="")
+        patch = mock.patch.dict("os.environ", BUILD=str(self.top / "build"),
+                                CONCLAVE_COURSE="")
         patch.start()
         self.addCleanup(patch.stop)
 
@@ -40,10 +43,13 @@ class Archives(unittest.TestCase):
         return archive.unpack(self.pack(files), self.top / "build")
 
     def test_only_the_labs_files_are_written_and_edits_are_kept_apart(self):
-        folder = self.unpack({f"labs/{name}": content for name, content in
-                              {**FILES, "Makefile": b"", "2-election/../x.c": b""}.items()})
-        self.assertEqual({path.relative_to(folder).as_posix(): path.read_bytes()
-                          for path in folder.rglob("*") if path.is_file()}, FILES)
+        folder = self.unpack({
+            f"labs/{name}": content for name, content in {
+                **FILES, "Makefile": b"", "2-election/../x.c": b""}.items()})
+        self.assertEqual(
+            {
+                path.relative_to(folder).as_posix(): path.read_bytes()
+                for path in folder.rglob("*") if path.is_file()}, FILES)
         self.assertEqual(self.unpack(FILES), folder)
         (folder / "2-election/new.c").write_text("edited")
         self.assertNotEqual(self.unpack(FILES), folder)
@@ -51,25 +57,35 @@ class Archives(unittest.TestCase):
 
     def test_a_bad_archive_is_refused_with_its_cause(self):
         for files, cause in (({"a.pdf": b""}, "no lab"),
-                             ({"a/1-rpc/a.c": b"", "b/1-rpc/a.c": b""}, "several copies")):
-            self.assertRaisesRegex(archive.BadArchive, cause, self.unpack, files)
+                             ({"a/1-rpc/a.c": b"",
+                               "b/1-rpc/a.c": b""}, "several copies")):
+            self.assertRaisesRegex(archive.BadArchive, cause, self.unpack,
+                                   files)
         with mock.patch.object(archive, "MAX_BYTES", 9000):
-            self.assertRaisesRegex(archive.BadArchive, "larger", self.unpack, {"1-rpc/a.c": bytes(9999)})
+            self.assertRaisesRegex(archive.BadArchive, "larger", self.unpack,
+                                   {"1-rpc/a.c": bytes(9999)})
         path, rng = self.pack(FILES), random.Random(1)
         data = path.read_bytes()
         for _ in range(50):
-            path.write_bytes(data[:rng.randrange(len(data))] + rng.randbytes(rng.randrange(9)))
-            self.assertRaises(archive.BadArchive, archive.unpack, path, self.top / "build")
+            path.write_bytes(data[:rng.randrange(len(data))]
+                             + rng.randbytes(rng.randrange(9)))
+            self.assertRaises(archive.BadArchive, archive.unpack, path,
+                              self.top / "build")
 
     def test_the_archive_and_its_directory_are_graded_in_the_sandbox(self):
         def order(*args):
-            with mock.patch.object(cli, "_grade", return_value=1) as grade, mock.patch("signal.signal"):
+            with mock.patch.object(
+                    cli, "_grade",
+                    return_value=1) as grade, mock.patch("signal.signal"):
                 cli.main(["election", "--submission", *map(str, args)])
             return grade.call_args[0][0]
 
         first = order(self.pack(FILES))
-        self.assertEqual((first.sandbox, order(first.folder).sandbox), ("auto", "auto"))
-        self.assertFalse(archive.is_untrusted(order(self.pack(FILES), "--sandbox", "none").folder))
+        self.assertEqual((first.sandbox, order(first.folder).sandbox),
+                         ("auto", "auto"))
+        self.assertFalse(
+            archive.is_untrusted(
+                order(self.pack(FILES), "--sandbox", "none").folder))
 
     def test_no_command_builds_it_without_a_sandbox(self):
         submission = mock.Mock(folder=self.unpack(FILES))
@@ -78,4 +94,5 @@ class Archives(unittest.TestCase):
 
     def test_learn_starts_in_the_lab_that_the_student_works_on(self):
         progress = (session := learn.start(self.pack(FILES))).progress
-        self.assertEqual((session.step.lab, progress.skipped), ("election", {"election/1"}))
+        self.assertEqual((session.step.lab, progress.skipped),
+                         ("election", {"election/1"}))

@@ -1,4 +1,4 @@
-"""Runs grade-class commands with the real intake. Only the grader is a stand-in."""
+"""Runs grade-class commands with the real intake and a stand-in grader."""
 
 import os
 import pathlib

@@ -46,9 +46,11 @@ class Term:
         self.downloads, self.dropped = {}, set()
         self.uploads, self.counts = 0, collections.Counter()
         self.is_from_canvas = seed % 2 == 1  # File names have attempts' ids.
-        last = list(self.facts.labs)[-1]  # Its extensions may still be running.
+        last = list(
+            self.facts.labs)[-1]  # Its extensions may still be running.
         self.facts.labs[last].now = hours = rng.choice((12, 12, 60, 2000))
-        test.now = datetime.datetime.fromisoformat(f"{time(last, hours)}+00:00")
+        test.now = datetime.datetime.fromisoformat(
+            f"{time(last, hours)}+00:00")
         self.missing = rng.choice(("", "0"))
         self.write("secret", "the secret of this term")
         for name in self.facts.labs:
