@@ -58,8 +58,8 @@ STARTERS: Mapping[str, Starter] = {
   needs one of them gets await_snapshot_send() instead. Lab 4 calls
   replication_restored() after it has restored a snapshot, and at a restart
   it does so before replication_start().
-- Labs 5 and 9 wait until an entry of the leader's own term is committed,
-  which must happen even if no client proposes anything.
+- Labs 5 and 9 rely on the no-op that a leader appends after its election,
+  even if no client proposes anything.
 - Lab 6 computes leases from AppendEntries and its replies. Send each one,
   including heartbeats, with await_call() (retry.h), which runs the
   interceptors. await_rpc_call() bypasses them.

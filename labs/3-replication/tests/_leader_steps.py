@@ -229,7 +229,7 @@ async def logs_repaired(c: Any) -> None:
                            "progress_fails, and move next back.")
     await next_appends(c, two, 2)
     two.log.clear()
-    c.note("node 2 now rejects every request")
+    c.note("node 2 loses its log, although it has acknowledged the entries")
     await _check_idle(c, two, _NO_OP_INDEX, "Keep next above match.")
 
 
