@@ -138,8 +138,8 @@ class Session:
                              [*outcome.film, (caption, outcome.view)])
         question = questions.view_at(scenario.questions, line)
         return {**step, "alerts": self._alerts(scenario, line, outcome),
-                "question": question and {**question,
-                                          "is_off_script": is_off_script}}
+                "question": question and dict(question,
+                                              is_off_script=is_off_script)}
 
     def _alerts(self, scenario: Scenario, line: int,
                 outcome: Outcome) -> List[List[str]]:

@@ -21,7 +21,7 @@ export function showHint() {
   drawHint();
 }
 
-/** @param {typeof puzzle} shown */
+/** @param {import("./api.js").Puzzle | null | undefined} shown */
 export function drawPuzzle(shown) {
   if (shown?.start !== puzzle?.start) hintsShown = 0;
   puzzle = shown;
