@@ -66,9 +66,8 @@ static int restore(bool is_first, struct bytes piece)
 
 const struct machine *membership_machine(const struct machine *store)
 {
-    static const struct machine machine = {.await_apply = await_apply,
-                                           .snapshot = snapshot,
-                                           .restore = restore};
+    static const struct machine machine = {
+        .await_apply = await_apply, .snapshot = snapshot, .restore = restore};
 
     inner = store;
     applied = members_first();
