@@ -74,6 +74,11 @@ class Term:
             self.check_fairness(action.__name__, before, name, student)
             if rng.random() < 0.08:
                 self.report(name)
+        name = list(facts.labs)[-1]
+        for student in facts.students:  # Those without work ask for time.
+            if student not in facts.labs[name].work and rng.random() < 0.5:
+                self.log.append(f"extend {name} {student}")
+                self.extend(name, student)
         for name in rng.sample(list(facts.labs), len(facts.labs)):
             self.report(name)
         rng.choice((self.repeat, self.conflict, self.term, self.term))(
