@@ -31,7 +31,8 @@ _ANY = re.compile(r"\b(?:N-name|NAME|KIT|N)\b"  # to be filled in
                   r"|(?<=released/)\d\.\d+")    # or still to come
 _OUT = re.compile(r"(?:OUT|RESULTS|build|[\w-]+-results)/")  # made
 # Whose options stand elsewhere than in the program that is typed: where.
-PARSERS = {"grader/grade": "grader/conclave/command/options",
+PARSERS = {"grader/learn": "grader/conclave/learn/main.py",
+           "grader/grade": "grader/conclave/command/options",
            "grader/hunt": "grader/conclave/hunting/cli",
            "grader/grade-class": "grader/classroom/",
            "grader/bake-off": "grader/classroom/bake_off",
