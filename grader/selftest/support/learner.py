@@ -61,13 +61,13 @@ def _take_terminal():
 class Screen:
     """Reads the frames that learn/terminal.py draws."""
 
-    def __init__(self, case, workspace, **env):
+    def __init__(self, case, workspace, command=("make", "learn"), **env):
         self.master, self.slave = os.openpty()
         self.original_mode = termios.tcgetattr(self.slave)
         self.output = b""
         self.resize(100, 40)
         self.process = subprocess.Popen(
-            ["make", "learn"], cwd=workspace.home, stdin=self.slave,
+            command, cwd=workspace.home, stdin=self.slave,
             stdout=self.slave, stderr=self.slave, start_new_session=True,
             env={**workspace.env, "TERM": "xterm", **env},
             preexec_fn=_take_terminal)
