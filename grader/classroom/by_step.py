@@ -1,7 +1,7 @@
 """`grade-class --steps`: the class by step, at any time before the deadline.
 
-    DIR/stuck.html   the page, without names
-    DIR/steps.csv    each student's step
+    stuck.html   the page, without names
+    steps.csv    each student's step
     DIR/.checks/     the results, so that unchanged work is not run again
 """
 

@@ -18,7 +18,8 @@ from .words import sent as sent_for
 # Of each shard, the node that serves it.
 AT = {SPREAD[0]: 1, SPREAD[0] + 1: 1, SPREAD[1]: 2, SPREAD[1] + 1: 2,
       SPREAD[2]: 3}
-TASK_7C = "labs/11-transactions/README.md, Task 7c"
+TASK_7 = "labs/11-transactions/README.md, Task 7"
+TASK_7C = f"{TASK_7}c"
 FATES = (commit, abort, commit, None)   # one after the other
 Key = Tuple[int, str]   # its shard, and its name
 
