@@ -19,7 +19,7 @@ _HINT = ("Keep every index and term in a uint64_t, also in loops, parameters "
 def _check_reply(c: Any, reply: Any, **wanted: int) -> None:
     seen = {name: reply[name] for name in wanted}
     c.check(seen == wanted, node=1, expected=f"the reply has {wanted}",
-            observed=str(seen))
+            observed=str(seen), hint=_HINT)
 
 
 async def _follow(c: Any, two: Seat, three: Seat, edge: int) -> None:
@@ -40,7 +40,7 @@ async def _follow(c: Any, two: Seat, three: Seat, edge: int) -> None:
                   what=f"node 1 applies entry {edge - 1}")
     c.check(c.log.reached(1) == edge - 1, node=1,
             expected=f"only the entries up to {edge - 1} are applied",
-            observed=f"node 1 applied entry {c.log.reached(1)}")
+            observed=f"node 1 applied entry {c.log.reached(1)}", hint=_HINT)
 
 
 async def _serve(seat: Seat, ends: List[int], place: int) -> None:
@@ -73,7 +73,8 @@ async def _lead(c: Any, seats: Tuple[Seat, Seat], edge: int) -> None:
         made = await c.log.propose(1, b"command")
         c.check(made.ok and made.index > edge + 3, node=1,
                 expected=f"a command commits after entry {edge + 3}",
-                observed=made.text or f"{made.outcome}, index {made.index}")
+                observed=made.text or f"{made.outcome}, index {made.index}",
+                hint=_HINT)
         await c.until(lambda: min(ends) >= made.index, limit_s=SOON_S,
                       what=f"both peers get entry {made.index}")
     finally:
@@ -85,7 +86,7 @@ async def _lead(c: Any, seats: Tuple[Seat, Seat], edge: int) -> None:
 @test("Indexes and terms pass 2^31 and 2^32", part="B", points=1, peers=[2, 3],
       config=dict(KEEN, election_min_ms=1500, election_max_ms=1600), seeds=2,
       worlds=("sim",), needs="commits", behind="restored_snapshot",
-      rule=_RULE, hint=_HINT)
+      rule=_RULE)
 async def wide_numbers(c: Any) -> None:
     """A snapshot starts node 1's log just below 2^31 or 2^32. As a follower,
     the node appends and replaces entries across that index. It is then elected
