@@ -4,9 +4,11 @@ and `expect` lines."""
 import itertools
 import random
 import unittest
+from dataclasses import replace
 
+from conclave.engine.trial import run_sim
 from conclave.playground import tours
-from conclave.scenarios import initial
+from conclave.scenarios import as_test, initial
 from conclave.scenarios.syntax import parse
 from playing import alarms, graded, played, random_moves, reference
 
@@ -70,6 +72,17 @@ class Facts(unittest.TestCase):
                 "ask 1 REQ 1 6 INCR n\nrun 120\n")
         self.assertEqual(played(text).view["panels"][-1][1:], [
             ["1", "1", "6", "8"], ["2", "1", "6", "8"], ["3", "1", "4", "7"]])
+
+    def test_no_client_reads_the_session_table_outside_the_playground(self):
+        scenario, replies = parse("lab kv"), []
+
+        async def probe(c):
+            await c.start()
+            replies.append(await c.cmd(1, "REQINFO", "1", "1"))
+
+        run_sim(replace(reference().build(scenario).test.trial,
+                        spec=as_test.spec_of(scenario, "play", [], probe)))
+        self.assertIn("only in the playground", str(replies))
 
     def test_a_counter_is_split_only_where_that_is_certain(self):
         text = ("lab gossip\nrun 450\npartition 3\nask 1 INCRBY counter 5\n"
