@@ -102,8 +102,19 @@ def _command(progress: Progress, variable: str, name: str) -> str:
     is_default = progress.submission == progress.root / "labs" and \
         not (progress.root / "solution").is_dir()
     directory = shlex.quote(short_path(progress.submission))
-    return f"make play {variable}={name}" + \
+    return f"{_launcher() or 'make'} play {variable}={name}" + \
         f" SUBMISSION={directory}" * (not is_default)
+
+
+def _launcher() -> str:
+    """It is set under `grader/container learn`, which publishes no port. The
+    playground then needs a container of its own."""
+    return os.environ.get("CONCLAVE_MAKE", "")
+
+
+def _elsewhere(progress: Progress, variable: str, puzzle: Puzzle) -> str:
+    return "In another terminal, run: " + _command(progress, variable,
+                                                   puzzle.name)
 
 
 def offer(puzzle: Puzzle, result: Result) -> List[Line]:
@@ -163,7 +174,7 @@ def harm(session: Session) -> Optional[Puzzle]:
 def harm_notice(session: Session, has_keys: bool) -> List[Line]:
     puzzle = harm(session)
     return [Line(f"Why it matters: {puzzle.harm}"), Line(
-        "Press w to watch that happen." if has_keys else
+        "Press w to watch that happen." if has_keys and not _launcher() else
         "To watch it, run: " + _command(session.progress, "HARM", puzzle.name),
         CYAN)] if puzzle else []
 
@@ -210,7 +221,9 @@ class Puzzles:
         if puzzle is None or result is None:
             return harm_notice(self._session, has_keys=True)
         self._shown_at[puzzle.name] = self._session.step
-        return [*offer(puzzle, result), INVITATION]
+        return [*offer(puzzle, result),
+                Line(_elsewhere(self._progress, "PUZZLE", puzzle), CYAN)
+                if _launcher() else INVITATION]
 
     def schedule(self, is_idle: bool) -> None:
         puzzle, result = self._next()
@@ -239,6 +252,8 @@ class Puzzles:
             "There is no run to watch for this step."
 
     def _serve(self, variable: str, puzzle: Puzzle) -> str:
+        if _launcher():
+            return _elsewhere(self._progress, variable, puzzle)
         self._end(self._server)
         self._server = _start(self._progress, f"--{variable.lower()}",
                               puzzle.name)

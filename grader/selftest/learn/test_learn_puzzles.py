@@ -1,14 +1,32 @@
 """The puzzles in `make learn`, on a solution that is done only in part."""
 
+import os
+import types
 import unittest
+from unittest import mock
 
+from conclave.learn import puzzles
+from conclave.puzzles import catalog
 from learner import Workspace
+from paths import ROOT
 from shared_objects import share_objects
 
 SLOW = 30
 
 
 class Puzzles(unittest.TestCase):
+    @mock.patch.dict(os.environ, CONCLAVE_MAKE="grader/container")
+    def test_a_container_names_the_command_that_publishes_a_port(self):
+        keys = puzzles.Puzzles(types.SimpleNamespace(
+            step=None, progress=types.SimpleNamespace(
+                root=ROOT, submission=ROOT / "labs")))
+        self.addCleanup(keys.close)
+        with mock.patch.object(puzzles, "harm",
+                               lambda _: catalog.puzzles()["double-vote"]):
+            self.assertIn("run: grader/container play HARM=double-vote",
+                          keys.watch())
+        self.assertEqual(keys.files(), [])
+
     def test_a_harm_comes_first_and_a_puzzle_later(self):
         kit = Workspace(self.addCleanup, "FROM=2")
         share_objects(kit.home)
