@@ -1,7 +1,8 @@
 """Draws a view as SVG, for the page and for the assignments' figures.
 
 The nodes form a ring, and tables.py draws what is next to it. A message that a
-caption or an alert names has its own label; the others on a link share one.
+caption or an alert names has its own label; the others on a link share one,
+which names the most important of them and has a badge with their number.
 page/picture.css has the styles.
 """
 
@@ -113,8 +114,9 @@ def _node(node: NodeView, at: complex, side: str) -> str:
 
 
 def _labels(messages: Sequence[MessageView]
-            ) -> Iterator[Tuple[Sequence[int], List[str], str]]:
-    """Each has a link, styles and a text. The important ones come first."""
+            ) -> Iterator[Tuple[Sequence[int], List[str], str, int]]:
+    """Each has a link, styles, a text and the number of its messages. The
+    important ones come first."""
     def styles(one: MessageView) -> List[str]:
         is_negative = one["label"] in ("refused", "rejected", "error")
         return [one["kind"], one["fate"], one["mark"],
@@ -126,17 +128,23 @@ def _labels(messages: Sequence[MessageView]
         if one["mark"] in ("named", "cited"):
             marked.append(tuple(one["link"]))
             yield one["link"], styles(one), \
-                one["label"] + " (lost)" * (one["fate"] == "lost")
+                one["label"] + " (lost)" * (one["fate"] == "lost"), 1
         else:
             links.setdefault(tuple(one["link"]), []).append(one)
     for link, held in links.items():
-        live = [one for one in held if not (one["late"] or one["mark"])]
-        if live:
-            yield link, styles(live[-1]), \
-                live[-1]["label"] + f" +{len(live) - 1}" * (len(live) > 1)
-        elif link not in marked:
+        top = min(reversed(held), key=lambda one: (
+            bool(one["mark"]), one["routine"], one["late"]))
+        is_notable = not (top["mark"] or top["late"] and top["routine"])
+        label = "late " * top["late"] + top["label"]
+        if is_notable and not all(one["late"] for one in held):
+            yield link, styles(top), label, len(held)
+        elif link in marked:
+            continue
+        elif is_notable:
+            yield link, ["faint", "flying"], label, len(held)
+        else:
             yield link, ["faint", "flying"], \
-                "…" if held[0]["mark"] else f"{len(held)} late"
+                "…" if top["mark"] else f"{len(held)} late", 1
 
 
 def _messages(messages: Sequence[MessageView],
@@ -144,11 +152,11 @@ def _messages(messages: Sequence[MessageView],
     """The arrows and the labels."""
     wanted = list(_labels(messages))
     ends = {(link[0], link[1]): _arrow(places[link[0]], places[link[1]])
-            for link, _, _ in wanted}
+            for link, *_ in wanted}
     taken = [Box(at, _NODE_SIZE) for at in places.values()]
     taken += [Box(end, 14 + 14j) for _, end in ends.values()]
     arrows, labels = [], []
-    for (sender, receiver), styles, label in wanted:
+    for (sender, receiver), styles, label, count in wanted:
         start, end = ends[sender, receiver]
         ahead = (end - start) / abs(end - start)
         style, is_faint = " ".join(filter(None, styles)), "faint" in styles
@@ -171,9 +179,16 @@ def _messages(messages: Sequence[MessageView],
                         end + ahead * other) for one, other in tips]
         labels.append(button(
             f"message {style}", f"{sender}>{receiver}",
-            f"from node {sender} to node {receiver}: {label}",
+            f"from node {sender} to node {receiver}: {label}"
+            + f" (one of {count} messages)" * (count > 1),
             [box.rect(int(size.imag / 2)),
              text(box.center, label, "small" if is_faint else "bold")]))
+        if count > 1:
+            corner = box.center + size.conjugate() / 2 - 6 - 3j
+            labels.append(
+                f'<g class="count"><title>{count} messages</title>'
+                + Box(corner, 12 + 9 * len(str(count)) + 21j).rect(10, "badge")
+                + text(corner, count, "inverse small") + "</g>")
     return arrows, labels
 
 

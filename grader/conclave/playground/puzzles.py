@@ -6,6 +6,7 @@ from __future__ import annotations
 import itertools
 import json
 import pathlib
+import re
 from dataclasses import replace
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
@@ -13,6 +14,7 @@ from ..puzzles import catalog, search
 from ..puzzles.catalog import Puzzle
 from ..scenarios import syntax
 from ..scenarios.messages import listed
+from ..scenarios.narration import instruction
 from ..scenarios.scenario import PASSIVE, Scenario
 from ..submissions.build import NotBuilt
 from . import tours
@@ -42,8 +44,7 @@ def state(runner: Runner, scenario: Scenario, line: int,
     `bug` line is a puzzle whose change is that patch."""
     if not scenario.goal:
         return None
-    is_solved = scenario.is_changed and any(
-        one.rule == scenario.watched_rule for one in outcome.violations)
+    is_solved = scenario.is_changed and _has_won(scenario, outcome)
     parts_at, difference = _parting(runner, scenario, line) \
         if is_solved or scenario.is_unchanged else (0, "")
     shown = {"goal": scenario.goal[1], "hints": scenario.hints, "change": "",
@@ -51,20 +52,41 @@ def state(runner: Runner, scenario: Scenario, line: int,
              "solution": "", "next": "", "is_solved": is_solved,
              "can_compare": bool(scenario.bug or scenario.puzzle),
              "is_unchanged": scenario.is_unchanged, "parts_at": parts_at,
-             "difference": difference}
+             "difference": difference,
+             "is_prevented": _is_prevented(runner, scenario)}
     if not scenario.puzzle:
         return shown
     puzzle, change = named(scenario.puzzle), runner.change(scenario.puzzle)
-    witness = puzzle.solved_text[len(puzzle.text):].splitlines()
+    witness = syntax.parse(puzzle.solved_text).moves[
+        len(syntax.parse(puzzle.text).moves):]
     others = started(runner)
-    subject = "This line is changed" if runner.is_reference \
-        else "This line of yours is changed"
-    return {**shown, "diff": change.diff, "start": puzzle.text,
-            "change": f"{subject}: {change.place}, {change.function}",
-            "hints": [*puzzle.hints, f"One solution: {'; '.join(witness)}"],
+    subject = "This line" if runner.is_reference else "This line of yours"
+    verb, diff = "is changed", change.diff
+    if scenario.is_unchanged:
+        verb = "is restored"
+        diff = [" " + one[1:] for one in diff if not one.startswith("+")]
+    return {**shown, "diff": diff, "start": puzzle.text,
+            "change": f"{subject} {verb}: {change.place}, {change.function}",
+            "hints": [*puzzle.hints, "One solution: "
+                      + "; ".join(map(instruction, witness)) + "."],
             "solution": puzzle.solved_text,
             "next": "".join(one.text for one
                             in others[others.index(puzzle) + 1:][:1])}
+
+
+def _has_won(scenario: Scenario, outcome: Outcome) -> bool:
+    return any(one.rule == scenario.watched_rule for one in outcome.violations)
+
+
+def _is_prevented(runner: Runner, scenario: Scenario) -> bool:
+    """Whether the unchanged code runs, and withstands a winning scenario."""
+    if not scenario.is_unchanged:
+        return False
+    last = scenario.positions()[-1]
+    changed, = runner.run(replace(scenario, is_unchanged=False), last)
+    unchanged, = runner.run(scenario, last)
+    return _has_won(scenario, changed) and not (unchanged.violations
+                                                or unchanged.failure)
 
 
 def _parting(runner: Runner, scenario: Scenario, last: int) -> Tuple[int, str]:
@@ -78,8 +100,8 @@ def _parting(runner: Runner, scenario: Scenario, last: int) -> Tuple[int, str]:
                  if all(pair) and pair[0] != pair[1]][:_MAX_FACTS]
         if pairs and move.line > scenario.stops()[0]:
             changed, unchanged = map(listed, zip(*pairs))
-            return move.line, (f"After '{move.text}', {changed}. On the "
-                               f"unchanged code, {unchanged}.")
+            return move.line, (f"After you {instruction(move)}, {changed}. On "
+                               f"the unchanged code, {unchanged}.")
     return 0, ""
 
 
@@ -88,15 +110,16 @@ def _facts(outcome: Outcome) -> List[str]:
     because two runs may send them at different times."""
     def about(name: str, usual: str, **special: str) -> List[str]:
         return [f"node {node} " + special.get(facts[name], usual).format(
-            facts[name]) if name in facts else ""
+            facts[name], **facts) if name in facts else ""
             for node, facts in outcome.facts.items()]
 
-    replies = {tuple(one["link"]): one["label"]
+    replies = {tuple(one["link"]): re.sub(r"^frame \d+: ", "", one["label"])
                for one in outcome.view["messages"]
                if one["name"] and one["kind"].endswith("Reply")}
     answers = {node: reply for node, _, reply in outcome.view["clients"]}
     return [
-        *about("role", "is a {}", down="is down"),
+        *about("role", "is a {}", down="is down",
+               candidate="is a candidate with {votes} of the votes"),
         *about("vote", "has voted for node {}", none="has not voted"),
         *about("log", "has entries of the terms {}", none="has no entry"),
         *(f"node {node}'s client " + (f"has the reply '{answers[node]}'"

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Set
 
 from ..command import local_tests
 from ..common.failure import GraderError
@@ -20,6 +20,7 @@ from ..observed.record import Violation
 from ..puzzles import catalog
 from ..puzzles.search import Unavailable
 from ..scenarios import initial, questions, syntax
+from ..scenarios.narration import capitalized, instruction
 from ..scenarios.scenario import Scenario
 from ..scenarios.syntax import BadScenario
 from ..submissions.build import NotBuilt
@@ -40,11 +41,31 @@ def _explained(violation: Violation) -> str:
     return f"Expected: {violation.expected}. Actual: {violation.observed}."
 
 
+def _told(violation: Violation) -> str:
+    """For a violation that the scenario intends."""
+    return (f"{capitalized(violation.observed)}. This breaks the rule that "
+            f"{violation.expected}.")
+
+
+def _setback(scenario: Scenario, line: int, outcome: Outcome) -> List[str]:
+    """The heading and text for a move or an `expect` line that has failed."""
+    if line in outcome.unmet:
+        return [f"Line {line} does not hold",
+                f"{scenario.lines[line - 1]}: {outcome.unmet[line]}"]
+    move, = (one for one in scenario.moves if one.line == line)
+    text = f"{capitalized(instruction(move))}: {outcome.impossible[line]}."
+    if line == outcome.line:
+        return ["This move did not succeed", text]
+    return ["An earlier move did not succeed",
+            f"{text} It is line {line} under Moves."]
+
+
 class Session:
     def __init__(self, runner: Runner):
         self.runner = runner
         self.lab = syntax.DEFAULT_LAB  # of a scenario that names none
         self.debugger_page = "Click Debugger in the playground."
+        self._solved: Set[str] = set()  # puzzles, since the server started
         self.tours = {name: tours.text_of(name) for name, tour
                       in tours.TOURS.items() if tour.lab in runner.labs}
 
@@ -97,7 +118,14 @@ class Session:
         profile = scenario.profile
         puzzle = puzzles.state(self.runner, scenario, line, outcome)
         if puzzle and puzzle["is_solved"]:
+            self._solved.add(scenario.puzzle)
             step["alerts"] += self._keep_solution(scenario, line)
+        elif puzzle and puzzle["is_prevented"]:
+            owner = "The" if scenario.bug or self.runner.is_reference \
+                else "Your"
+            step["alerts"].insert(0, [
+                "good", "Harm prevented", f"{owner} unchanged code withstands "
+                "these moves. They reach the goal only with the change."])
         return {**step, "live": {
             "code": f"Running {self._code(scenario)}",
             "is_solution": bool(scenario.bug)
@@ -106,6 +134,10 @@ class Session:
             "played": scenario.text_until(line),
             "positions": scenario.positions(),
             "puzzle": puzzle,
+            "solved": [one.title for one in catalog.puzzles().values()
+                       if one.name in self._solved
+                       or not self.runner.is_reference
+                       and one.solution_path(self.runner.root).exists()],
             "stuck": bool(outcome.failure or line in outcome.impossible),
             "recording": next((name for name, tour in self.tours.items()
                                if tour == text and step["alerts"]), "")}}
@@ -161,20 +193,16 @@ class Session:
                 alerts.append(["bad", f"Rule {one.rule} violated",
                                _explained(one)])
             elif scenario.goal:
-                alerts.append(["good", "Goal reached", _explained(one)])
+                alerts.append(["good", "Goal reached", _told(one)])
             else:
                 alerts.append(["bad", "The harm",
-                               f"{scenario.harm[1]} {_explained(one)}"])
+                               f"{scenario.harm[1]} {_told(one)}"])
         # In a puzzle, a move that fails is an experiment, and soon forgotten.
-        problems = {at: text for at, text
-                    in {**outcome.impossible, **outcome.unmet}.items()
-                    if at == line or not scenario.goal}
+        problems = [at for at in (*outcome.impossible, *outcome.unmet)
+                    if at == line or not scenario.goal]
         if problems and not outcome.failure:
             first = line if line in problems else min(problems)
-            verdict = "does not hold" if first in outcome.unmet \
-                else "was not possible"
-            alerts.append(["note", f"Line {first} {verdict}",
-                           f"{scenario.lines[first - 1]}: {problems[first]}"])
+            alerts.append(["note", *_setback(scenario, first, outcome)])
         return alerts
 
     def save(self, scenario: Scenario, line: int, name: str,
@@ -193,6 +221,10 @@ class Session:
                               "another name.")
         text = re.sub(r"(?im)^\s*(bug|puzzle|goal|harm|hint|title|say)\s.*\n",
                       "", scenario.text_until(line))
+        if scenario.goal:
+            text = (f"# Moves for the puzzle \"{scenario.title or name}\".\n"
+                    f"# Goal: {scenario.goal[1]}\n# Correct code prevents "
+                    f"that, and so passes this test.\n{text}")
         if expect:
             outcome, = self.runner.run(scenario, line)
             keys = dict.fromkeys(["term", "log", *(

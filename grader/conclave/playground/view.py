@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from ..scenarios.player import Player
 
 _CLIENTS = 5  # the latest requests that are shown
+_ROUTINE = "heartbeat", "alive?", "ok"
 
 
 class NodeView(TypedDict):
@@ -34,6 +35,7 @@ class MessageView(TypedDict):
     label: str
     fields: str
     late: bool
+    routine: bool  # a heartbeat, its reply, or a reply that comes too late
     fate: str  # "flying", "delivered" or "lost"
     mark: str  # "named" by the caption, "cited" by an alert, "dimmed" or ""
 
@@ -73,7 +75,8 @@ def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
         messages.append(MessageView(
             link=one.link, name=name, kind=one.kind, fields=one.fields_text,
             label=f"frame {number}: " * (mark == "cited") + one.label,
-            late=late, fate=fate, mark=mark))
+            late=late, fate=fate, mark=mark,
+            routine=one.label in _ROUTINE or late and not one.is_request))
     return messages
 
 
@@ -84,7 +87,7 @@ def _lines(player: Player, node: int, columns: Dict[str, str]) -> List[str]:
     if state.role == "down" or state.term is None or state.vote is None:
         return [f"{name} {value}" for name, value in columns.items()][:2]
     vote = "no vote" if state.vote < 0 else f"voted for {state.vote}"
-    if state.role != "follower":
+    if state.role != "follower" and state.vote == node:
         votes = player.net.progress.votes(state.term, node)
         vote = f"{votes} vote{'s' * (votes > 1)}"
     spec = player.c.spec

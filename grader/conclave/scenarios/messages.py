@@ -11,6 +11,8 @@ from .scenario import Pattern
 
 _MAX_VALUE = 8  # characters of a value in a label
 _MAX_TEXT = 40  # bytes of a field that is shown as text
+# The labels of replies that say no, and what to call such a reply.
+NEGATIVE = {"refused": "a refusal", "rejected": "a rejection"}
 
 
 def listed(words: Sequence[object]) -> str:

@@ -2,13 +2,30 @@
 
 from __future__ import annotations
 
-from typing import Dict, Iterator, List, Mapping, Sequence, Tuple
+from dataclasses import replace
+from typing import Callable, Dict, Iterator, List, Mapping, Sequence, Tuple
 
 from ..observed.raft_state import NO_VOTE, RaftState
-from .messages import Message, entries_text, listed
+from .messages import NEGATIVE, Message, entries_text, listed
 from .network import last_index, term_at
+from .scenario import Move, Pattern
 
 _MAX_CHANGES = 3  # in one sentence
+# The moves as instructions, with their arguments in order.
+_INSTRUCTIONS = {
+    "timeout": "time out node {}", "wait": "run node {}'s clock",
+    "run": "run the cluster for {} ms", "step": "take a step",
+    "deliver": "deliver {}", "call": "deliver {}, and then the reply",
+    "drop": "drop {}", "duplicate": "duplicate {}", "show": "show {}",
+    "elect": "elect node {} with the votes of {}",
+    "replicate": "replicate node {}'s log to {}",
+    "heartbeat": "send node {}'s heartbeat to {}",
+    "crash": "crash node {}", "restart": "restart node {}",
+    "stall": "stall node {}'s disk", "unstall": "resume node {}'s disk",
+    "sync": "finish one sync of node {}", "heal": "heal the network",
+    "partition": "partition the network", "cut": "cut a link",
+    "ask": "send node {} the command {}", "write": "write {1} at node {0}",
+    "read": "read at node {}", "snapshot": "take a snapshot at node {}"}
 
 
 def nodes_text(nodes: Sequence[int]) -> str:
@@ -23,23 +40,71 @@ def messages_text(messages: Sequence[Message]) -> str:
     return f"node {sender}'s {messages[0].kind} to node {receiver}"
 
 
-def received(messages: Sequence[Message]) -> str:
+def _pattern_text(pattern: Pattern) -> str:
+    words = ["the" if pattern.links else "every", "late" * pattern.is_late,
+             " or ".join(pattern.kinds) or "message"]
+    if pattern.term is not None:
+        words.append(f"of term {pattern.term}")
+    if pattern.entry:
+        words.append(f"with entry {pattern.entry}")
+    if pattern.links:
+        senders, receivers = (sorted(set(one)) for one in zip(*pattern.links))
+        words.append(f"from {nodes_text(senders)} to {nodes_text(receivers)}")
+    return " ".join(filter(None, words))
+
+
+def instruction(move: Move) -> str:
+    """A move in words, for a player who clicks and knows no notation."""
+    args = list(move.args)
+    if move.verb in ("elect", "replicate", "heartbeat"):
+        args[1] = nodes_text(args[1])
+    elif move.verb == "ask":
+        args[1] = " ".join(args[1])
+    elif args and isinstance(args[0], Pattern):
+        args[0] = _pattern_text(args[0])
+    text = _INSTRUCTIONS[move.verb].format(*args)
+    if move.verb == "replicate" and args[2:]:
+        text += f" up to entry {args[2]}"
+    return text
+
+
+def capitalized(text: str) -> str:
+    return text[:1].upper() + text[1:]
+
+
+def received(messages: Sequence[Message],
+             verdict_on: Callable[[Message], str]) -> str:
+    """`verdict_on` returns a key of NEGATIVE, or an empty text."""
     kinds = {one.kind for one in messages}
-    senders = sorted({one.frame.frm for one in messages})
-    receivers = sorted({one.frame.to for one in messages})
-    if len(kinds) != 1 or len(senders) > 1 and len(receivers) > 1:
+    if len(kinds) != 1 or all(len(set(ends)) > 1 for ends
+                              in zip(*(one.link for one in messages))):
         return f"{messages_text(messages)} arrived"
-    return (f"{nodes_text(receivers)} received {kinds.pop()} from "
-            f"{nodes_text(senders)}")
+    links: Dict[str, List[Tuple[int, int]]] = {}
+    for one in messages:
+        verdict = verdict_on(one)
+        links.setdefault(
+            f"received {NEGATIVE[verdict]}" if verdict and not one.is_request
+            else f"{verdict or 'received'} {one.kind}", []).append(one.link)
+    clauses = []
+    for what, used in links.items():
+        senders, receivers = (nodes_text(sorted(set(ends)))
+                              for ends in zip(*used))
+        clauses.append(f"{receivers} {what} from {senders}")
+    return "; ".join(clauses)
 
 
-def _changes(old: RaftState, new: RaftState) -> Iterator[Tuple[int, str]]:
+def _changes(node: int, old: RaftState,
+             new: RaftState) -> Iterator[Tuple[int, str]]:
     """What a running node did, with a rank; the lowest matters most."""
     if old.term is None or new.term is None or new.role == "down":
         return
     if old.role != new.role == "follower":
         yield 1, "stepped down"
     is_new = (old.role, old.term) != (new.role, new.term)
+    if is_new and old.role == new.role != "follower" and new.vote != node:
+        yield 0, f"moved to term {new.term} without stepping down"
+        is_new = False
+        old = replace(old, term=new.term, vote=NO_VOTE)
     if is_new and new.role == "leader":
         yield 0, f"became the leader of term {new.term}"
     elif is_new and new.role == "candidate":
@@ -69,7 +134,7 @@ def sentence(action: str, before: Mapping[int, RaftState],
     """A move's action, followed by its most important effects."""
     changes: Dict[Tuple[int, str], List[int]] = {}
     for node in after:
-        for change in _changes(before[node], after[node]):
+        for change in _changes(node, before[node], after[node]):
             changes.setdefault(change, []).append(node)
     important = sorted(changes)[:_MAX_CHANGES]
     by_subject: Dict[str, List[str]] = {}
@@ -78,9 +143,8 @@ def sentence(action: str, before: Mapping[int, RaftState],
             by_subject.setdefault(nodes_text(nodes), []).append(change[1])
     clauses = [action]
     for subject, verbs in by_subject.items():
-        if action.startswith(subject + " "):
+        if action.startswith(subject + " ") and ";" not in action:
             clauses[0] = listed([action, *verbs])
         else:
             clauses.append(f"{subject} {listed(verbs)}")
-    text = "; ".join(clauses)
-    return f"{text[0].upper()}{text[1:]}."
+    return capitalized("; ".join(clauses)) + "."

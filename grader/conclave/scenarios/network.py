@@ -11,7 +11,7 @@ from ..observed.named_messages import name_of
 from ..observed.raft_state import RaftState, self_reported
 from ..worlds.sim_world import SimWorld
 from .labs import OTHER, Profile
-from .messages import Message
+from .messages import NEGATIVE, Message
 from .progress import Progress
 from .scenario import DELIVERED, LOST, Pattern
 
@@ -31,9 +31,11 @@ class Network:
         self.held_syncs: Dict[int, int] = {}
         # A node that is down keeps its last state, with the role "down".
         self.states = {node: RaftState("down") for node in world.ids}
+        self.history: List[Tuple[int, RaftState]] = []  # each reported state
         self._reports: Dict[int, str] = {}
         self._profile = profile
         self._requests: Dict[Tuple[int, int], Message] = {}  # by call
+        self._replies: Dict[Tuple[int, int], Message] = {}
         self._pending: Dict[int, int] = {}  # deliveries so far, by frame
         self._frames_seen = 0
 
@@ -102,6 +104,7 @@ class Network:
             if report != self._reports.get(node):
                 self.states[node] = self_reported(report) or RaftState(
                     "starting" if self._profile.has_raft else "up")
+                self.history.append((node, self.states[node]))
         for node in self._reports.keys() - reports.keys():
             self.states[node] = replace(self.states[node], role="down")
         self._reports = reports
@@ -125,6 +128,7 @@ class Network:
         elif request:
             message = message._replace(deadline_us=request.deadline_us,
                                        is_leaders=request.is_leaders)
+            self._replies[message.call] = message
         self.sent[frame.n] = message
         self._pending[frame.n] = 0
 
@@ -146,6 +150,13 @@ class Network:
     def reply_to(self, request: Message) -> Optional[Message]:
         return next((one for one in reversed(self.held)
                      if not one.is_request and one.call == request.call), None)
+
+    def verdict_on(self, message: Message) -> str:
+        """The label of a reply, or of the latest reply to a request, if that
+        label is in NEGATIVE."""
+        reply = self._replies.get(message.call) if message.is_request \
+            else message
+        return reply.label if reply and reply.label in NEGATIVE else ""
 
     def tick_until(self, node: int, limit_ms: int,
                    is_done: Callable[[], object] = bool) -> bool:

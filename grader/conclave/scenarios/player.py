@@ -226,9 +226,12 @@ class Player:
             self.net.tick_until(message.frame.to, _REPLY_MS,
                                 lambda: self.net.reply_to(message))
 
+    def _received(self, messages: Sequence[Message]) -> str:
+        return narration.received(messages, self.net.verdict_on)
+
     async def _relay(self, message: Message) -> None:
         self._hand_over(message)
-        await self._report(narration.received([message]))
+        await self._report(self._received([message]))
 
     async def _exchange(self, request: Optional[Message]) -> None:
         if request is not None:
@@ -240,14 +243,14 @@ class Player:
     async def _deliver(self, pattern: Pattern) -> str:
         for message in self._select(pattern):
             self._hand_over(message)
-        return narration.received(self.delivered)
+        return self._received(self.delivered)
 
     async def _call(self, pattern: Pattern) -> str:
         requests = []
         for request in self._select(pattern):
             requests.append(request)
             await self._exchange(request)
-        return narration.received(
+        return self._received(
             requests if len(requests) == 1 else self.delivered)
 
     def _apply(self, verb: str, pattern: Pattern) -> str:
@@ -290,7 +293,7 @@ class Player:
     async def _elect(self, node: int, voters: Sequence[int]) -> str:
         if self._leads(node):
             return f"node {node} is already a leader"
-        for _ in range(_MAX_ELECTIONS):
+        for count in range(1, _MAX_ELECTIONS + 1):
             term = self.states[node].term
             await self._report(await self._timeout(node))
             for voter in voters:
@@ -305,8 +308,17 @@ class Player:
             self.net.tick_until(node, _REPLY_MS,
                                 lambda: self.states[node].role != "candidate")
             if self._leads(node):
-                return f"node {node} timed out"
-        raise Impossible(f"node {node} won none of {_MAX_ELECTIONS} elections")
+                return f"node {node} timed out" + \
+                    f" {count} times" * (count > 1)
+            votes = self.net.progress.votes(self.states[node].term, node)
+            if votes > len(set(voters)):  # Another election would end alike.
+                raise Impossible(f"node {node} got {votes} votes, which were "
+                                 "not enough to win")
+        refusers = sorted({one.frame.frm for one in self.delivered
+                           if one.label == "refused"})
+        raise Impossible(
+            f"node {node} won none of {_MAX_ELECTIONS} elections"
+            + f"; {nodes_text(refusers)} refused it" * bool(refusers))
 
     async def _replicate(self, node: int, peers: Sequence[int],
                          index: int = 0) -> str:
@@ -317,8 +329,9 @@ class Player:
 
         def has_entry(peer: int) -> bool:
             state = self.states[peer]
-            return index <= max(state.base, state.commit or 0) \
-                or term is not None and term_at(state, index) == term
+            if term is None or term_at(state, index) is None:
+                return index <= max(state.base, state.commit or 0)
+            return term_at(state, index) == term
 
         await self._call_until(node, peers, has_entry, f"entry {index}")
         return f"node {node} replicated its log up to entry {index}"
@@ -326,8 +339,8 @@ class Player:
     async def _heartbeat(self, node: int, peers: Sequence[int]) -> str:
         def knows_commit(peer: int) -> bool:
             return any(one.frame.to == peer for one in self.delivered) and (
-                self.states[peer].commit or 0) >= (
-                self.states[node].commit or 0)
+                not self._leads(node) or (self.states[peer].commit or 0)
+                >= (self.states[node].commit or 0))
 
         await self._call_until(node, peers, knows_commit, "the commit index")
         return f"{nodes_text(peers)} heard from node {node}"
@@ -336,6 +349,8 @@ class Player:
                           is_done: Callable[[int], bool], what: str) -> None:
         """Serves the followers in turn, so that none of them starves."""
         self._require_up(node, *peers)
+        if not self._leads(node):
+            raise Impossible(f"node {node} is not a leader")
         request = Pattern((), _FROM_LEADER, self.states[node].term)
         for _ in range(self.max_calls):
             count = len(self.delivered)
@@ -343,14 +358,15 @@ class Player:
                 if one.kind in _FROM_FOLLOWER and one.frame.to == node \
                         and one.frame.frm in peers:
                     await self._relay(one)
-            if not self._leads(node):
-                raise Impossible(f"node {node} is not a leader")
             behind = [peer for peer in peers if not is_done(peer)]
             if not behind:
                 return
+            if not self._leads(node):
+                raise Impossible(f"node {node} stepped down before "
+                                 f"{nodes_text(behind)} accepted {what}")
             for peer in behind:
                 await self._exchange(self._wait_for((node, peer), request))
-            if len(self.delivered) == count:
+            if len(self.delivered) == count and self._leads(node):
                 break
         raise Impossible(f"{what} did not reach {nodes_text(behind)}")
 

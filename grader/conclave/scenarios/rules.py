@@ -2,38 +2,98 @@
 
 from __future__ import annotations
 
-from typing import List
+import itertools
+from typing import Dict, Iterator, List, Tuple
 
 from ..common.failure import Failure
+from ..observed.raft_state import RaftState
 from ..observed.record import Violation
 from . import as_test, history
+from .network import last_index, term_at
 from .player import Player
 
 
-def _two_leaders(player: Player) -> List[Violation]:
-    """The simulator's own check sees a leader only when it sends."""
+def _leaders(player: Player) -> Dict[Tuple[int, int], RaftState]:
+    """Each leader's first state, by node and term, the earliest first."""
+    leaders: Dict[Tuple[int, int], RaftState] = {}
+    for node, state in player.net.history:
+        if state.role == "leader":
+            leaders.setdefault((node, state.term or 0), state)
+    return leaders
+
+
+def _entries(player: Player,
+             until: str) -> Dict[Tuple[int, int], Tuple[int, int]]:
+    """The index and term of each entry that a node's `commit` or `applied` has
+    covered, with the first such node and its term at that time."""
+    entries: Dict[Tuple[int, int], Tuple[int, int]] = {}
+    for node, state in player.net.history:
+        end = getattr(state, until) or 0
+        for first, last, term in state.log:
+            for index in range(first, min(last, end) + 1):
+                entries.setdefault((index, term), (node, state.term or 0))
+    return entries
+
+
+def _two_leaders(player: Player) -> Iterator[Violation]:
     members = player.c.spec.members
-    leaders = [(node, state.term) for node, state in player.states.items()
-               if state.role == "leader"]
-    return [Violation(0, other, "election-safety",
-                      f"at most one node leads term {term}",
-                      f"nodes {one} and {other} both lead it")
-            for one, term in leaders for other, same in leaders
-            if one < other and term == same
-            and members[one].group == members[other].group][:1]
+    first: Dict[Tuple[int, int], int] = {}
+    for node, term in _leaders(player):
+        other = first.setdefault((members[node].group, term), node)
+        if other != node:
+            yield Violation(
+                0, node, "election-safety", "a term has at most one leader",
+                f"nodes {other} and {node} have both led term {term}")
+
+
+def _lost_entries(player: Player) -> Iterator[Violation]:
+    committed = _entries(player, "commit")
+    for (leader, led), state in _leaders(player).items():
+        for (index, term), (node, since) in committed.items():
+            if since < led and (index > last_index(state)
+                                or term_at(state, index) not in (None, term)):
+                yield Violation(
+                    0, leader, "leader-completeness",
+                    "every later leader has each committed entry",
+                    f"node {node} committed entry {index} of term {term}, but "
+                    f"node {leader} became the leader of term {led} without "
+                    "it")
+
+
+def _different_entries(player: Player) -> Iterator[Violation]:
+    first: Dict[int, Tuple[int, int]] = {}
+    for (index, term), (node, _) in _entries(player, "applied").items():
+        other, known = first.setdefault(index, (node, term))
+        if known != term:
+            yield Violation(
+                0, node, "state-machine-safety",
+                "all nodes apply the same entry at each index",
+                f"at index {index}, node {other} applied an entry of term "
+                f"{known}, and node {node} applied one of term {term}")
+
+
+# The simulator sees a leader only when it sends, and cites frames. These
+# checks use the states that the picture shows, and the picture's words.
+_VISIBLE = {"election-safety": _two_leaders,
+            "leader-completeness": _lost_entries,
+            "state-machine-safety": _different_entries}
 
 
 def violations(player: Player) -> List[Violation]:
     """Those of the scenario's watched rule come first."""
     found = as_test.violations(player)
+    watched = player.scenario.watched_rule
+    if watched in _VISIBLE and not player.c.spec.groups:
+        found = [*itertools.islice(_VISIBLE[watched](player), 1), *found]
     if player.scenario.profile.has_raft and \
             all(one.rule != "election-safety" for one in found):
-        found += _two_leaders(player)
+        found += itertools.islice(_two_leaders(player), 1)
     found += [Violation(
         0, one.frm, "match-true",
         "a follower acknowledges only entries that are in its log",
-        f"node {one.frm} acknowledged an entry to node {one.to} in frame "
-        f"{one.n}, after a newer leader had replaced it")
+        f"node {one.frm} acknowledged an entry to node {one.to}"
+        + f" in frame {one.n}" * (watched != "match-true")
+        + ", after a newer leader had replaced it")
         for one in player.net.false_replies[:1]]
     for rule in player.scenario.profile.lab.rules:
         breach = rule.judge(player.c)
@@ -46,5 +106,4 @@ def violations(player: Player) -> List[Violation]:
     except Failure as failure:  # No store gives such a reply.
         found.append(Violation(0, 0, history.RULE, failure.expected,
                                failure.observed))
-    return sorted(found,
-                  key=lambda one: one.rule != player.scenario.watched_rule)
+    return sorted(found, key=lambda one: one.rule != watched)

@@ -121,9 +121,16 @@ class Playground(unittest.TestCase):
                          "Node 2, follower, term 1, voted for 1")
         self.assertEqual(self.source.read_text(), CORRECT)
         self.assertFalse(self.grade("election/puzzle_double_vote").returncode)
-        (self.kit / "my-tests/2-election/puzzle_double_vote.scenario").unlink()
+        self.assertIn("Harm prevented", page.text("alerts"))
+        saved = self.kit / "my-tests/2-election/puzzle_double_vote.scenario"
+        self.assertIn("# Goal: Elect two leaders", saved.read_text())
+        saved.unlink()
+        page.tap("#open")
+        self.assertRegex(page.text("menu"),
+                         r"generous voter \(solved\)Half of the votesThe")
+        page.press("Escape")
         page.tap("#restart", "#hint", "#hint", "#hint")
-        self.assertIn("One solution: timeout 1;", page.text("hint-text"))
+        self.assertIn("One solution: time out node 1;", page.text("hint-text"))
         page.tap("#solution", "#next")
         self.assertEqual(self.roles(), ["candidate", "follower", "follower"])
 

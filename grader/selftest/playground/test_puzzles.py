@@ -63,9 +63,51 @@ class OnTheReference(unittest.TestCase):
                 self.assertGreater(won["live"]["puzzle"]["parts_at"],
                                    start["line"])
                 same = step(puzzle.solved_text, unchanged=True)
-                self.assertLessEqual({one[0] for one in same["alerts"]},
-                                     {"note"})
+                first, *others = same["alerts"]
+                self.assertEqual(first[1], "Harm prevented")
+                self.assertLessEqual({one[0] for one in others}, {"note"})
+                panel = same["live"]["puzzle"]
+                self.assertIn("is restored", panel["change"])
+                self.assertEqual({one[0] for one in panel["diff"]}, {" "})
+                self.assertNotRegex(
+                    str([won["alerts"], same["alerts"], panel["difference"],
+                         panel["hints"]]),
+                    r"(frame|[Ll]ine) \d|\d>\d|Expected|[a-z] \d \d")
+                self.assertIn(puzzle.title, won["live"]["solved"])
                 self.assertFalse(puzzle.solution_path(ROOT).exists())
+
+    def test_a_goal_counts_as_soon_as_the_picture_shows_it(self):
+        text = PUZZLES["long-log"].text + \
+            "elect 2 3\nreplicate 2 3\nheal\nheartbeat 1 3\n"
+        self.assertFalse(step(text)["live"]["puzzle"]["is_solved"])
+        self.assertEqual(step(text, unchanged=True)["alerts"], [])
+        for moves in "elect 1 3", "elect 1 3\ncrash 1":
+            (_, heading, words), = step(text + moves)["alerts"]
+            self.assertEqual(heading, "Goal reached")
+            self.assertIn("node 1 became the leader of term 3 without", words)
+
+    def test_a_leader_that_steps_down_during_a_move_is_said_to(self):
+        text = PUZZLES["old-leader"].text + "write 1 x\n"
+        for move in "replicate 1 2", "heartbeat 1 2":
+            changed = step(text + move)
+            self.assertEqual(changed["alerts"], [])
+            for one in changed, step(text + move, unchanged=True):
+                self.assertIn("stepped down", one["caption"])
+        self.assertIn("before node 2 accepted entry 2",
+                      step(text + "replicate 1 2", unchanged=True)["caption"])
+
+    def test_an_election_is_not_repeated_in_vain_or_in_silence(self):
+        lost = step(PUZZLES["half-the-votes"].text + "elect 1 2",
+                    unchanged=True)
+        self.assertEqual(lost["nodes"][0]["lines"], ["term 1", "2 votes"])
+        self.assertIn("got 2 votes, which were not enough", lost["caption"])
+        self.assertIn("timed out 2 times",
+                      step("elect 1 2\nelect 3 2")["caption"])
+
+    def test_a_leader_that_never_stood_is_not_said_to_have_won(self):
+        won = step(PUZZLES["stubborn-leader"].solved_text)
+        self.assertIn("to term 2 without stepping down", won["caption"])
+        self.assertEqual(won["nodes"][0]["lines"], ["term 2", "voted for 3"])
 
     def test_no_moves_win_on_the_unchanged_code(self):
         """Each attempt leaves the witness at a random point."""

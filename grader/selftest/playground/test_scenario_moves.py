@@ -76,11 +76,32 @@ class Moves(unittest.TestCase):
     def test_a_sentence_implies_no_delivery_that_did_not_happen(self):
         for dropped, start in (
                 ("1>4\ndrop 2>3", "2 messages arrived"),
-                ("1,2>4", "Node 3 received RequestVote from nodes 1 and 2"),
+                ("1,2>4", "Node 3 received RequestVote from node 1; node 3 "
+                          "refused RequestVote from node 2"),
                 ("2>3,4", "Nodes 3 and 4 received RequestVote from node 1")):
             self.assertRegex(played(
                 "nodes 4\ncut 1 2\ntimeout 1\ntimeout 2\n"
                 f"drop {dropped}\ndeliver all").sentence, f"^{start}")
+
+    def test_a_sentence_says_when_the_answer_is_no(self):
+        text = "elect 1 2\nreplicate 1 2\nelect 2 1\n"
+        for moves, start in (
+                ("deliver 2>3 AppendEntries", "Node 3 rejected AppendEntries"),
+                ("deliver 2>3 AppendEntries\ndeliver 3>2",
+                 "Node 2 received a rejection from node 3"),
+                ("timeout 3\ncall 3>1", "Node 1 refused RequestVote")):
+            self.assertRegex(played(text + moves).sentence, f"^{start}")
+
+    def test_a_link_names_its_most_important_message(self):
+        text = "elect 1 2\nreplicate 1 2,3\ndrop all\nwrite 1 x\nwait 1 100\n"
+        view = played(text).view
+        late = view["messages"][0]
+        for label in "entry 2", "vote?":
+            view["messages"] = [
+                dict(late, label=label),
+                dict(late, label="heartbeat", late=False, routine=True)]
+            self.assertIn(f"late {label} (one of 2 messages)",
+                          picture.draw(view))
 
     def test_the_limits_stop_a_run(self):
         for text in ("timeout 1\n" + "duplicate all\n" * 30,

@@ -149,9 +149,10 @@ class Challenges(unittest.TestCase):
                 self.assertIn(path.stem, catalog.puzzles())
                 steps = [session.step(scenario, line)
                          for line in (0, *scenario.stops())]
-                *earlier, last = ([style for style, *_ in step["alerts"]]
-                                  for step in steps)
-                self.assertEqual((last, sum(earlier, [])), (["good"], []))
+                styles = "".join(
+                    "".join(style for style, *_ in step["alerts"]) or "-"
+                    for step in steps)
+                self.assertRegex(styles, "^--+(good){1,2}$")
                 self.assertTrue(steps[-1]["live"]["puzzle"]["difference"])
                 correct, = endings(replace(scenario, bug=""))
                 self.assertEqual(alarms(correct), [])

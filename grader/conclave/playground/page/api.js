@@ -5,7 +5,7 @@ import { byId } from "./dom.js";
 /**
  * @typedef {{id: number, role: string, log: number[][], syncs: number | null}} RaftNode
  * @typedef {{link: number[], name: string, kind: string, fields: string,
- *   late: boolean, fate: string}} Message
+ *   label: string, late: boolean, routine: boolean, fate: string}} Message
  * @typedef {{picture: string, caption: string}} Picture
  * @typedef {{text: string, line?: number, unchanged?: boolean}} Place A scenario, and a
  *   line in it. `unchanged` runs a puzzle's moves without its change.
@@ -21,6 +21,7 @@ import { byId } from "./dom.js";
  * @property {boolean} can_compare
  * @property {boolean} is_unchanged
  * @property {boolean} is_solved
+ * @property {boolean} is_prevented The moves reach the goal only with the change, which is now off.
  * @property {number} parts_at The line at which the two runs first differ, or 0.
  * @property {string} difference
  *
@@ -32,6 +33,7 @@ import { byId } from "./dom.js";
  * @property {string} played The scenario up to this line.
  * @property {number[]} positions
  * @property {Puzzle | null} puzzle
+ * @property {string[]} solved The titles of the solved puzzles.
  * @property {boolean} stuck The latest move could not be made.
  * @property {string} recording The address of this tour on correct code.
  *

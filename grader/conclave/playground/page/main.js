@@ -127,7 +127,7 @@ const buttons = {
   heal: () => move("heal"),
   apply: () => enqueue(() => change({ text: control("text").value, line: END })),
   async open() {
-    const text = await scenarioMenu();
+    const text = await scenarioMenu(step?.live?.solved ?? []);
     if (text) enqueue(() => change({ text }));
   },
   hint: showHint,

@@ -118,16 +118,18 @@ export function nodeMenu(anchor, step, id) {
 }
 
 /**
- * Lists a link's messages, newest first.
+ * Lists a link's messages, newest first, and the routine ones after the others.
  * @param {Element} anchor
  * @param {Step} step
  * @param {string} link
  */
 export function linkMenu(anchor, step, link) {
-  const list = (/** @type {boolean} */ late) => step.messages
-    .filter((one) => one.link.join(">") === link && one.late === late).reverse()
-    .map(({ kind, fields, name, fate }) => make("section", {},
-      make("b", {}, name ? kind : `${kind} (${fate})`), make("p", {}, fields),
+  const list = (/** @type {boolean} */ isFolded) => step.messages
+    .filter((one) => one.link.join(">") === link && (one.late && one.routine) === isFolded).reverse()
+    .sort((one, other) => Number(one.routine) - Number(other.routine) || Number(one.late) - Number(other.late))
+    .map(({ kind, label, late, fields, name, fate }) => make("section", {},
+      make("b", {}, kind, label === kind ? "" : `: ${label}`, !name ? ` (${fate})` : late ? " (late)" : ""),
+      make("p", {}, fields),
       make("div", { className: "buttons live", hidden: !name }, ...["Deliver", "Drop", "Duplicate"].map(
         (verb) => choice(verb, `${verb.toLowerCase()} ${name}`)))));
   const [parts, late] = [list(false), list(true)];
@@ -164,8 +166,10 @@ export function sourceMenu() {
     [choice("Cancel", ""), choice("Show the source code", "show")]);
 }
 
-export function scenarioMenu() {
+/** @param {string[]} solved Titles of puzzles. */
+export function scenarioMenu(solved) {
   const columns = Object.entries(setup.menu ?? {}).map(([group, texts]) => make("section", {},
-    make("b", {}, group), ...Object.entries(texts).map(([title, text]) => choice(title, text))));
+    make("b", {}, group), ...Object.entries(texts).map(([title, text]) =>
+      choice(text.startsWith("puzzle ") && solved.includes(title) ? `${title} (solved)` : title, text))));
   return open(byId("open"), "Open a scenario", [make("div", { className: "columns" }, ...columns)]);
 }
