@@ -1,8 +1,10 @@
 """`grade-class --steps`: the class by step, at any time before the deadline.
 
+It writes into its directory:
+
     stuck.html   the page, without names
     steps.csv    each student's step
-    DIR/.checks/     the results, so that unchanged work is not run again
+    .checks/     the results, so that unchanged work is not run again
 """
 
 from __future__ import annotations

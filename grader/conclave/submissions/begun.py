@@ -2,8 +2,8 @@
 
 A stage whose C files are all as they were handed out is nobody's work: it is
 not run, and gives no points. labs/.skeletons, which each copy of the kit has,
-holds the digests of the files as they were handed out. The starting files of the
-level `open` count too, because official grading has only the skeletons.
+holds the digests of the files as they were handed out. The starting files of
+the level `open` count too, because official grading has only the skeletons.
 """
 
 from __future__ import annotations

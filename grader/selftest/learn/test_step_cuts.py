@@ -65,10 +65,11 @@ class Labs(unittest.TestCase):
                          "clang-format is not installed")
     def test_nine_in_ten_steps_are_small(self):
         for is_elective, limit in (False, MAX_LINES), (True, ELECTIVE_LINES):
-            sizes = {task.id: cuts.size(task.label) for cuts, elective in labs()
-                     if elective == is_elective
+            sizes = {task.id: cuts.size(task.label)
+                     for cuts, elective in labs() if elective == is_elective
                      for task in cuts.tasks if task.code}
-            large = {name: size for name, size in sizes.items() if size > limit}
+            large = {name: size for name, size in sizes.items()
+                     if size > limit}
             self.assertLessEqual(len(large), len(sizes) / 10, large)
 
     def test_each_fault_fits_its_step(self):

@@ -1,7 +1,7 @@
 """Runs every student's command in a real container, with Docker or Podman.
 
-Building the image takes minutes, so this needs CONCLAVE_REAL_CONTAINER=1, which
-`make test-all` sets. The engine is rootful for root and rootless for another
+Building the image takes minutes, so this needs CONCLAVE_REAL_CONTAINER=1, as
+in `make test-all`. The engine is rootful for root and rootless for another
 user. Root can test both, by naming such a user in CONCLAVE_ROOTLESS_USER.
 """
 
@@ -113,8 +113,8 @@ class Engine(unittest.TestCase):
         self.make("submission")
         self.make("adopt", "LAB=1")
         self.make("update", f"KIT={package}")
-        self.assertEqual({path.lstat().st_uid for path in self.home.rglob("*")},
-                         {user.pw_uid})
+        owners = {path.lstat().st_uid for path in self.home.rglob("*")}
+        self.assertEqual(owners, {user.pw_uid})
         students = self.make("help").split("For students:\n")[1].split("\n\n")
         self.make("clean")
         self.assertLessEqual(set(re.findall(r"(?m)^  (\S+)", students[0])),
