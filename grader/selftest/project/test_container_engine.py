@@ -98,7 +98,7 @@ class Engine(unittest.TestCase):
         self.home.chmod(0o777)
         self.make("workspace", "FROM=2")
         self.make("handout")
-        self.assertIn("node 12", self.start(
+        self.assertIn("01 02 03", self.start(
             "hunt", "PART=election").communicate()[0])
         package, = self.home.glob("build/linux/handout/*.tar.gz")
         self.home = top / "my-labs"
