@@ -17,7 +17,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     """The text after "Next:", or "". `courses` has all tests of each lab."""
     passed = {test.name for test in grade.tests() if test.passed}
     graded = {lab.folder for lab in grade.labs}
-    seen, incomplete = set(), set()
+    seen, incomplete, unchecked = set(), set(), set()
     for course in (one for one in courses if one.lab.folder in graded):
         for test in course.lab.with_checks(course.tests):
             name = test_id(course.lab, test)
@@ -27,10 +27,12 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 seen.add(task.id)
             elif task and test.graded:
                 incomplete.add(task.id)
+            elif task:
+                unchecked.add(task.id)
     if len(seen) == 1 and seen <= incomplete and submission == root / "labs":
         return "the task's other tests. Run: grader/grade " + seen.pop()
     progress = Progress(root, submission, plan)
-    progress.note_passed(seen - incomplete)
+    progress.note_passed(seen - incomplete - unchecked)
     # A grade of a lab or a part has no test of a task whose check gives no
     # points. Such a task counts as passed if the task after it does.
     for before, after in zip(progress.steps[-2::-1], progress.steps[::-1]):

@@ -232,6 +232,9 @@ def _print_optional(session: Session, options: argparse.Namespace) -> int:
 
 def _print_state(session: Session, options: argparse.Namespace) -> int:
     first = session.step
+    # This is the command that the screen offers for checking the step.
+    if options.name == first.id and session.progress.may_be_written(first):
+        session.wants_failure = True
     warnings = _check_all(session)
     progress, step = session.progress, session.step
     if options.list:
@@ -254,6 +257,10 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
             f"No longer passing: {screen.names(progress.broken())}."))
     if not session.is_done:
         lines.append(Line(f"To check it, run: {command}"))
+        if not session.shows_failure and progress.may_be_written(step) and \
+                progress.verdict(step).passed is False:
+            lines.append(Line("If you have already written it, see why it "
+                              f"fails: {command} ARGS=--check"))
         if session.shows_failure and changes_page.count(session):
             lines.append(Line(f'For your changes since the last "Done", run: '
                               f'{command} ARGS=--changes'))

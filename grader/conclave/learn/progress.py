@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import json
 import os
 import pathlib
@@ -145,7 +146,16 @@ class Progress:
         return code.is_started and (
             not step.task.code or code.has_edited(step.new_code)
             or self.verdict(step).has_ever_passed
-            or task == step.id and before != self._own_code(step))
+            or task == step.id and before != self._own_code(step)
+            or self.may_be_written(step) and any(
+                code.has_edited(one.new_code) for one in itertools.takewhile(
+                    lambda one: one is not step, self.of_lab(step)[::-1])))
+
+    def may_be_written(self, step: Step) -> bool:
+        """Whether a task only extends functions that the student has written.
+        Those functions cannot show whether the task itself was tried."""
+        return step in self.steps and not step.new_code and \
+            self.code(step.folder).has_edited(step.task.code)
 
     def _own_code(self, step: Step) -> str:
         """In a design of the student's own, any edit may be for any task."""
@@ -178,7 +188,8 @@ class Progress:
         self._save()
 
     def note_passed(self, passed: Collection[str]) -> None:
-        """Keeps the passes of an ordinary grade, to be checked again."""
+        """Keeps the tasks whose whole check passed in an ordinary grade, to be
+        checked again."""
         news = [step for step in self.steps
                 if step.id in passed and not self.verdict(step).passed]
         self._verdicts.update({step.id: Verdict("", True, True)

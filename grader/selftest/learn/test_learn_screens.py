@@ -203,6 +203,23 @@ class Designs(WithLabs):
                 mock.Mock(labs=[course.lab], tests=lambda: passed)),
                 f"^{order[at + 1]} ")
 
+    def test_a_grade_passes_no_step_whose_check_did_not_all_run(self):
+        self.edit(self.labs / REPLICATION / "progress.c")
+        tests = [types.SimpleNamespace(name=name, part="A", graded=graded)
+                 for name, graded in (("logs_repaired", True),
+                                      ("no_hint", False))]
+        course = types.SimpleNamespace(tests=tests, lab=mock.Mock(
+            folder=REPLICATION, with_checks=list))
+        course.lab.name = "replication"
+        for count, broken in (1, []), (2, ["replication/6c"]):
+            passed = [types.SimpleNamespace(name=f"replication/{one.name}",
+                                            passed=True) for one in tests]
+            next_step(ROOT, self.labs, CourseFile(), [course], mock.Mock(
+                labs=[course.lab], tests=lambda: passed[:count]))
+            progress = Progress(ROOT, self.labs, CourseFile())
+            progress.record({"replication/6c": False})
+            self.assertEqual([one.id for one in progress.broken()], broken)
+
 
 class WayBack(WithLabs):
     def files(self):

@@ -114,6 +114,19 @@ class Verdicts(WithLabs):
             self.save(folder, cuts.before(cuts.labels[0]))
             shutil.rmtree(self.top / "build")
 
+    def test_code_that_was_written_ahead_shows_its_failure(self):
+        for folder in "7-register", "11-transactions":
+            cuts = Tasks(ROOT / "solution" / folder)
+            self.save(folder, cuts.after(cuts.labels[-1]))
+            ids = [one.id for one in cuts.tasks]
+            for failing in {"register/3b", "register/3c", "transactions/7b",
+                            "transactions/7d"}.intersection(ids):
+                shutil.rmtree(self.top / "build", ignore_errors=True)
+                session = self.start(folder)
+                settle(session, set(ids) - {failing})
+                self.assertEqual(session.step.id, failing)
+                self.assertRegex(screen.status(session)[0].text, "^Not yet")
+
     def test_a_skipped_task_is_not_required_even_if_it_was_split(self):
         self.save(LAB, Tasks(ROOT / "solution" / LAB).after("5a"))
         (self.labs / ".skipped").write_text("election/4\n")
