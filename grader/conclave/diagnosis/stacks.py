@@ -16,6 +16,7 @@ MAX_LOOPS = 2
 MIN_WAIT_MS = 500  # a younger request is probably just in flight
 STUCK_MS = 1000    # the same, if the test did not wait for it
 
+_SLEEP = "sleep"   # the runtime's name for the wait of await_sleep
 _LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")
 
 
@@ -25,14 +26,20 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
         return []
     least_ms = MIN_WAIT_MS if test.verdict.waited else STUCK_MS
     found: List[Tuple[waits.Wait, str, List[Place]]] = []
+    sleeping: List[Place] = []
     for node, log in test.logs.items():
         for line in log:
             wait = waits.Wait.parse(line[len(waits.PREFIX):]) \
                 if line.startswith(waits.PREFIX) else None
             stack = _calls(sources.places(wait.stack)) if wait else []
+            if wait and wait.what == _SLEEP:
+                sleeping += stack[:1]
             if wait and stack and wait.ms >= least_ms and \
                     all(stack[0] != other[0] for _, _, other in found):
                 found.append((wait, node, stack))
+    if not test.verdict.waited:
+        # A sleep ends by itself, as does the queue behind it at a slow disk.
+        found = [one for one in found if one[2][0] not in sleeping]
     found.sort(key=lambda one: -one[0].ms)
     lines: List[str] = []
     for wait, node, stack in found[:MAX_REQUESTS]:

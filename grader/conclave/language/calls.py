@@ -13,6 +13,7 @@ import re
 from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from ..common.resp import RespError, Word
+from ..observed.commands import short
 from ..observed.frames import OUTCOMES
 
 _MAX_TEXT = 24  # characters of one argument
@@ -114,7 +115,9 @@ def _options(rest: Sequence[Word]) -> str:
 
 
 def _commands(rest: Sequence[Word]) -> str:
-    texts = [_short(one) for one in rest]
+    """Keys keep their odd bytes, because the reader has to compare them."""
+    texts = [short(one if isinstance(one, bytes) else str(one).encode())
+             for one in rest]
     if texts[:1] == ["LANE"] and len(texts) > 1:
         return f", lane {texts[1]}: {' '.join(texts[2:])}"
     return f": {' '.join(texts)}"

@@ -40,6 +40,8 @@ class Calls(unittest.TestCase):
                  "await_call_retry(peer 2, echo <9 bytes>, 7 ms per attempt)"),
                 (("TXN", "PREPARE", 3, 9, 7, 2, "LANE", 1, "GET", "k"),
                  "Prepare 9.7 in shard 3, home 2, lane 1: GET k"),
+                (("TXN", "PREPARE", 3, 9, 7, 2, "GET", b"k\0a"),
+                 r"Prepare 9.7 in shard 3, home 2: GET k\x00a"),
                 (("SET", "a", 1), ""), (("SAWTERM",), ""), ((), "")):
             self.assertEqual(calls.call_text(words), text)
 

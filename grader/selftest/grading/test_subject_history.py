@@ -11,7 +11,7 @@ from conclave import Method, encode_reply, encode_request, test as scenario
 from conclave.common.layout import Member
 from conclave.common.resp import encode_command
 from conclave.course import discover
-from conclave.course.results import OWN
+from conclave.course.results import OWN, TestResult
 from conclave.engine import subjects, trial
 from conclave.language.scene import Scene
 from conclave.observed import commands, frames
@@ -26,6 +26,7 @@ from conclave.reports import explanation, state_table
 discover.load_all(ROOT / "labs")
 
 from conclave_lab_11_transactions import words  # noqa: E402
+from conclave_lab_7_register.messages import LOCAL_WRITE  # noqa: E402
 
 ELECTIVES = ("lease", "register", "failover", "membership", "sharding",
              "transactions")
@@ -128,6 +129,29 @@ class Entries(unittest.TestCase):
         table = state_table.table(Scene([1], record, seats=[1]),
                                   record.moment(9000), {})
         self.assertIn("acknowledged up to 3", table[1])
+
+
+class Registers(unittest.TestCase):
+    def report(self, count, cited, budget_ms=5000):
+        """Node 2 writes `count` values. A rule cites one of the replies."""
+        record = record_of(*((LOCAL_WRITE, encode_request(
+            LOCAL_WRITE, budget_ms, key=b"x", counter=counter, writer=7,
+            value=b"v"), encode_reply(LOCAL_WRITE))
+            for counter in range(1, count + 1)))
+        result = TestResult("register/made", "", "A", "peer", OWN, 1, 1, "")
+        subjects.describe(result, Scene([1], record, seats=[2]),
+                          record.moment(10**6), MEMBERS, False, "one_stamp",
+                          [cited], cited_us=1000 * cited)
+        return "\n".join(result.history), "\n".join(result.state)
+
+    def test_the_history_and_the_state_end_where_the_rule_was_violated(self):
+        history, state = self.report(60, cited=4)
+        self.assertRegex(history, r"(?s)\(1\.7\).*\(2\.7\)[^(]*OK \[3, 4\]$")
+        self.assertRegex(state, r'"v" \(2\.7\) +4$')
+
+    def test_a_reply_after_the_timeout_is_marked(self):
+        self.assertIn("too late", self.report(2, cited=4, budget_ms=1)[0])
+        self.assertNotIn("too late", self.report(2, cited=4, budget_ms=2)[0])
 
 
 class Commands(unittest.TestCase):

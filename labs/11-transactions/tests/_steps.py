@@ -8,9 +8,9 @@ from conclave import test
 from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says, word_of
 
 from .messages import END, PREPARE
-from .words import (CUT_MS, FIVE, HELD, SPREAD, abort, asked, at_rest, becomes,
-                    commit, end, gets, prepare, sent, spread, transacting,
-                    until_sent, vote_text, votes, votes_yes)
+from .words import (CUT_MS, FIVE, HELD, SPREAD, WRITER, abort, asked, at_rest,
+                    becomes, commit, end, gets, prepare, sent, spread,
+                    transacting, until_sent, vote_text, votes, votes_yes)
 
 _NOT_A_NUMBER = 6   # kv.h, enum kv_kind
 
@@ -297,6 +297,33 @@ async def waits_for_locks(c: Any) -> None:
                   c.spec.rule)
     await commit(c, SPREAD[2], counter, writer=writer + 1)
     await becomes(c, task, [2, 2, 3], c.spec.rule)
+
+
+@test("A resolved lock gets the home shard's outcome", part="C", points=0,
+      graded=False, groups=FIVE, config={**HELD, "lock_ms": 100},
+      worlds=("sim",), rule="labs/11-transactions/README.md, Task 9")
+async def follows_home(c: Any) -> None:
+    """Two coordinators die with a lock in the home shard and in one other.
+    The first transaction is undecided, and the second has committed at its
+    home shard. A client finds each lock in the other shard."""
+    await spread(c)
+    home, other = SPREAD[:2]
+    for counter, has_committed in (1, False), (2, True):
+        keys = [key_in(shard, f"dead{counter}-") for shard in (home, other)]
+        for shard, key in zip((home, other), keys):
+            await votes_yes(c, shard, counter, ["SET", key, "new"], home=home)
+        if has_committed:
+            await commit(c, home, counter)
+        fate = "committed" if has_committed else "undecided"
+        c.note(f"the coordinator of {counter}.{WRITER} is dead; the "
+               f"transaction is {fate} at its home shard, {home}")
+        with c.hint("Ask the home shard to abort. Its reply is the outcome, "
+                    "which may be a commit. Send that to the lock's shard."):
+            for group, key in (2, keys[1]), (1, keys[0]):
+                await gets(c, asked(c, group, "GET", key),
+                           f"GET {key}, which the {fate} transaction "
+                           f"{counter}.{WRITER} has set,",
+                           b"new" if has_committed else None, c.spec.rule)
 
 
 @test("Nodes with high and low ids never share a transaction ID", part="C",

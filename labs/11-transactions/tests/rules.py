@@ -16,6 +16,9 @@ UNTOLD = -1                        # instead of it: it is not answered yet
 _OUTCOME_HINT = ("The home shard's reply to End is the outcome, and may "
                  "differ from what was asked. Pass that reply on, in the "
                  "coordinator and when you resolve a lock.")
+_HOME_HINT = ("Set `home` in every Prepare to the lowest shard of the whole "
+              "transaction. A node that finds a lock asks that shard for the "
+              "outcome.")
 
 
 def applied(c: Any) -> Iterator[Tuple[int, Step, int]]:
@@ -69,7 +72,7 @@ def one_stamp(c: Any) -> Optional[Breach]:
     return None
 
 
-@rule(source="labs/11-transactions/README.md, Task 7b",
+@rule(source="labs/11-transactions/README.md, Tasks 7b and 11",
       hint="Check that the coordinator has a reply to each step before it "
            "sends the next one. A call that the coordinator abandoned may "
            "still have been executed.")
@@ -77,24 +80,31 @@ def one_by_one(c: Any) -> Optional[Breach]:
     """A coordinator prepares shards one at a time, and sends the home shard's
     decision to the other shards. It sends Forget only after all of them have
     applied the decision."""
-    homes: Dict[Stamp, int] = {}
+    lowest: Dict[Stamp, Tuple[int, int]] = {}  # a Prepare's shard and home
     here = set()      # what a node has asked itself is in no frame
     for node, (act, shard, stamp, rest), _ in applied(c):
         here.add((node, stamp, shard))
         if act == PREPARE:
-            homes[stamp] = rest[0]
+            lowest[stamp] = min(lowest.get(stamp, (shard, rest[0])),
+                                (shard, rest[0]))
     for frame, (act, shard, stamp, rest), told in sent(c):
-        home = rest[0] if act == PREPARE else homes.get(stamp, shard)
+        first, named = lowest.get(stamp, (shard, shard))
+        home = rest[0] if act == PREPARE else named
         asked = [at for kind, at in told if kind == PREPARE]
         decided = told.get((END, home))
-        wanted = None
+        wanted, hint = None, ""
         if act == PREPARE and home > shard:
             wanted = "the home shard is the transaction's lowest shard"
+            hint = _HOME_HINT
         elif act == PREPARE and any(
                 at > shard or at < shard and told[PREPARE, at]
                 and (frame.frm, stamp, at) not in here for at in asked):
             wanted = ("shards are prepared from lowest to highest, each "
                       "after the previous shard has voted Yes")
+        elif act == PREPARE and first < shard and home != named:
+            wanted = ("all Prepares with one ID name the same home shard; "
+                      f"the Prepare for shard {first} named home {named}")
+            hint = _HOME_HINT
         elif act == END and shard != home \
                 and decided != rest[0] \
                 and (frame.frm, stamp, home) not in here:
@@ -105,6 +115,7 @@ def one_by_one(c: Any) -> Optional[Breach]:
                 if decided == UNTOLD else "it decided to "
                 f"{'commit' if decided else 'abort'}, so the other shards "
                 "receive that outcome")
+            hint = _OUTCOME_HINT * (decided not in (None, UNTOLD))
         elif act == FORGET and decided == 1 and any(
                 told.get((END, at), UNTOLD) == UNTOLD
                 and (frame.frm, stamp, at) not in here for at in asked):
@@ -115,6 +126,5 @@ def one_by_one(c: Any) -> Optional[Breach]:
             return Breach(
                 wanted,
                 f"node {frame.frm} sent \"{words}\" in frame {frame.n}",
-                [frame.n], frame.frm, _OUTCOME_HINT * (
-                    act == END and decided not in (None, UNTOLD)))
+                [frame.n], frame.frm, hint)
     return None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, List, Mapping, Optional
+from typing import Dict, List, Mapping, Optional, Tuple
 
 from conclave.common.table import Table
 from conclave.observed.commands import short
@@ -34,7 +34,17 @@ def _outcome(call: Call) -> str:
         msg = call.reply and call.reply.msg
         return OUTCOMES.get(msg["outcome"], "error") if msg else call.fate()
     text = _cell(call.result) if call.request.method == LOCAL_READ else "OK"
-    return f"{text}, {call.fate()}" if call.fate() else text
+    return f"{text}, {_fate(call)}" if _fate(call) else text
+
+
+def _fate(call: Call) -> str:
+    """Why the caller did not get a reply; empty if it did."""
+    budget_ms = call.args["budget_ms"]
+    deadline_us = call.request.time_us + 1000 * budget_ms
+    if call.reply and not call.fate() and \
+            min(call.reply.delivered_us) > deadline_us:
+        return f"too late for the call's timeout of {budget_ms} ms"
+    return call.fate()
 
 
 def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
@@ -46,7 +56,7 @@ def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
         known = latest.get(call.request.frm)
         if not known or _request(known[0]) != _request(call) or any(
                 one.request.to == call.request.to and one.result
-                and not one.fate() for one in known) or any(
+                and not _fate(one) for one in known) or any(
                 one.node == call.request.frm and
                 known[-1].request.time_us < one.began_us
                 <= call.request.time_us for one in run.commands):
@@ -86,22 +96,24 @@ def history(run: FailedRun) -> Optional[History]:
 def state(run: FailedRun) -> Optional[Table]:
     """Replicas with equal cells share a row."""
     calls = _calls(run)
-    newest: Dict[int, Mapping] = {}
+    newest: Dict[int, Tuple[Mapping, int]] = {}  # with the reply's frame
     for call in calls:
         cell = call.result if call.request.method == LOCAL_READ else call.args
         if call.result:
+            shown = cell, call.frames[-1]
             newest[call.request.to] = max(
-                newest.get(call.request.to, cell), cell,
-                key=lambda one: (one["counter"], one["writer"]))
-    rows: Dict[str, List[str]] = {}
-    for node, cell in sorted(newest.items()):
+                newest.get(call.request.to, shown), shown,
+                key=lambda one: (one[0]["counter"], one[0]["writer"]))
+    rows: Dict[str, Dict[str, int]] = {}
+    for node, (cell, frame) in sorted(newest.items()):
         status = run.status(node)
-        rows.setdefault(_cell(cell), []).append(
-            str(node) + f" ({status})" * (status != "up"))
+        name = str(node) + f" ({status})" * (status != "up")
+        rows.setdefault(_cell(cell), {})[name] = frame
     return Table(
-        ("replicas", f"newest copy of {key_subject([calls[0].args['key']])} "
-         "in their replies (counter.writer)"),
-        [(", ".join(nodes), cell) for cell, nodes in rows.items()]
+        ("replicas", f"newest {key_subject([calls[0].args['key']])} returned "
+         "or acknowledged (counter.writer)", "in frames"),
+        [(", ".join(nodes), cell, ", ".join(map(str, nodes.values())))
+         for cell, nodes in rows.items()]
     ) if rows else None
 
 
