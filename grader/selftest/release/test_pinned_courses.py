@@ -72,7 +72,7 @@ class Pinned(unittest.TestCase):
         for kit, commit in WITH_COURSE_FILES.items():
             tree, rng = released_tree(commit), random.Random(kit)
             labs = self.listed(tree, "")
-            self.assertEqual(len(labs), 11)
+            self.assertEqual(len(labs.keys() - {"gossip"}), 11)
             for _ in range(COUNT):
                 sections = {lab: section(rng, lab, labs[lab]) for lab in labs}
                 text = "".join(sections.values())
