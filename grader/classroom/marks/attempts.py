@@ -20,7 +20,7 @@ from ..results import history, store
 from ..results.sources import Sources
 from ..results.store import Graded
 from ..roster import identity, people
-from . import lateness
+from . import deadlines, lateness
 from .lateness import Late
 
 
@@ -126,7 +126,9 @@ class Attempts:
     def record(self) -> None:
         """Stores the time that a report has used for each download."""
         for student, (one, *_) in self._teams.items():
-            if one.meta.get("pending") or not one.meta.get("sha256") or \
+            is_unsettled = one.meta.get("pending") and \
+                not one.meta.get(deadlines.MAY_SUBMIT_AGAIN)
+            if is_unsettled or not one.meta.get("sha256") or \
                     lateness.earlier_attempt(one):
                 continue
             own = store.read_json(one.folder.with_name(student) / store.META)

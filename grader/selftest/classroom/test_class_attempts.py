@@ -3,6 +3,7 @@
 Submissions pass through the real intake. Only the grader is a stand-in.
 """
 
+import datetime
 import os
 import pathlib
 import random
@@ -85,6 +86,15 @@ class Downloads(WithIntake):
                           self.do("--report rpc-results", 1))
             self.do(line)
             self.assertEqual(self.finals(), ["9"])
+
+    def test_an_attempt_that_was_pending_for_an_extension_counts(self):
+        for submit in self.each_platform():
+            self.write("course.ini", COURSE + "extensions = bob: 2026-10-03")
+            self.now = datetime.datetime(2026, 10, 2, 12,
+                                         tzinfo=datetime.timezone.utc)
+            self.assertIn("no test gives points", self.do(submit(2, 0), 1))
+            self.now += datetime.timedelta(days=30)
+            self.assertIn("after the lab closed", self.do(submit(9, 10)))
 
     def test_an_older_kits_attempt_keeps_its_time_and_its_lab(self):
         for submit in self.each_platform():
