@@ -20,7 +20,7 @@ import pathlib
 import re
 import sys
 from dataclasses import dataclass, field
-from typing import Dict, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Iterator, List, NamedTuple, Sequence, Tuple
 
 from ..common.failure import GraderError
 from ..course import discover
@@ -118,10 +118,21 @@ def _guards(root: pathlib.Path, bugs: Sequence[Bug]) -> List[Guard]:
     return found
 
 
-def _reasons(bugs: pathlib.Path) -> Dict[str, str]:
-    """The lines of every UNGUARDED file: - `words`: reason."""
-    text = "\n".join(path.read_text() for path in sorted(bugs.rglob(UNGUARDED)))
-    return dict(re.findall(r"^- `([^`]+)`: (.+)$", text, re.M))
+def _reasons(bugs: pathlib.Path) -> Iterator[Tuple[str, str, str]]:
+    """The lab, words and reason of each line "- `words`: reason" in the
+    UNGUARDED files."""
+    for path in sorted(bugs.rglob(UNGUARDED)):
+        for words, why in re.findall(r"^- `([^`]+)`: (.+)$", path.read_text(),
+                                     re.M):
+            yield path.parent.name.partition("-")[2], words, why
+
+
+def _quoted(demands: Sequence[Demand], words: str, lab: str) -> List[Demand]:
+    """Words that occur in the quoting lab refer to no other lab."""
+    found = [one for one in demands if words in one.text]
+    own = [one for one in found if f"-{lab}/" in one.path]
+    return own + [one for one in found
+                  if not own or not one.path.startswith("labs/")]
 
 
 def guarded(root: pathlib.Path, bugs: Sequence[Bug]
@@ -133,15 +144,14 @@ def guarded(root: pathlib.Path, bugs: Sequence[Bug]
     strays = []
     for bug in _guards(root, bugs):
         for words in filter(None, bug.against.split(" / ")):
-            meant = [one for one in demands if words in one.text]
+            meant = _quoted(demands, words, bug.check.partition("/")[0])
             for one in meant:
                 one.bugs.append(bug)
             strays += [] if meant else [f"{bug.name}: {words}"]
     demands = [one for one in demands
                if one.bugs or one.is_limit or _DEMANDS.search(one.text)]
-    reasons = _reasons(root / "solution" / "bugs")
-    for words, why in reasons.items():
-        meant = [one for one in demands if words in one.text]
+    for lab, words, why in _reasons(root / "solution" / "bugs"):
+        meant = _quoted(demands, words, lab)
         for one in meant:
             one.why_not = why
         strays += [] if meant else [f"{UNGUARDED}: {words}"]

@@ -48,6 +48,15 @@ class Sentences(unittest.TestCase):
                       "a-bug |", text)
         self.assertIn("| at most 3 | - | a number. |", text)
 
+    def test_a_quotation_from_its_own_lab_guards_no_other_lab(self):
+        (self.root / "labs/2-two").mkdir()
+        (self.root / "labs/2-two/two.h").write_text(
+            "/* Two must not wait. It must end. */")
+        found, _ = demands.guarded(self.root, [
+            self.bug("must not wait / must end")])
+        self.assertEqual([one.text for one in found if one.bugs],
+                         ["It must not wait.", "It must end."])
+
     def test_limits_are_listed_and_a_mistake_guards_one(self):
         (self.root / "labs/1-one/one.h").write_text(
             "#define ONE_MAX_KEYS 9 /* of a call */\n#define ONE_MAGIC 7\n")
