@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, List, Sequence, Tuple
 
 from conclave import Follower, follow, leads
+from conclave.language._load import check_ends_under_load
 
 from .causes import test
 from .traffic import propose_all
@@ -189,10 +190,19 @@ async def own_disk_counts(c):
     """The leader's sync takes 100 ms. Node 2 replies immediately, and node 3
     never replies. The leader is killed as soon as it reports a command as
     committed. The entry must be on the leader's disk; otherwise only one of
-    three nodes has the entry."""
+    three nodes has the entry. Before that, in the simulator, a command must be
+    committed while others keep arriving."""
     two, three = await follow(c, 2, 3)
     three.holding = True
     await until_led(c, two, three)
+    if c.kit_at_least("1.8") and c.proxy.name == "sim":
+        await check_ends_under_load(
+            c, lambda: c.log.propose(1, b"first"),
+            lambda number: c.log.propose(1, b"load %d" % number), 40,
+            what="the PROPOSE of 'first' returns",
+            load="another command arrives", rule=LEADERS + " 4",
+            hint="A sync makes the entries durable that were appended before "
+                 "it began, even if the log has grown since.")
     made = await c.log.propose(1, b"a")
     c.check(made.ok, expected="'a' is committed, because node 2 has stored it",
             observed=f"node 1 replied {made.text or made.outcome}")

@@ -10,6 +10,7 @@ import asyncio
 from typing import Any, List
 
 from conclave import Follower, follow
+from conclave.language._load import check_ends_under_load
 
 from .causes import test
 from .words import (LEADERS, READS, SLOW, guesses, sent_entries,
@@ -338,7 +339,8 @@ async def requests_are_counted(c):
 async def rounds_are_shared(c):
     """Sixty clients send CONFIRM at once while no peer replies. Then one client
     sends CONFIRM repeatedly. A peer that is not needed for the majority must
-    still get its heartbeats."""
+    still get its heartbeats. Finally, a CONFIRM must return while others keep
+    arriving."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     await quiet(c, two, three)
@@ -371,3 +373,10 @@ async def rounds_are_shared(c):
                 observed=f"{len(seat.appends) - start} AppendEntries were "
                          "sent",
                 hint="Keep a separate heartbeat deadline for each peer.")
+    if c.kit_at_least("1.8"):
+        await c.link(1, "*", delay_ms=100)
+        await check_ends_under_load(
+            c, lambda: c.log.confirm(1), lambda _: c.log.confirm(1), 30,
+            what="a CONFIRM returns", load="another CONFIRM arrives",
+            hint="A caller needs replies to requests that were sent after its "
+                 "own call. Later callers must not prolong its wait.")

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any
 
 from conclave import SNAPSHOT, test
+from conclave.language._load import check_ends_under_load
 
 from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
                     take_snapshot, write)
@@ -13,26 +14,46 @@ from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
 FILLED = 24000   # bytes of commands in one life: several files
 
 
+def _covered(c: Any) -> int:
+    """The last index of node 1's newest snapshot."""
+    return max((act.index for act in c.log.acts(1) if act.kind == SNAPSHOT),
+               default=0)
+
+
+async def _limit_holds_under_load(c: Any) -> None:
+    """The log always ends with entries that are not yet applied."""
+    async def snapshot() -> None:
+        first = c.log.reached(1)
+        await write(c, [b"large".ljust(3 * c.config["snapshot_log_bytes"])])
+        while _covered(c) <= first:
+            await c.sleep(20)
+
+    await c.sleep(200)
+    await c.disk.set(1, sync_us=50_000)
+    await check_ends_under_load(
+        c, snapshot, lambda number: c.log.propose(1, b"load %d" % number), 20,
+        what="a snapshot is taken of a log that exceeds its limit",
+        load="another command arrives", limit_s=10,
+        hint="Do not wait until the whole log is applied. A snapshot covers "
+             "the entries that are applied when it begins.")
+    await c.disk.set(1, sync_us=0)
+
+
 async def _limit_counts_bytes(c: Any) -> None:
     """A record takes at least 4 bytes in any format, and usually over 20."""
     limit = c.config["snapshot_log_bytes"]
-
-    def covered() -> int:
-        return max((act.index
-                    for act in c.log.acts(1) if act.kind == SNAPSHOT),
-                   default=0)
 
     for rounds, count, size in (limit // 400 + 1, 100, 2), (1, 1, limit + 1):
         await c.sleep(200)
         first = c.log.reached(1)
         c.note(f"node 1 commits up to {rounds * count} x {size} bytes")
         for turn in range(rounds):
-            if covered() <= first:
+            if _covered(c) <= first:
                 with c.story.quiet():
                     await asyncio.gather(*(
                         write(c, [bytes([turn, one]).ljust(size)])
                         for one in range(count)))
-        await c.until(lambda: covered() > first, limit_s=SOON_S,
+        await c.until(lambda: _covered(c) > first, limit_s=SOON_S,
                       what=f"a snapshot is taken of a log of over {limit} "
                            "bytes",
                       hint="Compare store_log_bytes() with the limit after "
@@ -47,10 +68,13 @@ async def seldom_if_large(c):
     """The state is at least 256 KB, and another 640 KB are committed. The test
     counts the snapshots taken during that time: there must be at least 3 and
     at most 20. Before that, the log exceeds its limit once with many tiny
-    commands, and once with a single large one."""
+    commands, once with a single large one, and once while commands keep
+    arriving."""
     await leads(c)
     if c.kit_at_least("1.7"):
         await _limit_counts_bytes(c)
+    if c.kit_at_least("1.8"):
+        await _limit_holds_under_load(c)
     await write(c, commands("first ", 40, size=8000))
     before = sum(act.kind == SNAPSHOT for act in c.log.acts(1))
     for command in commands("second ", 80, size=8000):

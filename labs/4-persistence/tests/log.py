@@ -7,6 +7,7 @@ import asyncio
 from typing import Any
 
 from conclave import Method, test
+from conclave.language._load import check_ends_under_load
 
 from .seat import Seat, sit, sit_again
 from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
@@ -233,7 +234,9 @@ async def leader_counts_itself(c):
 async def group_sync(c):
     """A sync takes 5 ms. A hundred commands arrive at once, and then the
     cluster is idle. Finally, one more command arrives. A follower's disk is
-    slow to sync that command, and heartbeats arrive during the sync."""
+    slow to sync that command, and heartbeats arrive during the sync. Then that
+    follower stops, and a command must be committed while others keep arriving
+    at the leader's slow disk."""
     leader, _ = await c.wait_for_leader(limit_s=SOON_S)
     await c.log.commit(b"first", limit_s=SOON_S)
     for node in c.ids:
@@ -274,3 +277,14 @@ async def group_sync(c):
             hint="Before a waiting caller writes a batch, check whether "
                  "another caller's sync has already covered the changes of "
                  "the waiting caller.")
+    if c.kit_at_least("1.8"):
+        await c.kill(node)
+        leader = (await c.log.commit(b"two nodes")).node
+        await c.disk.set(leader, sync_us=50_000)
+        await check_ends_under_load(
+            c, lambda: c.log.propose(leader, b"under load"),
+            lambda number: c.log.propose(leader, b"load %d" % number), 20,
+            what="the PROPOSE of 'under load' returns",
+            load="another command arrives",
+            hint="await_store_sync waits only for the changes that were made "
+                 "before the call.")

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, List
 
 from conclave import RespError, test
+from conclave.language._load import check_ends_under_load
 
 from .messages import Method, View
 from .words import (CALM, HELD, JOINING, LEAVING, Member, Place, Request,
@@ -140,7 +141,8 @@ async def in_office_again(c):
       rule="handout/runtime/config.h: checkpoint_ms")
 async def shared(c):
     """The requests arrive one by one within half of checkpoint_ms. The test runs in
-    the simulator, where that timing is exact."""
+    the simulator, where that timing is exact. Then an update must be sent while requests
+    keep arriving."""
     await c.restart(2)   # before anybody has made it a member
     (three,) = await places(c, 3)
     await lead(c, three)
@@ -157,6 +159,18 @@ async def shared(c):
     c.check(len(numbers) <= 2, node=2,
             expected="the primary makes at most two checkpoints",
             observed=f"it made {len(numbers)}")
+    if c.kit_at_least("1.8"):
+        async def next_update() -> None:
+            latest = max(one.msg["number"] for one in three.updates)
+            while three.updates[-1].msg["number"] <= latest:
+                await c.sleep(20)
+
+        await c.sleep(1000)
+        await check_ends_under_load(
+            c, next_update, lambda _: c.cmd(2, "INCR", "n"), 20,
+            what="the primary sends an update", load="a request arrives",
+            hint="Count checkpoint_ms from the first request that no update "
+                 "covers. Later requests must not restart the timer.")
 
 
 async def join_slowly(c: Any, monitor: Any, one: Place) -> None:
