@@ -154,7 +154,8 @@ def search(files: Files, solution: pathlib.Path) -> List[str]:
                  for piece, where in held(checked, known).items()
                  if piece not in allowed]
     for word in sorted(hidden_names(solution)):
-        pattern = re.compile(rf"\b{word}\b".encode())
+        # A pattern that begins with its literal text is found much faster.
+        pattern = re.compile(rf"{word}(?<!\w{word})\b".encode())
         sentences += [f"{name} names the hidden test {word}"
                       for name in sorted(files)
                       if pattern.search(files[name].content)]
