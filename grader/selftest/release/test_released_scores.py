@@ -3,7 +3,8 @@ except where it violates a sentence of its own assignment.
 
 All labs of a kit run on that kit's own earlier labs, in the simulator.
 Randomized tests run a quarter of their seeds. A lab that several kits have in
-common is graded with the newest of them, whose tests demand the most.
+common, apart from comments and layout, is graded with the newest of them,
+whose tests demand the most.
 
     ONLY_KIT=1.1 make test ARGS=released_scores     checks all labs of one kit
 """
@@ -15,6 +16,7 @@ import tarfile
 import tempfile
 import unittest
 
+from conclave.common.c_source import without_comments
 from conclave.course import discover
 from conclave.course.results import OWN
 from conclave.course.spec import SIM
@@ -40,14 +42,15 @@ EXPECTED_LOSSES = {
 
 
 def labs_of(archive):
-    """Each lab's directory name, with the names and contents of its files."""
+    """Each lab's directory name, with the names and code of its files."""
     labs = {}
     with tarfile.open(archive) as tar:
         for member in tar:
             if member.isfile():
                 path = pathlib.PurePath(member.name)
+                text = tar.extractfile(member).read().decode()
                 labs.setdefault(path.parts[0], set()).add(
-                    (path.name, tar.extractfile(member).read()))
+                    (path.name, tuple(without_comments(text).split())))
     return {(lab, frozenset(files)) for lab, files in labs.items()}
 
 
