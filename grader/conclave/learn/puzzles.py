@@ -133,7 +133,7 @@ def listing(progress: Progress) -> Iterator[Line]:
     for puzzle in every:
         step, state = gate(progress, puzzle), "later"
         if step is None:
-            state, text = "none", "this is not about a lab that you write"
+            state, text = "none", "it is about a lab that you do not write"
         elif not _is_unlocked(progress, puzzle):
             text = f"it comes after the step {step.id}"
         elif "place" in (result := next(results)):
