@@ -15,12 +15,12 @@ import subprocess
 import tempfile
 import types
 import unittest
-import urllib.request
 
 from conclave.common import ports
 from conclave.processes import reaper
 from learner import Screen
 from paths import ROOT
+from served_page import served_page
 
 SLOW = 10
 ELECTION = "labs/2-election/election.c"
@@ -69,19 +69,6 @@ class Engine(unittest.TestCase):
         output = process.communicate(typed)[0]
         self.assertEqual(process.returncode, 0, output)
         return output
-
-    def page(self, process):
-        """Fetches the link that a server prints."""
-        output = ""
-        for line in process.stdout:
-            output += line
-            if "http://" in line:
-                break
-        link = re.search(r"http://127\.0\.0\.1\S+", output)
-        self.assertTrue(link, output)
-        with urllib.request.build_opener(
-                urllib.request.ProxyHandler({})).open(link[0]) as page:
-            return page.read().decode()
 
     def follow_the_guide(self, user):
         top = pathlib.Path(tempfile.mkdtemp(dir="/tmp")).resolve()
@@ -138,12 +125,12 @@ class Engine(unittest.TestCase):
         with ports.claim(1) as block:
             play = self.start("play", "PUZZLE=double-vote",
                               f"PORT={block.ports[0]}")
-            self.assertIn("puzzle double-vote", self.page(play))
+            self.assertIn("puzzle double-vote", served_page(play.stdout))
             play.terminate()
             play.communicate()
         port = 17301
         demo = self.start("demo", "LAB=rpc", f"PORT={port}")
-        self.assertIn("<html", self.page(demo))
+        self.assertIn("<html", served_page(demo.stdout))
         with socket.create_connection(("127.0.0.1", port)) as client:
             client.sendall(b"PING\r\n")
             self.assertEqual(client.recv(100), b"+PONG\r\n")

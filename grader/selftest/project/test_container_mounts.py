@@ -8,12 +8,12 @@ import shutil
 import subprocess
 import tempfile
 import unittest
-import urllib.request
 
 import fake_engine
 from conclave.common import ports
 from conclave.processes import reaper
 from paths import ROOT
+from served_page import served_page
 from shared_objects import share_objects
 
 SLOW = 20
@@ -60,17 +60,9 @@ class Mounts(unittest.TestCase):
             work / "grader/container", "learn").read())
         shutil.copy(ROOT / "solution/2-election/election.c", source)
         with ports.claim(1) as block:
-            output = ""
-            for line in self.start(work / "grader/container", "play",
-                                   "LAB=election", f"PORT={block.ports[0]}"):
-                output += line
-                if "http://" in line:
-                    break
-            link = re.search(r"http://127\.0\.0\.1\S+", output)
-            self.assertTrue(link, output)
-            with urllib.request.build_opener(
-                    urllib.request.ProxyHandler({})).open(link[0]) as page:
-                self.assertEqual(page.status, 200)
+            self.assertIn("<html", served_page(self.start(
+                work / "grader/container", "play", "LAB=election",
+                f"PORT={block.ports[0]}")))
 
     def test_the_dev_container_mounts_only_the_kit(self):
         make = [*fake_engine.isolated(
