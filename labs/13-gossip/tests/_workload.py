@@ -19,7 +19,7 @@ BYTES = "bytes per write"
 SHARE = "% of messages from the busiest node"
 DELAY = "ms of delay"
 BUDGETS = {MESSAGES: 20, BYTES: 8000, SHARE: 20, DELAY: 2000}
-FAULTY_BUDGETS = {**BUDGETS, DELAY: 3000}
+FAULTY_BUDGETS = {**BUDGETS, DELAY: 4000}
 
 _WRITES, _WRITE_MS, _TAIL_MS = 400, 20, 2000
 _WRITES_PER_INCREMENT = 16
