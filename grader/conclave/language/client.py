@@ -29,6 +29,8 @@ _IDLE_CPU_S = 0.05         # what a node may use that waits to be asked
 _BUSY_SHARE = 0.25         # CPU time per second of a node that may be looping
 _DESCRIBED = 120           # items or characters of a reply; fewer are shown
 _DESCRIBED_WORDS = 40      # of a command
+# A node closes a connection after 100 redirects (handout/clients/client_open.c).
+_MOST_REDIRECTS = 90
 _Self = TypeVar("_Self", bound="Client")
 _numbers = itertools.count(1)  # of connections
 _RULE = "a node replies to its clients (handout/clients/client.h)"
@@ -48,6 +50,7 @@ class Client:
         self._asked: Deque["Asked"] = deque()  # not answered yet
         self._number = next(_numbers)
         self._cpu_s = 0.0              # of the node, when it was asked last
+        self._redirects = 0
 
     @classmethod
     async def open(cls: Type[_Self], node: "Node") -> _Self:
@@ -102,6 +105,8 @@ class Client:
         """The next reply."""
         reply = await self._guard(self._connection.reply(),
                                   timeout_s or COMMAND_LIMIT_S)
+        self._redirects += isinstance(reply, RespError) and \
+            reply.startswith("MOVED")
         if self._asked:
             self._asked.popleft().is_answered(
                 describe_reply(reply),
@@ -150,11 +155,12 @@ class IdleClients:
         self._of: Dict[int, List[Client]] = {}  # a node -> its connections
 
     def take(self, node: int) -> Optional[Client]:
-        """One to the node's present life, if there is any."""
+        """One to the node's present life, if there is any. Many of a test's
+        clients share it, so it must not look like one client that floods."""
         idle = self._of.get(node, [])
         while idle:
             client = idle.pop()
-            if client.usable:
+            if client.usable and client._redirects < _MOST_REDIRECTS:
                 return client
             client.close()
         return None
