@@ -128,11 +128,12 @@ def _reasons(bugs: pathlib.Path) -> Iterator[Tuple[str, str, str]]:
 
 
 def _quoted(demands: Sequence[Demand], words: str, lab: str) -> List[Demand]:
-    """Words that occur in the quoting lab refer to no other lab."""
+    """The demands that contain `words`. If `lab` has one, those of other labs
+    are left out."""
     found = [one for one in demands if words in one.text]
     own = [one for one in found if f"-{lab}/" in one.path]
-    return own + [one for one in found
-                  if not own or not one.path.startswith("labs/")]
+    outside_labs = [one for one in found if not one.path.startswith("labs/")]
+    return own + outside_labs if own else found
 
 
 def guarded(root: pathlib.Path, bugs: Sequence[Bug]

@@ -69,16 +69,18 @@ def untried_logs():
       rule=COMPLETE)
 async def two_authors_commit(c):
     """Nodes 1 and 2 have entries that nodes 3 and 4 lack. In a partition with
-    nodes 3 and 4, node 1 or node 2 must therefore become leader."""
+    nodes 3 and 4, node 1 or node 2 must therefore become leader first."""
     for turn, (one, other) in enumerate([(1, 2), (2, 1), (1, 2)]):
         await c.partition([1, 2, 5], [3, 4])
-        await c.log.commit(b"%d, before" % turn, among=[1, 2, 5])
+        before = await c.log.commit(b"%d, before" % turn, among=[1, 2, 5])
         await c.log.all_applied([1, 2, 5])
         await c.partition([one, 3, 4], [other, 5])
         made = await c.log.commit(b"%d" % turn, among=[one, 3, 4])
-        c.check(made.node == one, expected=f"node {one} becomes leader, "
-                                           "because only it has all committed "
-                                           "entries",
+        # After it has updated their logs, nodes 3 and 4 may succeed it.
+        has_led = any(one in leaders and before.term <= term <= made.term
+                      for term, leaders in c.leaders_by_term().items())
+        c.check(has_led, expected=f"node {one} becomes leader, because only "
+                                  "it has all committed entries",
                 observed=f"node {made.node} became leader",
                 rule=COMPLETE)
     await c.heal()
