@@ -243,7 +243,7 @@ async def unseen(c):
                           discover.load_all(ROOT / "labs")})
         for bug, name in caught().items():
             with self.subTest(bug):
-                planted = self.folder / bug
+                planted = self.folder / "planted"
                 bugs.plant(bugs.load(bugs.path_of(ROOT / "solution", bug)),
                            ROOT, planted)
                 _, found = self.grade(

@@ -128,10 +128,15 @@ class Sentences(unittest.TestCase):
 class Submissions(unittest.TestCase):
     """Real ones, built for both worlds."""
 
+    @classmethod
+    def setUpClass(cls):
+        """All tests use one path, so that only changed files are compiled."""
+        top = tempfile.TemporaryDirectory(prefix="cv-test-")
+        cls.addClassCleanup(top.cleanup)
+        cls.folder = pathlib.Path(top.name) / "work"
+
     def setUp(self):
-        folder = tempfile.TemporaryDirectory(prefix="cv-test-")
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.addCleanup(shutil.rmtree, self.folder)
         self.mine = self.folder / "mine"
         for name in LAB.stages:
             shutil.copytree(MASTERS / LABS[name].folder,

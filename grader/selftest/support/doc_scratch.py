@@ -154,13 +154,18 @@ class Scratch:
         self.write_configuration()
 
     def grade_classes_for(self, command: str) -> None:
-        """Creates the results that a command reads, if its page has not."""
+        """Creates the results that a command reads, if its page has not. Each
+        lab is graded once."""
         for out, lab in (("RESULTS", "rpc"), ("LAST-YEARS-RESULTS", "rpc"),
                          ("lab2-results", "election")):
             if re.search(rf"(?<!--out) {out}\b", command) \
                     and not (self.kit / out).exists():
-                self.run(f"grader/grade-class lab1/ --out {out} --lab {lab} "
-                         "--secret course-secret --allow-weak-sandbox")
+                graded = self.top / f"graded-{lab}"
+                if not graded.exists():
+                    self.run(f"grader/grade-class lab1/ --out {graded} "
+                             f"--lab {lab} --secret course-secret "
+                             "--allow-weak-sandbox")
+                shutil.copytree(graded, self.kit / out, symlinks=True)
 
     def write_configuration(self) -> None:
         """cluster.conf: three nodes of this machine."""
