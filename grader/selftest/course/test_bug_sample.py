@@ -28,15 +28,15 @@ def commit():
 
 
 class Sample(unittest.TestCase):
-    def check(self, kind, count, summary):
+    def check(self, kind, count, summary, *options):
         names = [one.name for one in planted.load_all(
                      ROOT / "solution", discover.load_all(ROOT / "labs"))
                  if isinstance(one, kind) and one.changes]
         sample = ",".join(random.Random(commit()).sample(names, count))
         done = subprocess.run(
             [sys.executable, "grader/grade", "--bug", sample,
-             "--world", "sim"], cwd=ROOT, text=True, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT)
+             "--world", "sim", *options], cwd=ROOT, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertIn(f"{count} of {count} {summary}", done.stdout)
 
@@ -44,4 +44,5 @@ class Sample(unittest.TestCase):
         self.check(planted.Bug, BUGS, "bugs are caught")
 
     def test_correct_variants_get_full_points(self):
-        self.check(planted.Design, VARIANTS, "correct variants")
+        self.check(planted.Design, VARIANTS, "correct variants",
+                   "--seeds", "25%")

@@ -1,6 +1,10 @@
 """Lab 12: the reference hunts convict every wrong node that is given, and
-spare every right one from 20 first seeds."""
+spare the right ones from 20 first seeds. Each commit takes a sample of the
+right nodes; `make test-all` takes all of them."""
 
+import dataclasses
+import os
+import random
 import unittest
 
 from conclave.course import discover
@@ -10,8 +14,20 @@ from conclave.hunting.player import Bench
 from conclave.hunting.round import ENOUGH, Round, count
 from conclave.submissions.build import build_word
 from paths import ROOT
+from test_bug_sample import commit
 
-SLOW = 130
+SLOW = 180
+VARIANTS = 2  # of each part
+
+
+def sampled(pack):
+    if os.environ.get("HUNT_VARIANTS") == "all":
+        return pack
+    right = pack.having(False) + pack.having(False, True)
+    sample = random.Random(commit()).sample(right, VARIANTS)
+    return dataclasses.replace(pack, known={
+        number: one for number, one in pack.known.items()
+        if one.is_wrong or number in sample})
 
 
 class ReferenceHunts(unittest.TestCase):
@@ -19,7 +35,7 @@ class ReferenceHunts(unittest.TestCase):
         hunt, = discover.load_hunt(ROOT / "labs")
         for part in hunt.tests:
             with self.subTest(part.name):
-                played = Round(part.find_nodes(), Bench(
+                played = Round(sampled(part.find_nodes()), Bench(
                     ROOT / "solution" / "12-hunt" / f"{part.name}.py",
                     ROOT / build_word() / "release" / "sim"),
                     1, OFFICIAL_SEEDS, has_hidden=True, jobs=2)
