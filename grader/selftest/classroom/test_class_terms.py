@@ -15,6 +15,8 @@ from intake_class import IntakeClass
 from term_clones import CloneTerm
 from term_slips import SlipperyTerm
 
+SLOW = 20
+
 
 def run_terms(test, kind, usual, step, cases):
     """The usual seeds must produce each of the cases."""

@@ -23,6 +23,8 @@ from conclave.course import discover
 from conclave.course.results import TestResult
 from conclave.engine.trial import Trial
 
+SLOW = 10
+
 
 def trial_of(seeds, seed):
     """Nothing that could run."""

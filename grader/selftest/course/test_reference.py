@@ -9,4 +9,4 @@ class Reference(unittest.TestCase):
     def test_has_full_marks(self):
         """With few seeds. test_reference_real.py runs all, and all labs."""
         self.assertEqual(complaints("--solution", "--world", "sim", "--seeds",
-                                    "10%", labs=()), [])
+                                    "2", labs=()), [])

@@ -18,6 +18,8 @@ from browser import Browser
 from conclave.demo.web import Web, is_loopback
 from demo_driver import LIMIT_S, Demo
 
+SLOW = 10
+
 
 class Door(unittest.TestCase):
     """Requests as a browser, and as others, would make them."""

@@ -25,6 +25,8 @@ from conclave.reports import index_page, lanes, timeline
 from scenes import NASTY, make_scene
 from paths import SUPPORT
 
+SLOW = 15
+
 
 def result(**more):
     values = dict(

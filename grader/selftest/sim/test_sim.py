@@ -6,6 +6,8 @@ import subprocess
 
 from sim_world import Base, World, make, plain
 
+SLOW = 10
+
 
 class Endings(Base):
     """A node that ends in any way is reported as what it did."""

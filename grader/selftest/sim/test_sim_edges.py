@@ -13,6 +13,8 @@ from conclave.reports import lanes
 from conclave.worlds import sim_words
 from sim_world import ROOT, reference
 
+SLOW = 10
+
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Edges(unittest.TestCase):
