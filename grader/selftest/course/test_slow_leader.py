@@ -1,5 +1,5 @@
-"""A busy machine can depose a correct leader at any time. A test that names the
-winner of an election must accept that."""
+"""A busy machine can depose a correct leader at any time. A test that names
+the winner of an election must accept that."""
 
 import dataclasses
 import unittest
