@@ -6,5 +6,5 @@ docs: $(BUILD)/needs ##+ regenerate the references and sample output in the manu
 	$(now)MAKEFLAGS= PYTHONPATH=grader python3 -B -m manual
 
 pictures: $(BUILD)/needs ##+ retake the screenshots in docs/images (needs Chromium)
-	$(now)MAKEFLAGS= PYTHONPATH=grader:grader/selftest/support \
-	    python3 -B -m manual.pictures
+	$(now)MAKEFLAGS= PYTHONPATH=grader:grader/bench:grader/selftest/support \
+	    python3 -B -m manual.pictures $(ARGS)
