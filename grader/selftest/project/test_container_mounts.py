@@ -35,6 +35,7 @@ class Mounts(unittest.TestCase):
         self.env = {
             **os.environ, **dict(re.findall(r"ENV (\w+)=(.*)", recipe)),
             "BUILD": "build", "MAKEFLAGS": "", "TMPDIR": "/tmp",
+            "CONCLAVE_CACHE": "",  # Its directory is outside the mounts.
             "CONCLAVE_CONTAINER": f"{self.home}/engine",
             "ENGINE_KIND": "docker", "ENGINE_LOG": f"{self.home}/log",
             "ENGINE_HIDES": str(self.home)}
