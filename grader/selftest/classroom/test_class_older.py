@@ -180,6 +180,9 @@ class Older(Results):
     def test_kit_1_7(self):
         self.check_term("06caabf1")
 
+    def test_kit_1_8(self):
+        self.check_term("b101a9b6")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
