@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Awaitable, Callable
 
+from conclave import Cluster
+
 from .endings import BEGINNINGS, ENDINGS, KINDS, end_call, start_too_late
 from .resources import REPEATS, REST_MS
 from .words import Seat, peer_test
@@ -18,8 +20,8 @@ def step_check(task: str, part: str, title: str, **spec: Any
                      rule=f"labs/1-rpc/README.md, Task {task}", **spec)
 
 
-async def check_freed(c: Any, what: str, action: Callable[[], Awaitable[Any]],
-                      hint: str) -> None:
+async def check_freed(c: Cluster, what: str,
+                      action: Callable[[], Awaitable[Any]], hint: str) -> None:
     """Fails if node 1's heap grows with every repetition of an action."""
     blocks = []
     for _ in range(REPEATS):
@@ -34,7 +36,7 @@ async def check_freed(c: Any, what: str, action: Callable[[], Awaitable[Any]],
                      f"{blocks[0]} to {blocks[-1]} blocks")
 
 
-async def check_endings(c: Any, seat: Seat, kind: str) -> None:
+async def check_endings(c: Cluster, seat: Seat, kind: str) -> None:
     """Ends one kind of call in every way that leaves its stream open."""
     retries = bool(KINDS[kind][1])
     for ending, (outcome, _) in ENDINGS.items():

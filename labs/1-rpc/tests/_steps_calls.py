@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Awaitable, Callable
 
+from conclave import Cluster
+
 from ._step import check_freed, step_check
 from .endings import BEGINNINGS, SLACK_MS, fill_stream, start_too_late
 from .limits import check_budget, check_duration
@@ -22,7 +24,7 @@ _NUMBERS = "CLIENT", _CLIENT, "SEQUENCE", _SEQUENCE
             hint="The payload is budget_ms (u32), client (u64), sequence "
                  "(u64) and the body. Send it on the link that your node "
                  "dialled.")
-async def request_sent(c: Any) -> None:
+async def request_sent(c: Cluster) -> None:
     """Node 1 makes two calls to node 2, and one to the unknown node 9."""
     [seat] = await around(c, 1, 2)
     for method, body in (Service.ECHO, b"hello"), (Service.FAIL, b""):
@@ -47,7 +49,7 @@ async def request_sent(c: Any) -> None:
             ids=[1, 2, 3],
             hint="Add the entry before the wait, and remove it afterward, "
                  "whatever the wait returns.")
-async def calls_wait(c: Any) -> None:
+async def calls_wait(c: Cluster) -> None:
     """Three calls get no reply, and are cancelled one by one."""
     await around(c, 1, 2, 3)
     orders = {name: await begin(c, 1, "RPC.CALL", node, "echo", "", "NAME",
@@ -65,7 +67,7 @@ async def calls_wait(c: Any) -> None:
 @step_check("3c", "A", "A call returns the outcome and text of its own reply",
             hint="Drop a reply with an unknown id. For any outcome, append "
                  "the rest of the payload to the call's buffer.")
-async def outcomes_returned(c: Any) -> None:
+async def outcomes_returned(c: Cluster) -> None:
     """Each call gets an error, after a reply with an id that no call has."""
     [seat] = await around(c, 1, 2)
     for outcome, name in (FAILED, "RPC_FAILED"), (REFUSED, "RPC_REFUSED"):
@@ -84,7 +86,7 @@ async def outcomes_returned(c: Any) -> None:
 
 @step_check("4a", "A", "A request for an unknown method gets RPC_NO_METHOD",
             hint="Reply on the request's link, with its method and call id.")
-async def reply_sent(c: Any) -> None:
+async def reply_sent(c: Cluster) -> None:
     """Node 2 calls method 999, with a small and a large call id."""
     [seat] = await around(c, 1, 2)
     for seat.calls in 0, MANY:
@@ -94,7 +96,7 @@ async def reply_sent(c: Any) -> None:
                 observed=short(reply))
 
 
-async def _check_last_request(c: Any, caller: int) -> None:
+async def _check_last_request(c: Cluster, caller: int) -> None:
     check_answer(c, await c.cmd(1, "SERVICE.LAST"),
                  [caller, _CLIENT, _SEQUENCE],
                  "from, client and sequence in the handler's struct "
@@ -106,7 +108,7 @@ async def _check_last_request(c: Any, caller: int) -> None:
 @step_check("4b", "A", "Each request has its own coroutine and memory",
             hint="Copy the body, and give each request its own reply buffer. "
                  "Send the handler's result as the outcome.")
-async def handlers_overlap(c: Any) -> None:
+async def handlers_overlap(c: Cluster) -> None:
     """Three handlers wait while more frames arrive. Then a handler fails."""
     [seat] = await around(c, 1, 2)
     await c.link(2, 1, chunk=7)
@@ -137,7 +139,8 @@ async def _corrupt(stream: Any) -> None:
     await stream.send_raw(bytes(16))
 
 
-async def _check_calls_end(c: Any, two: Any, three: Any, end: _End) -> None:
+async def _check_calls_end(c: Cluster, two: Any, three: Any,
+                           end: _End) -> None:
     *lost, kept = [await begin(c, 1, "RPC.CALL", node, "echo", "x")
                    for node in (2, 2, 2, 3)]
     request = await three.asked()
@@ -156,7 +159,7 @@ async def _check_calls_end(c: Any, two: Any, three: Any, end: _End) -> None:
     await linked(c, 1, 2)
 
 
-async def _check_handlers_end(c: Any, seat: Any, end: _End) -> None:
+async def _check_handlers_end(c: Cluster, seat: Any, end: _End) -> None:
     await seat.ask(Service.SLEEP, delay_ms=10 * LONG_MS,
                    budget_ms=10 * LONG_MS)
     ended = 0
@@ -187,7 +190,7 @@ async def _check_handlers_end(c: Any, seat: Any, end: _End) -> None:
             ids=[1, 2, 3],
             hint="Call call_on_link_end before you free a link. It fails "
                  "every call of that link.")
-async def calls_fail_with_stream(c: Any) -> None:
+async def calls_fail_with_stream(c: Cluster) -> None:
     """Three calls wait for node 2, and one waits for node 3."""
     two, three = await around(c, 1, 2, 3)
     await _check_calls_end(c, two, three, _reset)
@@ -196,7 +199,7 @@ async def calls_fail_with_stream(c: Any) -> None:
 @step_check("4c", "A", "A broken stream cancels exactly its own requests",
             hint="Spawn each handler under its own token, and fire the tokens "
                  "of a link's requests before you free the link.")
-async def handlers_end_with_stream(c: Any) -> None:
+async def handlers_end_with_stream(c: Cluster) -> None:
     """A stream ends with one finished and three running requests. One of these
     ignores its token. A request on another stream must continue."""
     [seat] = await around(c, 1, 2)
@@ -206,7 +209,7 @@ async def handlers_end_with_stream(c: Any) -> None:
 @step_check("5a", "A", "Closing a link ends its calls and requests",
             ids=[1, 2, 3],
             hint="link_close also does everything that rpc_stream_down does.")
-async def closed_link_ends(c: Any) -> None:
+async def closed_link_ends(c: Cluster) -> None:
     """Streams with calls and requests in flight deliver an invalid header."""
     two, three = await around(c, 1, 2, 3)
     await _check_calls_end(c, two, three, _corrupt)
@@ -216,7 +219,7 @@ async def closed_link_ends(c: Any) -> None:
 @step_check("5b", "A", "Short frames and second replies are dropped",
             hint="Check wire_end, and whether the call's event is already "
                  "set, before you change anything.")
-async def odd_frames_dropped(c: Any) -> None:
+async def odd_frames_dropped(c: Cluster) -> None:
     """A call gets four short replies, and then two valid ones at once. A
     request has a payload of 19 bytes."""
     [seat] = await around(c, 1, 2)
@@ -240,7 +243,7 @@ async def odd_frames_dropped(c: Any) -> None:
 @step_check("6a", "A", "A call ends at the earlier of its two deadlines",
             hint="Wait inside a scope with the call's timeout, and compute "
                  "the budget from cancel_deadline_us.")
-async def calls_time_out(c: Any) -> None:
+async def calls_time_out(c: Cluster) -> None:
     """Node 2 never replies. Either the call's timeout or its caller's deadline
     is earlier. Then calls start when no time is left."""
     [seat] = await around(c, 1, 2)
@@ -267,7 +270,7 @@ async def calls_time_out(c: Any) -> None:
 @step_check("6c", "A", "A handler is cancelled when its budget is used up",
             hint="The deadline is node_now_us() plus the budget in "
                  "microseconds, computed in 64 bits.")
-async def handlers_time_out(c: Any) -> None:
+async def handlers_time_out(c: Cluster) -> None:
     """A handler sleeps beyond its budget. Another has a budget of 25 days."""
     [seat] = await around(c, 1, 2)
     await c.sleep(500)
@@ -278,7 +281,7 @@ async def handlers_time_out(c: Any) -> None:
 
 
 @step_check("7a", "A", "A node's calls to itself arrive intact and are freed")
-async def own_calls_freed(c: Any) -> None:
+async def own_calls_freed(c: Cluster) -> None:
     """Node 1 calls itself repeatedly."""
     await around(c, 1, 2)
     await c.cmd(1, "RPC.CALL", 1, "echo", "x", *_NUMBERS)
@@ -291,7 +294,7 @@ async def own_calls_freed(c: Any) -> None:
 @step_check("7b", "A", "An error text keeps every character that fits",
             hint="Move back only while the first omitted byte continues a "
                  "character.")
-async def texts_cut_exactly(c: Any) -> None:
+async def texts_cut_exactly(c: Cluster) -> None:
     """The limit falls on each byte of a four-byte character."""
     [seat] = await around(c, 1, 2)
     for offset in range(4):
@@ -304,7 +307,7 @@ async def texts_cut_exactly(c: Any) -> None:
 
 
 @step_check("7c", "A", "A call fails if its stream's queue is full")
-async def full_queue(c: Any) -> None:
+async def full_queue(c: Cluster) -> None:
     """The network delivers nothing while node 1 sends large requests."""
     await around(c, 1, 2)
     await fill_stream(c)

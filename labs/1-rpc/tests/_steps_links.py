@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, List
 
+from conclave import Cluster
 from conclave.observed.frames import encode_frame
 
 from ._step import check_freed, step_check
@@ -19,7 +20,7 @@ _FRAMES: List[Any] = [[1, 32, 7, b"hello"], [5, 0, MANY + 1, b""],
 
 @step_check("0b", "warmup", "await_future returns OK even if the job failed",
             hint="Store the job's result, and return the result of the wait.")
-async def failure_stored(c: Any) -> None:
+async def failure_stored(c: Cluster) -> None:
     """The job has already returned RPC_FAILED."""
     await c.start()
     check_answer(c, await c.cmd(1, "WARMUP.AWAIT", FAILED),
@@ -29,7 +30,7 @@ async def failure_stored(c: Any) -> None:
 
 @step_check("0d", "warmup", "An overdue tick does not get a negative delay",
             hint="Times are unsigned, so compare them before you subtract.")
-async def overdue_ticks(c: Any) -> None:
+async def overdue_ticks(c: Cluster) -> None:
     """The first tick takes two and a half periods."""
     await c.start()
     check_events(c, await c.cmd(1, "WARMUP.TICKS", 400, 3, 1, -1, "STRICT"),
@@ -41,7 +42,7 @@ async def overdue_ticks(c: Any) -> None:
 @step_check("0g", "warmup", "await_all runs its jobs concurrently",
             hint="Give each job its own coroutine and argument. Wait in a "
                  "loop until no job is running.")
-async def jobs_overlap(c: Any) -> None:
+async def jobs_overlap(c: Cluster) -> None:
     """No job finishes before all have started. Some jobs fail."""
     await c.start()
     for count in 4, MAX_FAN_OUT:
@@ -57,7 +58,7 @@ async def jobs_overlap(c: Any) -> None:
 
 @step_check("1a", "A", "frame_put_header appends the five fields",
             hint="The length field is 12 plus the size of the payload.")
-async def header_encoded(c: Any) -> None:
+async def header_encoded(c: Cluster) -> None:
     """The test calls frame_put_header with small and large numbers."""
     await c.start()
     for frame in _FRAMES:
@@ -66,7 +67,7 @@ async def header_encoded(c: Any) -> None:
 
 @step_check("1b", "A", "frame_next decodes whole frames",
             hint="Advance *in past exactly one frame.")
-async def frames_decoded(c: Any) -> None:
+async def frames_decoded(c: Cluster) -> None:
     """The input holds one, two and three frames."""
     await c.start()
     for count, what in enumerate(("one frame", "two frames", "three frames"),
@@ -79,7 +80,7 @@ async def frames_decoded(c: Any) -> None:
 @step_check("1c", "A", "frame_next rejects exactly the invalid headers",
             hint="Check the length, magic and type before you use the "
                  "payload.")
-async def headers_validated(c: Any) -> None:
+async def headers_validated(c: Cluster) -> None:
     """Each field is just outside its range. Then a header announces the
     largest valid payload."""
     await c.start()
@@ -94,7 +95,7 @@ async def headers_validated(c: Any) -> None:
 
 @step_check("2a", "A", "A node dials every peer", ids=[0, 1, 7, 15],
             hint="Call stream_open for each nodes[i].id except your own.")
-async def streams_opened(c: Any) -> None:
+async def streams_opened(c: Cluster) -> None:
     """The peers have the ids 0, 7 and 15."""
     peers = [await c.peer(node) for node in (0, 7, 15)]
     await c.start()
@@ -105,7 +106,7 @@ async def streams_opened(c: Any) -> None:
 @step_check("2b", "A", "link_to returns only a dialled link that is up",
             ids=[0, 1, 7, 15],
             hint="Return NULL unless you dialled the link and it is up.")
-async def links_come_up(c: Any) -> None:
+async def links_come_up(c: Cluster) -> None:
     """Nodes 0 and 15 are running, node 7 is not, and node 9 does not exist."""
     await around(c, 1, 0, 15)
     for node in 7, 9:
@@ -113,7 +114,7 @@ async def links_come_up(c: Any) -> None:
                      f"whether link_to({node}) returns a link")
 
 
-async def _check_pongs(c: Any, stream: Any, count: int) -> None:
+async def _check_pongs(c: Cluster, stream: Any, count: int) -> None:
     ids = [MANY + c.rng.randrange(MANY) for _ in range(count)]
     with c.story.quiet():  # The pause only makes the PINGs arrive together.
         await c.pause(1)
@@ -141,7 +142,7 @@ async def _check_pongs(c: Any, stream: Any, count: int) -> None:
             ids=[1, 2, 3],
             hint="Each stream needs its own link and reader. Call frame_next "
                  "until it has no more frames.")
-async def pings_answered(c: Any) -> None:
+async def pings_answered(c: Cluster) -> None:
     """PINGs arrive on both streams: alone, together, and split into chunks.
     Meanwhile, a third stream stops inside a header. Finally, node 3 dials node
     1, but accepts no stream itself."""
@@ -162,7 +163,7 @@ async def pings_answered(c: Any) -> None:
 
 @step_check("2d", "A", "A link that ends is freed, and only a dialled one is "
             "replaced", hint="Find the link by its stream, not by its peer.")
-async def links_replaced(c: Any) -> None:
+async def links_replaced(c: Cluster) -> None:
     """Streams in each direction end inside a header. The other stream must
     still answer a PING."""
     [seat] = await around(c, 1, 2)

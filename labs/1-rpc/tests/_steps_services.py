@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import itertools
-from typing import Any
+
+from conclave import Cluster
 
 from ._step import check_endings, check_freed, step_check
 from .endings import (SHORT_MS, SLACK_MS, answer_retries, break_stream,
@@ -21,7 +22,7 @@ from .words import (CALLS, CALM, FAILED, LONG_MS, MANY, MAX_BODY, REFUSED,
             "A call is retried after exactly three kinds of failure",
             hint="Retry after RPC_TIMEOUT, RPC_UNREACHABLE and RPC_REFUSED, "
                  "and clear the reply before each await_call.")
-async def attempts_repeated(c: Any) -> None:
+async def attempts_repeated(c: Cluster) -> None:
     """One call is refused, ignored and then answered, and one loses its
     stream. Others fail, time out, are cancelled or are too large."""
     [seat] = await around(c, 1, 2)
@@ -47,7 +48,7 @@ async def attempts_repeated(c: Any) -> None:
 
 
 @step_check("9c", "B", "A session continues however its previous call ended")
-async def sessions_continue(c: Any) -> None:
+async def sessions_continue(c: Cluster) -> None:
     """The test reads a client number. Then calls in sessions fail, time out
     and are cancelled."""
     [seat] = await around(c, 1, 2)
@@ -62,7 +63,7 @@ async def sessions_continue(c: Any) -> None:
 @step_check("10a", "B", "The table has one record per client",
             hint="Look up the whole 64-bit client number, unless the sequence "
                  "number is 0. Then call await_next_server.")
-async def clients_recorded(c: Any) -> None:
+async def clients_recorded(c: Cluster) -> None:
     """Three clients send requests, and a fourth uses sequence number 0."""
     [seat] = await around(c, 1, 2)
     await c.cmd(1, "INTERCEPT", "server-inner", "MARK")
@@ -79,7 +80,7 @@ async def clients_recorded(c: Any) -> None:
             hint="Save the result and only the bytes that the rest of the "
                  "chain appends. Only a higher sequence number changes the "
                  "record.")
-async def replies_saved(c: Any) -> None:
+async def replies_saved(c: Cluster) -> None:
     """Requests succeed and fail behind an interceptor that wraps their
     replies. Each is followed by an older request, and is then repeated."""
     [seat] = await around(c, 1, 2)
@@ -106,7 +107,7 @@ async def replies_saved(c: Any) -> None:
 @step_check("10e", "B", "A record is freed only after once_keep_ms",
             config={**CALM, "once_max": 1, "once_keep_ms": KEEP_MS},
             hint="once_keep_ms is in milliseconds, unlike node_now_us().")
-async def eviction_on_time(c: Any) -> None:
+async def eviction_on_time(c: Cluster) -> None:
     """New clients replace one another in a table with one record."""
     [seat] = await around(c, 1, 2)
     await check_keep_time(c, seat)
@@ -125,7 +126,7 @@ async def eviction_on_time(c: Any) -> None:
             config={**CALM, "serve_max": 1},
             hint="Compare the 16-bit method with METHOD_SERVICES, which is "
                  "32.")
-async def exempt_methods(c: Any) -> None:
+async def exempt_methods(c: Cluster) -> None:
     """Requests for several methods arrive at the serve_max limit."""
     [seat] = await around(c, 1, 2)
     await seat.ask(Service.SLEEP, delay_ms=LONG_MS)
@@ -142,7 +143,7 @@ async def exempt_methods(c: Any) -> None:
             ids=range(MAX_NODES),
             hint="Look at the group only after the health check has "
                  "succeeded. Keep the order when you remove a member.")
-async def members_listed(c: Any) -> None:
+async def members_listed(c: Cluster) -> None:
     """A node is silent, one is added twice at once, and one is unknown. Then
     all nodes join, and some are removed."""
     seats = await around(c, 1, *PEERS)
@@ -167,7 +168,7 @@ async def members_listed(c: Any) -> None:
             ids=[1, 2, 5],
             hint="Copy the members before the first call, and continue after "
                  "a failure.")
-async def answers_collected(c: Any) -> None:
+async def answers_collected(c: Cluster) -> None:
     """In the first call, all members reply. In the second, node 5 fails, and
     node 2 is removed meanwhile."""
     five, two = await around(c, 1, 5, 2)
@@ -199,7 +200,7 @@ async def answers_collected(c: Any) -> None:
             ids=[1, 2, 3],
             hint="Spawn all calls under one scope before you wait, and join "
                  "them before you return.")
-async def members_overlap(c: Any) -> None:
+async def members_overlap(c: Cluster) -> None:
     """Two members are silent, and the call is cancelled. Further calls fail
     and time out."""
     seats = await around(c, 1, 2, 3)
@@ -228,7 +229,7 @@ async def members_overlap(c: Any) -> None:
 @step_check("12d", "C", "A quorum call reports timeouts and cancellation",
             hint="Every failed call votes no. A cancelled wait is not a "
                  "verdict.")
-async def quorum_interrupted(c: Any) -> None:
+async def quorum_interrupted(c: Cluster) -> None:
     """Calls to a group of one member fail, time out and are cancelled."""
     [seat] = await around(c, 1, 2)
     await join_late(c, seat)
@@ -238,7 +239,7 @@ async def quorum_interrupted(c: Any) -> None:
 @step_check("13a", "C", "Only a missing PONG closes a stream",
             hint="Match a PONG to a pending PING by its call id. Close the "
                  "PING's own link only after a timeout.")
-async def ping_outcomes(c: Any) -> None:
+async def ping_outcomes(c: Cluster) -> None:
     """One PING is answered, and one loses its stream. The third gets only a
     reply, while a call gets only a PONG."""
     [seat] = await around(c, 1, 2)
@@ -268,7 +269,7 @@ async def ping_outcomes(c: Any) -> None:
 @step_check("13c", "C", "A busy node drains for drain_ms",
             config={**CALM, "drain_ms": DRAIN_MS},
             hint="Wait in one scope with a limit of drain_ms.")
-async def drain_on_time(c: Any) -> None:
+async def drain_on_time(c: Cluster) -> None:
     """Node 1 is told to exit while a request runs for a minute."""
     [seat] = await around(c, 1, 2)
     await _check_drain_time(c, seat)

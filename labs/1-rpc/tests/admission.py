@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Tuple
 
+from conclave import Cluster
 from conclave.common.tolerance import TOLERANCE_MS
 
 from .words import (CALM, LONG_MS, SERVICE, begin_all, check_answer,
@@ -57,7 +58,7 @@ class Bucket:
 class Load:
     """Sends bursts of requests to node 1, from either node."""
 
-    def __init__(self, c: Any) -> None:
+    def __init__(self, c: Cluster) -> None:
         self.c = c
         self.rate, self.slots = c.config["serve_rate"], c.config["serve_max"]
         self.bucket = Bucket(self.rate)
@@ -160,7 +161,7 @@ class Load:
               rule=f"{SERVICE}, admission", config=CALM,
               clusters=[{"config": {"serve_rate": rate, "serve_max": slots}}
                         for rate, slots in ((1, 1), (7, 4), (1400, 64))])
-async def any_load(c: Any) -> None:
+async def any_load(c: Cluster) -> None:
     """Requests arrive in bursts after long pauses, and then steadily, a little
     faster than serve_rate. Next, slow requests occupy all slots but one, then
     all, and then none. A model of the token bucket and the slots gives the

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
+from conclave import Cluster
+
 from .messages import Service
 from .words import (LONG_MS, ONCE, REFUSED, Seat, around, begin_all,
                     cluster_test, failed, fields, linked, peer_test,
@@ -20,7 +22,7 @@ Operation = Tuple[int, int]   # a client and its sequence
 Told = Dict[int, Tuple[str, Optional[int]]]
 
 
-def check_adds(c: Any, told: Told, total: int) -> None:
+def check_adds(c: Cluster, told: Told, total: int) -> None:
     """Each add that was answered counts once, any other at most once; and what
     it found was there before it."""
     for add, (name, found) in told.items():
@@ -45,7 +47,7 @@ def check_adds(c: Any, told: Told, total: int) -> None:
         before = found | 1 << 2 * add
 
 
-async def add_all(c: Any, sessions: int, times_ms: Sequence[int],
+async def add_all(c: Cluster, sessions: int, times_ms: Sequence[int],
                   trouble: Any = None) -> None:
     """Nodes 1 and 2 add to node 3's counter, in so many sessions each, while
     there is trouble. Who has less than LONG_MS may give up."""
@@ -119,7 +121,7 @@ async def drawn_faults(c):
     await add_all(c, 3, [LONG_MS, LONG_MS, c.rng.randint(5, 150)], trouble(c))
 
 
-async def trouble(c: Any) -> None:
+async def trouble(c: Cluster) -> None:
     """Some faults, one after the other; then all is well."""
     for fault in c.rng.sample(FAULTS, c.rng.randint(1, len(FAULTS))):
         await c.sleep(c.rng.randint(0, 100))
@@ -130,7 +132,7 @@ async def trouble(c: Any) -> None:
     await c.heal()
 
 
-async def bad_links(c: Any) -> None:
+async def bad_links(c: Cluster) -> None:
     """Some or all links lose, double, delay or cut frames up."""
     drawn = {"loss": round(c.rng.uniform(0.05, 0.3), 2),
              "dup": round(c.rng.uniform(0.05, 0.5), 2),
@@ -143,18 +145,18 @@ async def bad_links(c: Any) -> None:
     await c.link(*ends, **{kind: drawn[kind] for kind in kinds})
 
 
-async def one_way(c: Any) -> None:
+async def one_way(c: Cluster) -> None:
     """A direction is cut, for the requests or for the replies."""
     node = c.rng.choice([1, 2])
     await c.cut_one_way(*c.rng.sample([node, 3], 2))
 
 
-async def broken_streams(c: Any) -> None:
+async def broken_streams(c: Cluster) -> None:
     """A node's streams are reset, or everybody's."""
     await c.reset(c.rng.choice(["*", 1, 2]), 3)
 
 
-async def sleeper(c: Any) -> None:
+async def sleeper(c: Cluster) -> None:
     """A node is paused, for longer than an attempt takes."""
     node = c.rng.choice(c.ids)
     await c.pause(node)
@@ -162,7 +164,7 @@ async def sleeper(c: Any) -> None:
     await c.resume(node)
 
 
-async def slow_server(c: Any) -> None:
+async def slow_server(c: Cluster) -> None:
     """Adds wait at node 3's gate, for longer than an attempt takes."""
     await c.cmd(3, "SERVICE.GATE", "CLOSED")
     await c.sleep(c.rng.randint(20, 250))
@@ -175,7 +177,7 @@ FAULTS = [bad_links, bad_links, one_way, broken_streams, sleeper, slow_server]
 class Clients:
     """Two clients, played by a seat: what they ask, and when, is drawn."""
 
-    def __init__(self, c: Any, seat: Seat) -> None:
+    def __init__(self, c: Cluster, seat: Seat) -> None:
         self.c, self.seat = c, seat
         self.latest = {7: 1, 8: 1}   # client -> sequence
         # What each operation is; who asked for it; who must be answered.

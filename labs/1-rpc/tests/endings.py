@@ -11,7 +11,7 @@ import itertools
 from dataclasses import dataclass
 from typing import Any, List, Optional
 
-from conclave import Failure, Frame, RespError
+from conclave import Cluster, Failure, Frame, RespError
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 
@@ -64,7 +64,7 @@ class Call:
     request: Any    # the frame of its latest request, if it sent one
 
 
-async def start_call(c: Any, seat: Seat, kind: str, options: Any = (),
+async def start_call(c: Cluster, seat: Seat, kind: str, options: Any = (),
                      session: str = "") -> Call:
     """Begins a call, and waits for its request."""
     name = f"call-{len(c.frames)}"
@@ -83,7 +83,7 @@ async def request_of(seat: Seat, name: str) -> Frame:
     return request
 
 
-async def refuse_twice(c: Any, seat: Seat, call: Call) -> None:
+async def refuse_twice(c: Cluster, seat: Seat, call: Call) -> None:
     """Brings a call with retries to its third attempt."""
     for _ in range(2):
         await seat.answer(call.request, outcome=REFUSED, text="busy")
@@ -92,7 +92,7 @@ async def refuse_twice(c: Any, seat: Seat, call: Call) -> None:
         call.request = again
 
 
-def check_same(c: Any, call: Call, request: Frame, when: str) -> None:
+def check_same(c: Cluster, call: Call, request: Frame, when: str) -> None:
     """Another attempt names the same operation."""
     first, again = operation(c, call.request), operation(c, request)
     c.check(again == first, rule=RETRIES, observed="the attempt has (client, "
@@ -101,7 +101,8 @@ def check_same(c: Any, call: Call, request: Frame, when: str) -> None:
                      f"the previous attempt: {first}")
 
 
-async def check_session(c: Any, seat: Seat, call: Call, ending: str) -> None:
+async def check_session(c: Cluster, seat: Seat, call: Call,
+                        ending: str) -> None:
     """The session of a call that has ended goes on with another operation."""
     after = await start_call(c, seat, "a call in a session", session=call.name)
     client, sequence = operation(c, call.request)
@@ -137,7 +138,7 @@ async def outcome_of(call: Call, kind: str) -> str:
         else short(reply)
 
 
-async def break_stream(c: Any, seat: Seat, ending: str) -> None:
+async def break_stream(c: Cluster, seat: Seat, ending: str) -> None:
     """Ends the stream that node 1 has dialled, and takes the next one. A PING
     of the old stream, whose time ends later, must leave that one alone."""
     ping = await begin(c, 1, "RPC.PING", 2, SHORT_MS)
@@ -174,7 +175,7 @@ def _returns(kind: str, what: str, outcome: str, is_callers_limit: bool
             "of its only member")
 
 
-async def end_call(c: Any, seat: Seat, kind: str, ending: str,
+async def end_call(c: Cluster, seat: Seat, kind: str, ending: str,
                    is_retried: bool) -> None:
     """Two calls of a kind are under way. One is ended, in its first attempt or
     a later one; the other is answered, unless the stream has gone."""
@@ -218,7 +219,7 @@ async def end_call(c: Any, seat: Seat, kind: str, ending: str,
         await check_session(c, seat, call, ending)
 
 
-async def cancel(c: Any, call: Call, kind: str) -> None:
+async def cancel(c: Cluster, call: Call, kind: str) -> None:
     """Fires a call's token. The peer is told."""
     since = len(c.frames)
     await c.cmd(1, "RPC.CANCEL", call.name)
@@ -234,7 +235,7 @@ async def cancel(c: Any, call: Call, kind: str) -> None:
                  "decides whether to stop the work.")
 
 
-async def answer_retries(c: Any, seat: Seat, calls: List[Call]) -> None:
+async def answer_retries(c: Cluster, seat: Seat, calls: List[Call]) -> None:
     """Calls with retries come again on the next stream, and are answered."""
     left = {call.name.encode(): call for call in calls}
     while left:
@@ -248,7 +249,7 @@ async def answer_retries(c: Any, seat: Seat, calls: List[Call]) -> None:
             await seat.answer(request, body=call.name.encode())
 
 
-async def join_late(c: Any, seat: Seat) -> None:
+async def join_late(c: Cluster, seat: Seat) -> None:
     """Node 2 is silent at first. Then it joins, while node 1 leaves."""
     await c.cmd(1, "GROUP.ADD", 1)
     reply = await c.cmd(1, "GROUP.ADD", 2, "TIMEOUT", SHORT_MS)
@@ -267,7 +268,7 @@ async def join_late(c: Any, seat: Seat) -> None:
                       "the list of members again after the reply arrives.")
 
 
-async def start_too_late(c: Any, kind: str, state: str) -> None:
+async def start_too_late(c: Cluster, kind: str, state: str) -> None:
     """Starts a call that has no time left. Node 2 does not reply."""
     when, wanted = BEGINNINGS[state]
     before, behind = KINDS[kind]
@@ -282,7 +283,7 @@ async def start_too_late(c: Any, kind: str, state: str) -> None:
                  "number of pending calls")
 
 
-async def fill_stream(c: Any) -> None:
+async def fill_stream(c: Cluster) -> None:
     """More is written to a stream than it holds (MAX_STREAM_QUEUE_BYTES)."""
     await c.link(1, 2, clog=1)
     reply = await c.cmd(1, "RPC.MANY", 2, "echo", bytes(100_000), 170,
@@ -335,7 +336,7 @@ async def every_ending(c):
     await fill_stream(c)
 
 
-async def answer_pings(c: Any, seat: Seat, delay_ms: int,
+async def answer_pings(c: Cluster, seat: Seat, delay_ms: int,
                        is_stuck: bool = False) -> None:
     """Answers each PING after a time; if stuck, with the first one's id."""
     first: Optional[Frame] = None
@@ -350,7 +351,7 @@ async def answer_pings(c: Any, seat: Seat, delay_ms: int,
                                  (first if is_stuck else ping).call_id)
 
 
-def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
+def check_pace(c: Cluster, seat: Seat, delay_ms: int) -> None:
     """A peer that answers in time keeps its stream, and is pinged."""
     c.check(not seat.asked_on.is_closed, observed="node 1 closed the stream",
             expected=f"the stream to node {seat.id} stays open, because that "
@@ -368,7 +369,7 @@ def check_pace(c: Any, seat: Seat, delay_ms: int) -> None:
                      f"interval ends now) are {short(gaps_ms)} ms")
 
 
-async def next_ping(c: Any, seat: Seat, before: str) -> None:
+async def next_ping(c: Cluster, seat: Seat, before: str) -> None:
     """Takes the next stream that node 1 dials, and waits for a PING."""
     seat.asked_on = await seat.peer.accept(1, 10)
     try:
@@ -382,7 +383,7 @@ async def next_ping(c: Any, seat: Seat, before: str) -> None:
                  "PING.") from None
 
 
-async def only_replies(c: Any, seat: Seat) -> None:
+async def only_replies(c: Cluster, seat: Seat) -> None:
     """While a PING waits, a call is answered: that is no PONG."""
     await begin(c, 1, "RPC.CALL", seat.id, "echo", "alive?")
     await seat.answer(await seat.asked(), body=b"alive")
@@ -398,7 +399,7 @@ LOSSES = ("a reset while a PING was pending", "garbage instead of a PONG",
           "a reply instead of a PONG")
 
 
-async def lose_streams(c: Any, seat: Seat) -> None:
+async def lose_streams(c: Cluster, seat: Seat) -> None:
     """A seat's streams end in every way. Each next one is pinged."""
     seat.asked_on.reset()
     await next_ping(c, seat, "a reset between two PINGs")
@@ -412,7 +413,7 @@ async def lose_streams(c: Any, seat: Seat) -> None:
         await next_ping(c, seat, loss)
 
 
-async def _keep_calling(c: Any, node: int) -> None:
+async def _keep_calling(c: Cluster, node: int) -> None:
     """Outgoing calls say nothing about whether the peer is alive."""
     c.note(f"node 1 calls node {node} every {PERIOD_MS // 3} ms")
     client = await c.client(1)

@@ -6,6 +6,8 @@ from __future__ import annotations
 import re
 from typing import Any, List, Sequence, Set, Union
 
+from conclave import Cluster
+
 from .words import steps_of
 
 # One event, several events in any order, or a number of unchecked events.
@@ -71,7 +73,7 @@ def _difference(events: List[str], wanted: Sequence[Wanted], function: str,
         if events and not is_prefix else ""
 
 
-def check_events(c: Any, reply: Any, function: str, result: str,
+def check_events(c: Cluster, reply: Any, function: str, result: str,
                  wanted: Sequence[Wanted], expected: str,
                  is_prefix: bool = False) -> None:
     """Checks a function's events, and then its result."""

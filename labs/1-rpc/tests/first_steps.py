@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, List, Optional, Sequence
 
-from conclave import test
+from conclave import Cluster, test
 from conclave.observed.frames import encode_frame
 
 from .words import (CALM, FRAMES, MANY, around, expecting, linked, peer_test,
@@ -23,7 +23,7 @@ BAD_HEADERS = {
 }
 
 
-async def check_read(c: Any, chunks: Sequence[bytes], wanted: List[Any],
+async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: List[Any],
                      what: str, hint: Optional[str] = None) -> None:
     """Passes chunks to frame_next, and compares the results."""
     found = await c.cmd(1, "FRAME.READ", *chunks)
@@ -33,7 +33,7 @@ async def check_read(c: Any, chunks: Sequence[bytes], wanted: List[Any],
                      * any(isinstance(one, list) for one in wanted), hint=hint)
 
 
-async def _check_header(c: Any, kind: int, method: int, call_id: int,
+async def _check_header(c: Cluster, kind: int, method: int, call_id: int,
                         payload: bytes) -> None:
     wanted = encode_frame(kind, method, call_id, payload)[:HEADER_BYTES]
     found = await c.cmd(1, "FRAME.HEADER", kind, method, call_id,
@@ -50,7 +50,7 @@ async def _check_header(c: Any, kind: int, method: int, call_id: int,
       points=1, nodes=1, config=CALM, rule=FRAMES,
       hint="Integers are little-endian, and the length field does not count "
            "its own 4 bytes. Keep an incomplete frame in the reader.")
-async def frame_codec(c: Any) -> None:
+async def frame_codec(c: Cluster) -> None:
     """The test calls frame_put_header and frame_next directly, without a
     network. Three frames are decoded from chunks of several sizes, and invalid
     headers are rejected."""
@@ -88,7 +88,7 @@ async def frame_codec(c: Any) -> None:
            hint="Keep one struct link per stream. Pass the bytes from "
                 "rpc_stream_bytes to frame_next, and answer a PING on the "
                 "link that the PING arrived on.")
-async def dials_peers(c: Any) -> None:
+async def dials_peers(c: Cluster) -> None:
     """Node 1 must dial nodes 2 and 3 and answer their PINGs. The test then
     resets each stream that node 1 dialled, and node 1 must dial again."""
     for seat in await around(c, 1, 2, 3):

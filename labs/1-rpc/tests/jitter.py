@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, List
+from typing import Dict, List
 
+from conclave import Cluster
 from conclave.common.tolerance import TOLERANCE_MS
 
 from .words import LONG_MS, REFUSED, Seat, begin_all, fields
@@ -14,7 +15,7 @@ SLACK_MS = TOLERANCE_MS + 5  # frames take time too
 CHANCE = 1e-10  # that uniform pauses miss one end of their range
 
 
-async def check_every_bound(c: Any, seat: Seat) -> None:
+async def check_every_bound(c: Cluster, seat: Seat) -> None:
     """Refuses many concurrent calls. The pauses that share a bound must come
     close to 0 and to that bound, and must not exceed it."""
     await begin_all(c, 1, [("RPC.CALL", 2, "echo", f"call {number}", "ATTEMPT",

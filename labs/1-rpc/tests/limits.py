@@ -8,6 +8,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Awaitable
 
+from conclave import Cluster
+
 from .endings import SLACK_MS
 from .messages import Service
 from .words import (CALLS, CALM, GROUPS, HANDLERS, LONG_MS, ONCE, REFUSED,
@@ -27,8 +29,8 @@ TIMED = {
 _OTHER_CALLS_MS = 300
 
 
-async def _amid_calls(c: Any, seat: Seat, limit_ms: int, wait: Awaitable[Any],
-                      both_ways: bool = False) -> None:
+async def _amid_calls(c: Cluster, seat: Seat, limit_ms: int,
+                      wait: Awaitable[Any], both_ways: bool = False) -> None:
     """Other calls keep arriving during a wait, and restart no time limit."""
     async def disturb() -> None:
         for _ in range(limit_ms // _OTHER_CALLS_MS - 1):
@@ -50,7 +52,7 @@ async def _amid_calls(c: Any, seat: Seat, limit_ms: int, wait: Awaitable[Any],
         disturbing.cancel()
 
 
-def check_duration(c: Any, start_ms: float, limit_ms: int, what: str,
+def check_duration(c: Cluster, start_ms: float, limit_ms: int, what: str,
                    rule: str) -> None:
     took_ms = c.now_ms() - start_ms
     c.check(abs(took_ms - limit_ms) <= SLACK_MS, rule=rule,
@@ -58,7 +60,7 @@ def check_duration(c: Any, start_ms: float, limit_ms: int, what: str,
             observed=f"it ended after {took_ms:.0f} ms")
 
 
-async def check_timeouts(c: Any, seat: Seat) -> None:
+async def check_timeouts(c: Cluster, seat: Seat) -> None:
     for limit_ms in 1, c.rng.randint(1200, 1800):
         for what, words in TIMED.items():
             start_ms = c.now_ms()
@@ -70,7 +72,7 @@ async def check_timeouts(c: Any, seat: Seat) -> None:
         await linked(c, 1, seat.id)
 
 
-async def check_budget(c: Any, seat: Seat) -> None:
+async def check_budget(c: Cluster, seat: Seat) -> None:
     budget_ms = c.rng.randint(1200, 1800)
     await seat.ask(Service.SLEEP, delay_ms=LONG_MS, budget_ms=budget_ms)
     for ended, pause_ms in enumerate((budget_ms - SLACK_MS, 2 * SLACK_MS)):
@@ -81,7 +83,7 @@ async def check_budget(c: Any, seat: Seat) -> None:
                 observed="it still waits" if ended else "it ended earlier")
 
 
-async def check_keep_time(c: Any, seat: Seat) -> None:
+async def check_keep_time(c: Cluster, seat: Seat) -> None:
     """The table holds one client."""
     await seat.call(Service.ECHO, client=7, sequence=1)
     for pause_ms, outcome, what in (
@@ -94,7 +96,7 @@ async def check_keep_time(c: Any, seat: Seat) -> None:
                          "one has been silent for once_keep_ms")
 
 
-async def check_group(c: Any, *seats: Seat) -> None:
+async def check_group(c: Cluster, *seats: Seat) -> None:
     """Calls a group whose members all agree: node 1 and the given peers.
     An empty group must return, with either verdict."""
     size = len(await c.cmd(1, "GROUP.MEMBERS"))
@@ -112,7 +114,7 @@ async def check_group(c: Any, *seats: Seat) -> None:
                          f"{short(wanted)} for a group of {size} members")
 
 
-async def check_group_sizes(c: Any, *seats: Seat) -> None:
+async def check_group_sizes(c: Cluster, *seats: Seat) -> None:
     await check_group(c)
     await c.cmd(1, "GROUP.ADD", 1)
     await check_group(c)
@@ -130,7 +132,7 @@ async def check_group_sizes(c: Any, *seats: Seat) -> None:
                 expected=f"a full group refuses the unknown node {node}")
 
 
-async def _check_drain_time(c: Any, seat: Seat) -> None:
+async def _check_drain_time(c: Cluster, seat: Seat) -> None:
     await seat.ask(Service.HOLD, delay_ms=LONG_MS)
     await c.sleep(SLACK_MS)
     start_ms = c.now_ms()
@@ -147,7 +149,7 @@ async def _check_drain_time(c: Any, seat: Seat) -> None:
            behind=("makes_room", "leaves_in_time", "even_sizes"),
            config={**CALM, "once_max": 1, "once_keep_ms": KEEP_MS,
                    "drain_ms": DRAIN_MS}, wraps_ms=KEEP_MS // 2)
-async def at_limits(c: Any) -> None:
+async def at_limits(c: Cluster) -> None:
     """Timeouts, a request's budget, once_keep_ms and drain_ms must end neither
     early nor late, although other calls keep coming. A group has no members,
     one member and MAX_NODES members, and a quorum needs all of them or one

@@ -9,6 +9,7 @@ import itertools
 from functools import partial
 from typing import Any, Awaitable, Callable, Dict, Iterator, Tuple
 
+from conclave import Cluster
 from conclave.common.resp import encode_command
 from conclave.observed.frames import encode_frame, encode_request
 
@@ -49,7 +50,7 @@ COMMANDS = {
 class Cases:
     """Nodes 1 and 2 are real, and node 3 never replies."""
 
-    def __init__(self, c: Any, seat: Seat, client: Any) -> None:
+    def __init__(self, c: Cluster, seat: Seat, client: Any) -> None:
         self.c, self.seat, self.client = c, seat, client
         self.numbers = itertools.count(1)
 
@@ -116,7 +117,7 @@ class Cases:
             yield f"a stream with {what}", partial(self.stream_with, data)
 
 
-async def usage(c: Any, what: str) -> Dict[Tuple[int, str], int]:
+async def usage(c: Cluster, what: str) -> Dict[Tuple[int, str], int]:
     """Checks the counters of both nodes, and returns what each node holds."""
     held = {}
     for node in c.nodes:
@@ -137,7 +138,7 @@ async def usage(c: Any, what: str) -> Dict[Tuple[int, str], int]:
                    "once_keep_ms": 2 * LIMIT_MS},
            hint="Follow the return path that this case takes. It must release "
                 "everything that a successful call or request releases.")
-async def at_rest(c: Any) -> None:
+async def at_rest(c: Cluster) -> None:
     """Every kind of call ends in every way, and streams deliver requests that
     cannot be served. After each case, no call may be pending, and no request
     may count as being served. A case that adds coroutines or heap blocks is

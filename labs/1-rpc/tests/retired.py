@@ -5,12 +5,12 @@ A course's tests still import them from the modules that had them.
 
 from typing import Any, Callable, List
 
-from conclave import Frame
+from conclave import Cluster, Frame
 
 from .words import FRAMES, fields, steps_of
 
 
-def check_steps(c: Any, reply: Any, holds: Callable[[List[str]], bool],
+def check_steps(c: Cluster, reply: Any, holds: Callable[[List[str]], bool],
                 expected: str) -> None:
     """A warm-up's steps are in order."""
     steps = steps_of(reply)
@@ -22,7 +22,7 @@ def check_steps(c: Any, reply: Any, holds: Callable[[List[str]], bool],
             observed="the test recorded these events: " + "; ".join(steps))
 
 
-async def bad_links(c: Any) -> None:
+async def bad_links(c: Cluster) -> None:
     """Some or all links lose, double, delay or cut frames up."""
     drawn = {"loss": round(c.rng.uniform(0.05, 0.3), 2),
              "dup": round(c.rng.uniform(0.05, 0.5), 2),
@@ -35,18 +35,18 @@ async def bad_links(c: Any) -> None:
     await c.link(*ends, **{kind: drawn[kind] for kind in kinds})
 
 
-async def one_way(c: Any) -> None:
+async def one_way(c: Cluster) -> None:
     """A direction is cut, for the requests or for the replies."""
     node = c.rng.choice([1, 2])
     await c.cut_one_way(*c.rng.sample([node, 3], 2))
 
 
-async def broken_streams(c: Any) -> None:
+async def broken_streams(c: Cluster) -> None:
     """A node's streams are reset, or everybody's."""
     await c.reset(c.rng.choice(["*", 1, 2]), 3)
 
 
-async def sleeper(c: Any) -> None:
+async def sleeper(c: Cluster) -> None:
     """A node is paused, for longer than an attempt takes."""
     node = c.rng.choice(c.ids)
     await c.pause(node)
@@ -57,7 +57,7 @@ async def sleeper(c: Any) -> None:
 FAULTS = [bad_links, bad_links, one_way, broken_streams, sleeper]
 
 
-def check_exchange(c: Any, request: Frame) -> None:
+def check_exchange(c: Cluster, request: Frame) -> None:
     """A request and its reply look as they should."""
     budget_ms = fields(c, request)["budget_ms"]
     c.check(1 <= budget_ms <= 20000, rule=FRAMES,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, List
 
-from conclave import Method
+from conclave import Cluster, Method
 
 from .messages import Service
 from .words import (CALM, FAILED, LONG_MS, REFUSED, SERVICE, Seat,
@@ -23,7 +23,8 @@ async def ask_vital(seat: Seat) -> List[int]:
             for method, sender in zip(VITAL, senders)]
 
 
-async def check_vital(c: Any, seat: Seat, calls: List[int], when: str) -> None:
+async def check_vital(c: Cluster, seat: Seat, calls: List[int],
+                      when: str) -> None:
     """These requests were not refused."""
     for method, call in zip(VITAL, calls):
         reply = await seat.answered(call)
@@ -33,7 +34,7 @@ async def check_vital(c: Any, seat: Seat, calls: List[int], when: str) -> None:
                          "handler for it)")
 
 
-def check_refused(c: Any, reply: Any, when: str) -> None:
+def check_refused(c: Cluster, reply: Any, when: str) -> None:
     """A request was refused, and told why."""
     c.check(reply["outcome"] == REFUSED and reply.get("text"),
             observed=short(reply),
@@ -137,7 +138,7 @@ async def overload(c):
         await _check_abandoned(c, seat)
 
 
-async def _check_abandoned(c: Any, seat: Seat) -> None:
+async def _check_abandoned(c: Cluster, seat: Seat) -> None:
     """A request is being served until its handler returns."""
     stream = await seat.peer.dial(1)
     call, *_ = [await seat.ask(Service.HOLD, on, delay_ms=LONG_MS,
@@ -158,7 +159,7 @@ async def _check_abandoned(c: Any, seat: Seat) -> None:
                      "number of requests being served")
 
 
-async def burst(c: Any, seat: Seat) -> int:
+async def burst(c: Cluster, seat: Seat) -> int:
     """Forty requests of a seat and twenty of node 1 itself: how many of them
     were served."""
     calls = [await seat.ask(Service.ECHO, body=b"x") for _ in range(40)]
@@ -266,7 +267,7 @@ async def drain(c):
     await c.exited(2)
 
 
-async def begin_drain(c: Any, one: Seat) -> None:
+async def begin_drain(c: Cluster, one: Seat) -> None:
     """Tells node 2 to stop, and waits until it says so."""
     async def is_draining() -> bool:
         return (await one.call(Method.HEALTH)).get("status") == 2
@@ -275,7 +276,7 @@ async def begin_drain(c: Any, one: Seat) -> None:
                   "the health method replies HEALTH_DRAINING", limit_s=10)
 
 
-async def drain_ends(c: Any, one: Seat, three: Seat, how: str) -> None:
+async def drain_ends(c: Cluster, one: Seat, three: Seat, how: str) -> None:
     """Node 2 starts again, and leaves when its only request has ended."""
     await c.start(2)
     for seat in one, three:
@@ -319,7 +320,7 @@ async def leaves_in_time(c):
     await c.exited(2)
 
 
-async def until_pinged(c: Any, when: str) -> None:
+async def until_pinged(c: Cluster, when: str) -> None:
     """Waits until node 2 has answered two more PINGs of node 1."""
     await linked(c, 1, 2)
     since = len(c.frames)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Callable, List, Sequence
 
-from conclave import test
+from conclave import Cluster, test
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
@@ -25,7 +25,7 @@ def _step(task: str, part: str, title: str,
                 **{"groups": ONES, "config": ALONE, **spec})
 
 
-async def _batch(c: Any, node: int, commands: Sequence[Sequence[Any]],
+async def _batch(c: Cluster, node: int, commands: Sequence[Sequence[Any]],
                  wanted: List[Any]) -> None:
     """Pipelines commands, and compares their replies."""
     replies = await ask_together(c, node, commands)
@@ -38,7 +38,7 @@ async def _batch(c: Any, node: int, commands: Sequence[Sequence[Any]],
 
 
 @_step("1", "A", "Each command of a batch gets its own reply")
-async def mixed_batches(c: Any) -> None:
+async def mixed_batches(c: Cluster) -> None:
     """Both groups get batches of reads, and batches with writes. Group 2 has
     no shard, but DBSIZE has no key."""
     one, other = key_in(0), key_in(15)
@@ -52,7 +52,7 @@ async def mixed_batches(c: Any) -> None:
 
 
 @_step("2", "B", "A shard's keys move, and its old copy goes")
-async def keys_move(c: Any) -> None:
+async def keys_move(c: Cluster) -> None:
     """A shard has an empty key, a key of 1024 bytes and a long value. It
     moves to group 2, loses a key there, and returns before its Delete. Then it
     moves to group 3."""
@@ -84,7 +84,7 @@ async def keys_move(c: Any) -> None:
 
 
 @_step("4", "B", "A retry gets its first reply, unless that was a redirect")
-async def retried_writes(c: Any) -> None:
+async def retried_writes(c: Cluster) -> None:
     """A write is the second command of its batch, and the next write reaches a
     frozen shard. Both are retried at the new group."""
     key, other = key_in(3), key_in(3, "other")
@@ -105,7 +105,7 @@ async def retried_writes(c: Any) -> None:
 
 
 @_step("5b", "B", "Each key keeps its own TTL")
-async def each_keeps_its_ttl(c: Any) -> None:
+async def each_keeps_its_ttl(c: Cluster) -> None:
     """Keys with a TTL of an hour or four months, or with none, move."""
     lives_ms = dict(zip((f"{{{key_in(3)}}}{one}" for one in "abcd"),
                         (HOUR_MS, 0, 3000 * HOUR_MS, 0)))
@@ -123,7 +123,7 @@ async def each_keeps_its_ttl(c: Any) -> None:
 
 @_step("6", "B", "Repeated and late steps do no harm", seeds=3,
        config={**ALONE, "sessions_max": SESSIONS_MAX})
-async def late_steps(c: Any) -> None:
+async def late_steps(c: Cluster) -> None:
     """An Install is repeated when its shard has become empty. Then two shards
     move between groups. Two controllers carry out each map, and repeat their
     steps long after later moves. No node restarts."""
@@ -148,7 +148,7 @@ async def late_steps(c: Any) -> None:
 
 @_step("8", "C", "A move sends all three steps, and finishes its map",
        groups=FIVE)
-async def map_is_finished(c: Any) -> None:
+async def map_is_finished(c: Cluster) -> None:
     """Two shards move, and the same move is requested again. Then one of them
     is requested together with a third shard. Replies take 50 ms."""
     await c.link("*", 4, delay_ms=50)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Iterator
+from typing import Iterator
 
-from conclave import test
+from conclave import Cluster, test
 
 from .controller import FIVE, all_is_done
 from .words import (ALONE, MOVES, all_have_left, ask, key_in, map_of, move,
@@ -24,7 +24,7 @@ def deadlines() -> Iterator[int]:
 @test("A cancelled move is reported, and another controller finishes it",
       part="C", points=1, groups=FIVE, config=ALONE, worlds=("sim",),
       needs="one_controller", behind="dies_anywhere", rule=MOVES)
-async def cancelled_anywhere(c: Any) -> str:
+async def cancelled_anywhere(c: Cluster) -> str:
     """A controller's token fires during its first message, then during its
     second, and so on until it completes. The controller may return OK only if
     its shards have moved. Each time, the move is requested again, and then

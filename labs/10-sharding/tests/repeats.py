@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Optional, Sequence, Tuple
+from typing import List, Optional, Sequence, Tuple
 
-from conclave import test
+from conclave import Cluster, test
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
@@ -20,7 +20,7 @@ HINT = ("A repeated step has the number that the shard already has. Decide "
 class Repeated(Sessions):
     """A shard that moves on, and whose last move is repeated."""
 
-    def __init__(self, c: Any) -> None:
+    def __init__(self, c: Cluster) -> None:
         super().__init__(c, SHARD, STEPS)
         self.store.stood_ms = 60_000    # it may be frozen all the while
         self.old, self.at, self.number, self.contents = 1, 1, 1, b""
@@ -84,7 +84,7 @@ class Repeated(Sessions):
 @test("A repeated move changes nothing after any kind of write", part="B",
       points=1, groups=ONES, config={**ALONE, "sessions_max": SESSIONS_MAX},
       worlds=("sim",), needs="moves", rule=STEPS)
-async def repeated_moves(c: Any) -> None:
+async def repeated_moves(c: Cluster) -> None:
     """A shard moves, one kind of write follows, and all steps of the move
     arrive again. Keys and sessions must be unchanged. Sessions that have ended
     or never existed must be rejected. Sometimes the new group restarts from a

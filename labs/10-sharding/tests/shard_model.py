@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
 
-from conclave import RespError
+from conclave import Cluster, RespError
 from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import READS, SESSIONS_MAX, Model
@@ -33,7 +33,7 @@ def is_same(wanted: Any, reply: Any) -> bool:
     return reply == wanted and not isinstance(reply, RespError)
 
 
-def check_same(c: Any, rule: str, what: str, wanted: Any, reply: Any,
+def check_same(c: Cluster, rule: str, what: str, wanted: Any, reply: Any,
                why: str, hint: Optional[str] = None) -> None:
     """A reply; or, where a word is wanted, how an error begins."""
     c.check(is_same(wanted, reply),
@@ -46,7 +46,7 @@ class Keys:
 
     words: Sequence[str] = ("SET", "SET", "APPEND", "INCRBY", "DEL", "GET")
 
-    def __init__(self, c: Any, shard: int, rule: str) -> None:
+    def __init__(self, c: Cluster, shard: int, rule: str) -> None:
         self.c, self.rng, self.rule = c, c.rng, rule
         # Each begins as the one before.
         self.names = [f"{{{key_in(shard)}}}{end}" for end in ("", "1", "10")]
@@ -135,7 +135,7 @@ class Keys:
 class Sessions(Keys):
     """The same with sessions, of which a shard remembers SESSIONS_MAX."""
 
-    def __init__(self, c: Any, shard: int, rule: str) -> None:
+    def __init__(self, c: Cluster, shard: int, rule: str) -> None:
         super().__init__(c, shard, rule)
         self.given: List[int] = []     # all numbers that sessions have had
         self.asked: Dict[Tuple[int, int], Command] = {}   # with which number

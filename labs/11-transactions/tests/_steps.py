@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
-from conclave import test
+from conclave import Cluster, test
 from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says, word_of
 
 from .messages import END, PREPARE
@@ -23,7 +23,7 @@ def _step(task: str, title: str, **config: int) -> Callable[[Any], Any]:
                 rule=f"labs/11-transactions/README.md, Task {task}")
 
 
-async def _replies(c: Any, wanted: List[Any], counter: int,
+async def _replies(c: Cluster, wanted: List[Any], counter: int,
                    *commands: List[Any], home: int = 3) -> None:
     reply = await prepare(c, 3, counter, *commands, home=home)
     c.check(reply == wanted, observed=f"it returned {vote_text(reply)}",
@@ -32,7 +32,7 @@ async def _replies(c: Any, wanted: List[Any], counter: int,
 
 
 @_step("1", "A Yes carries the replies, and its transaction can commit")
-async def yes_with_replies(c: Any) -> None:
+async def yes_with_replies(c: Cluster) -> None:
     """Two transactions on different keys are prepared, and commit in the
     opposite order. A key that the second one compared expires before its
     End."""
@@ -52,7 +52,7 @@ async def yes_with_replies(c: Any) -> None:
 
 
 @_step("2a", "An abort restores each key's value, version and expiry")
-async def abort_restores(c: Any) -> None:
+async def abort_restores(c: Cluster) -> None:
     """A transaction changes keys that are missing, empty, long or about to
     expire, and one key twice. Another key is written before it aborts."""
     rule = c.spec.rule
@@ -111,7 +111,7 @@ def _pair_text(pair: List[Any]) -> str:
 
 
 @_step("2b", "A refusal carries only the refused command's reply")
-async def refusal_alone(c: Any) -> None:
+async def refusal_alone(c: Cluster) -> None:
     """The second of three commands increments a word."""
     first, word, last = (key_in(3, one) for one in ("first", "word", "last"))
     await says(c, 1, b"OK", "SET", word, "word")
@@ -129,7 +129,7 @@ async def refusal_alone(c: Any) -> None:
 
 @_step("3", "A transaction locks exactly the keys that it names",
        lock_ms=100)
-async def exact_locks(c: Any) -> None:
+async def exact_locks(c: Cluster) -> None:
     """A transaction reads one missing key and writes another. The node
     restarts, and two seconds pass. Other transactions then use those keys, and
     keys that begin in the same way."""
@@ -155,7 +155,7 @@ async def exact_locks(c: Any) -> None:
 
 
 @_step("4", "Repeated steps get the first result")
-async def repeated_steps(c: Any) -> None:
+async def repeated_steps(c: Cluster) -> None:
     """Prepares, Ends and Forgets arrive twice at the home shard, and Ends ask
     for both outcomes. Two transactions have the same counter, and one is
     prepared again after two minutes."""
@@ -191,7 +191,7 @@ async def repeated_steps(c: Any) -> None:
 
 
 @_step("7a", "A transaction in one shard commits before its client is told")
-async def one_shard(c: Any) -> None:
+async def one_shard(c: Cluster) -> None:
     """Node 4 runs two transactions at once. Then a transaction's End cannot
     reach its shard for a second."""
     keys = [key_in(SPREAD[0], name) for name in "abc"]
@@ -216,7 +216,7 @@ async def one_shard(c: Any) -> None:
 
 
 @_step("7b", "A coordinator waits only for the home shard's End")
-async def several_shards(c: Any) -> None:
+async def several_shards(c: Cluster) -> None:
     """The client lists the highest shard first. In a second transaction, the
     middle shard is unreachable for a long time after its Yes."""
     rule = c.spec.rule
@@ -239,7 +239,7 @@ async def several_shards(c: Any) -> None:
     await _hold(c, keys, b"11", b"21", b"32")
 
 
-async def _hold(c: Any, keys: List[str], *values: Optional[bytes]) -> None:
+async def _hold(c: Cluster, keys: List[str], *values: Optional[bytes]) -> None:
     """Checks that the keys of groups 1 to 3 are free and have these values."""
     for group, (key, value) in enumerate(zip(keys, values), 1):
         with c.hint("A key stays locked until its shard gets the outcome."):
@@ -249,7 +249,7 @@ async def _hold(c: Any, keys: List[str], *values: Optional[bytes]) -> None:
 
 
 @_step("7c", "A refusal by any shard aborts the transaction in all shards")
-async def refused_anywhere(c: Any) -> None:
+async def refused_anywhere(c: Cluster) -> None:
     """Each of three shards in turn refuses a command, first after writes in
     all shards and then after reads. The home shard's replies are slow."""
     keys = await spread(c)
@@ -271,7 +271,7 @@ async def refused_anywhere(c: Any) -> None:
 
 
 @_step("7d", "A transaction waits for a lock, and keeps its ID")
-async def waits_for_locks(c: Any) -> None:
+async def waits_for_locks(c: Cluster) -> None:
     """Another transaction holds a key in the last of three shards for six
     seconds, and commits. Meanwhile, the coordinator runs a third transaction.
     lock_ms is one hour."""
@@ -302,7 +302,7 @@ async def waits_for_locks(c: Any) -> None:
 @test("A resolved lock gets the home shard's outcome", part="C", points=0,
       graded=False, groups=FIVE, config={**HELD, "lock_ms": 100},
       worlds=("sim",), rule="labs/11-transactions/README.md, Task 9")
-async def follows_home(c: Any) -> None:
+async def follows_home(c: Cluster) -> None:
     """Two coordinators die with a lock in the home shard and in one other.
     The first transaction is undecided, and the second has committed at its
     home shard. A client finds each lock in the other shard."""
@@ -330,7 +330,7 @@ async def follows_home(c: Any) -> None:
       points=0, graded=False, groups={1: [1], 2: [5], 3: [15]}, config=HELD,
       worlds=("sim",), about="one_stamp",
       rule="labs/11-transactions/README.md, Task 10")
-async def distinct_writers(c: Any) -> None:
+async def distinct_writers(c: Cluster) -> None:
     """Node 15 runs a transaction. Node 5 then runs one in each of three
     incarnations, all in the same shard."""
     for turn, node in enumerate((15, 5, 5, 5)):

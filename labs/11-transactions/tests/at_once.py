@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Tuple
 
-from conclave import test
+from conclave import Cluster, test
 from conclave_lab_10_sharding.words import ALONE, key_in, move
 
 from .messages import END, PREPARE
@@ -24,13 +24,13 @@ FATES = (commit, abort, commit, None)   # one after the other
 Key = Tuple[int, str]   # its shard, and its name
 
 
-def drawn_keys(c: Any, name: str, least: int = 2) -> List[Key]:
+def drawn_keys(c: Cluster, name: str, least: int = 2) -> List[Key]:
     """Of a transaction: one in each of some shards, the lowest first."""
     shards = sorted(c.rng.sample(sorted(AT), c.rng.randint(least, 3)))
     return [(shard, key_in(shard, name)) for shard in shards]
 
 
-async def left_behind(c: Any, counter: int, writer: int
+async def left_behind(c: Cluster, counter: int, writer: int
                       ) -> List[Tuple[Key, Any]]:
     """A dead coordinator has prepared some shards, or all: its keys, each with
     the End that home is to get from it, if any."""
@@ -42,7 +42,7 @@ async def left_behind(c: Any, counter: int, writer: int
     return [(key, fate) for key in keys]
 
 
-async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
+async def meet_the_dead(c: Cluster, stamps: Sequence[Stamp], pause_ms: int
                         ) -> None:
     """Clients meet the locks of dead coordinators, with a pause between them:
     where the keys are served, or by way of node 5."""
@@ -66,7 +66,7 @@ async def meet_the_dead(c: Any, stamps: Sequence[Stamp], pause_ms: int
             "calls share no variables."))
 
 
-async def one_home_is_lost(c: Any, first: int) -> None:
+async def one_home_is_lost(c: Cluster, first: int) -> None:
     """Two nodes meet two locks, and for long do not reach the home of the
     first, which has committed."""
     keys = [key_in(SPREAD[2], name) for name in ("waits", "goes")]
@@ -90,7 +90,7 @@ async def one_home_is_lost(c: Any, first: int) -> None:
             "abort."))
 
 
-async def commits_just_before(c: Any, counter: int) -> None:
+async def commits_just_before(c: Cluster, counter: int) -> None:
     """Node 5 has waited for a lock at home, and asks home to abort. The
     coordinator's commit is there first."""
     keys = [key_in(shard, "slow") for shard in SPREAD[:2]]
@@ -108,7 +108,7 @@ async def commits_just_before(c: Any, counter: int) -> None:
                           "have applied their End.")
 
 
-async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
+async def lives(c: Cluster, keys: Sequence[Key], refuses: bool, after_ms: int
                 ) -> None:
     """A transaction at node 4, of which the last shard may refuse its part."""
     await c.sleep(after_ms)
@@ -133,7 +133,7 @@ async def lives(c: Any, keys: Sequence[Key], refuses: bool, after_ms: int
                  "transaction.")
 
 
-async def outlast_a_cut(c: Any, node: int) -> None:
+async def outlast_a_cut(c: Cluster, node: int) -> None:
     """Eight transactions are under way when their coordinator loses a group
     for long, one way. Each is done once, or is refused and leaves nothing."""
     plans = [(drawn_keys(c, f"cut{node}.{turn}-", 1), turn % 3 == 0)

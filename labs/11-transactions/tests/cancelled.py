@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from conclave import test
+from conclave import Cluster, test
 from conclave_lab_10_sharding.cancelled import DELAY_MS, deadlines
 from conclave_lab_10_sharding.words import ALONE, ask, key_in, word_of
 
@@ -15,7 +13,7 @@ from .words import FIVE, SPREAD, WHOLE, spread, transact
       points=1, groups=FIVE, config={**ALONE, "lock_ms": 100},
       worlds=("sim",), needs="all_or_nothing", behind="dies_anywhere",
       rule=WHOLE)
-async def cancelled_anywhere(c: Any) -> str:
+async def cancelled_anywhere(c: Cluster) -> str:
     """The token of a transfer fires during its first message, then during its
     second, and so on until it completes. The transfer must return LOST or its
     true result. Each time, another transaction then reads both accounts."""

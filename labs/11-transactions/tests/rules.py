@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, Iterator, Optional, Tuple
 
-from conclave import APPLY, Breach, rule
+from conclave import APPLY, Breach, Cluster, rule
 
 from .messages import END, FORGET, PREPARE, PROPOSE, Step, step_of
 from .words import GIVEN
@@ -21,7 +21,7 @@ _HOME_HINT = ("Set `home` in every Prepare to the lowest shard of the whole "
               "outcome.")
 
 
-def applied(c: Any) -> Iterator[Tuple[int, Step, int]]:
+def applied(c: Cluster) -> Iterator[Tuple[int, Step, int]]:
     """All steps that nodes have applied: (node, step, bytes of the entry)."""
     for node in c.nodes:
         for act in c.log.acts(node):
@@ -31,7 +31,7 @@ def applied(c: Any) -> Iterator[Tuple[int, Step, int]]:
                 yield node, step, act.size
 
 
-def sent(c: Any) -> Iterator[Tuple[Any, Step, Told]]:
+def sent(c: Cluster) -> Iterator[Tuple[Any, Step, Told]]:
     """All steps that nodes have asked others to propose: (frame, step, what
     the sender had been answered by then, of this transaction)."""
     calls: Dict[Tuple[int, int], Tuple[Step, Told]] = {}
@@ -59,7 +59,7 @@ def sent(c: Any) -> Iterator[Tuple[Any, Step, Told]]:
       hint="A restart resets the node's counters and its clock. Include "
            "node_incarnation() or a random number in the writer field of the "
            "transaction ID.")
-def one_stamp(c: Any) -> Optional[Breach]:
+def one_stamp(c: Cluster) -> Optional[Breach]:
     """No two transactions have the same ID."""
     known: Dict[Tuple[Stamp, int], Tuple[int, bytes]] = {}
     for node, (act, shard, stamp, rest), size in applied(c):
@@ -76,7 +76,7 @@ def one_stamp(c: Any) -> Optional[Breach]:
       hint="Check that the coordinator has a reply to each step before it "
            "sends the next one. A call that the coordinator abandoned may "
            "still have been executed.")
-def one_by_one(c: Any) -> Optional[Breach]:
+def one_by_one(c: Cluster) -> Optional[Breach]:
     """A coordinator prepares shards one at a time, and sends the home shard's
     decision to the other shards. It sends Forget only after all of them have
     applied the decision."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import functools
 from typing import Any
 
-from conclave import Method
+from conclave import Cluster, Method
 from conclave.common.tolerance import TOLERANCE_MS
 
 from . import compacted
@@ -31,7 +31,7 @@ _STEADY = {"heartbeat_ms": 500, "rpc_timeout_ms": 490,
            "election_min_ms": 1000, "election_max_ms": 1100}
 
 
-async def _assume(c: Any, role: str) -> None:
+async def _assume(c: Cluster, role: str) -> None:
     vote = 2 if role == "follower" else 1
     with c.story.quiet():
         await c.cmd(1, "ASSUME", _ROLES.index(role), vote)
@@ -44,7 +44,7 @@ def _value_text(name: str, value: Any) -> str:
     return "NO_NODE" if value == _NO_NODE else f"node {value}"
 
 
-async def _check_state(c: Any, hint: str, **wanted: Any) -> None:
+async def _check_state(c: Cluster, hint: str, **wanted: Any) -> None:
     """Compares some of node 1's term, role, leader and voted_for."""
     with c.story.quiet():
         state = dict(await c.status(1), voted_for=await c.cmd(1, "VOTEDFOR"))
@@ -56,7 +56,7 @@ async def _check_state(c: Any, hint: str, **wanted: Any) -> None:
 
 @_voter("Only a higher term resets the role and the vote", needs="adopts_term",
         rule=ALL)
-async def term_resets_role(c: Any) -> None:
+async def term_resets_role(c: Cluster) -> None:
     """In each role, election_saw_term gets an equal and then a higher term."""
     await sit(c, 2, 3)
     await c.cmd(1, "SAWTERM", 1)
@@ -74,7 +74,7 @@ async def term_resets_role(c: Any) -> None:
 
 @_voter("The rules for a vote are the same in every role",
         needs="grants_a_vote", rule=VOTE_2)
-async def every_role_votes(c: Any) -> None:
+async def every_role_votes(c: Cluster) -> None:
     """The node is asked for a vote in an older term. Then, in each role, it
     is asked in its own term and in the next."""
     two, three = await sit(c, 2, 3)
@@ -92,14 +92,14 @@ async def every_role_votes(c: Any) -> None:
 
 @_voter("A reply to RequestVote is true even if requests overlap",
         config=SLOW_STORE, needs="grants_a_vote", rule=VOTE_2)
-async def vote_keeps_its_term(c: Any) -> None:
+async def vote_keeps_its_term(c: Cluster) -> None:
     """A request of a higher term arrives while a vote is being synced."""
     await _check_term_of_vote(c, *await sit(c, 2, 3))
 
 
 @_voter("No reply shows what a crash can undo", needs="grants_a_vote",
         rule=DURABLE, seeds=2)
-async def replies_are_durable(c: Any) -> None:
+async def replies_are_durable(c: Cluster) -> None:
     """Requests overlap on a slow disk, which finally fails. No reply may show
     a term or a vote that is not durable."""
     await ask_during_syncs(c, await sit(c, 2, 3))
@@ -107,7 +107,7 @@ async def replies_are_durable(c: Any) -> None:
 
 @_voter("A voter compares logs correctly after its log is compacted",
         logs={1: LOG}, needs="logs_behind_refused", rule=LOG_CHECK)
-async def voter_without_entries(c: Any) -> None:
+async def voter_without_entries(c: Cluster) -> None:
     """The log ends with entry 3 of term 2, and the test compacts it. In each
     role, the node is asked by a candidate whose last term is 1."""
     two, _ = await sit(c, 2, 3)
@@ -120,7 +120,7 @@ async def voter_without_entries(c: Any) -> None:
 
 @_candidate("A node becomes a candidate after each random timeout",
             config=dict(_STEADY, election_max_ms=2000), rule=SPLIT)
-async def times_out(c: Any) -> None:
+async def times_out(c: Cluster) -> None:
     """No peer leads or votes, and the wall clock jumps back. The test watches
     the node's term for twelve timeouts."""
     two, _ = await sit(c, 2, 3)
@@ -156,7 +156,7 @@ async def times_out(c: Any) -> None:
 
 @_candidate("A candidate syncs its term and its vote", config=_STEADY,
             rule=DURABLE)
-async def candidate_syncs(c: Any) -> None:
+async def candidate_syncs(c: Cluster) -> None:
     """The node crashes half a second after it has become a candidate."""
     await sit(c, 2, 3)
     await c.sleep(c.config["election_max_ms"] + 500)
@@ -169,7 +169,7 @@ async def candidate_syncs(c: Any) -> None:
 @_candidate("A candidate asks every peer", ids=[0, 1, 15], peers=[0, 15],
             config=dict(_STEADY, rpc_timeout_ms=50), logs={1: LOG},
             needs="stands", rule=CANDIDATES + " 1")
-async def every_peer_asked(c: Any) -> None:
+async def every_peer_asked(c: Cluster) -> None:
     """The peers have the ids 0 and 15, and refuse their votes. The term
     needs more than 32 bits."""
     seats, term = await sit(c, 0, 15), 1 << 32
@@ -193,7 +193,7 @@ async def every_peer_asked(c: Any) -> None:
 
 @_candidate("A candidate whose sync fails requests no votes", needs="stands",
             rule=DURABLE)
-async def own_sync_fails(c: Any) -> None:
+async def own_sync_fails(c: Cluster) -> None:
     """Every sync fails."""
     await sit(c, 2, 3)
     await c.disk.set(1, fail=1)
@@ -206,7 +206,7 @@ async def own_sync_fails(c: Any) -> None:
 
 @_candidate("Refusals lose an election, and a majority wins the next",
             config=_STEADY, needs="stands", rule=CANDIDATES + " 2")
-async def wins_once(c: Any) -> None:
+async def wins_once(c: Cluster) -> None:
     """Both peers refuse after 400 ms. In the next term, node 2 grants its
     vote, and later node 3 does too."""
     two, three = seats = await sit(c, 2, 3)
@@ -230,7 +230,7 @@ async def wins_once(c: Any) -> None:
 @_candidate("A vote that arrives after its election wins nothing",
             config=dict(_STEADY, store_sync_ms=800), needs="stands",
             rule=SAFETY)
-async def votes_come_too_late(c: Any) -> None:
+async def votes_come_too_late(c: Cluster) -> None:
     """The disk is slow, so the next election starts while a call is in flight.
     That call then brings a vote."""
     two, _ = await sit(c, 2, 3)
@@ -250,7 +250,7 @@ async def votes_come_too_late(c: Any) -> None:
 @_candidate("A higher term does not restart a candidate's timer",
             config=_STEADY, logs={1: LOG}, needs="stands",
             rule=FOLLOWERS + " 2")
-async def timer_keeps_running(c: Any) -> None:
+async def timer_keeps_running(c: Cluster) -> None:
     """Halfway through its timeout, a candidate refuses a vote in term 10."""
     two, _ = await sit(c, 2, 3)
     await two.asked_for_vote()
@@ -263,7 +263,7 @@ async def timer_keeps_running(c: Any) -> None:
 
 @_candidate("A deposed leader's timer runs again", needs="majority_wins",
             rule=FOLLOWERS + " 2")
-async def timer_resumes(c: Any) -> None:
+async def timer_resumes(c: Cluster) -> None:
     """Node 1 leads for longer than any timeout, then sees a higher term."""
     two, three = await sit(c, 2, 3)
     term = term_of(await two.elect()) + 5
@@ -276,7 +276,7 @@ async def timer_resumes(c: Any) -> None:
 
 
 @_candidate("A heartbeat leaves the vote alone", needs="stands", rule=VOTE_2)
-async def heartbeat_keeps_vote(c: Any) -> None:
+async def heartbeat_keeps_vote(c: Cluster) -> None:
     """A candidate hears from the leader of its own term."""
     two, _ = await sit(c, 2, 3)
     await two.append(term_of(await two.asked_for_vote()))

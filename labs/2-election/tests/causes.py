@@ -12,7 +12,7 @@ import functools
 from typing import Any, Callable, Optional, Tuple
 
 import conclave
-from conclave import Failure, Method
+from conclave import Cluster, Failure, Method
 
 # Before this time, no plausible fixed timeout has expired, and a STATUS
 # request would only add a step to the report.
@@ -26,7 +26,7 @@ HINT = ("Choose each timeout between node_config()->election_min_ms and "
         "fixed 150 to 300 ms is wrong here.")
 
 
-async def _early_election(c: Any) -> Optional[Tuple[int, str]]:
+async def _early_election(c: Cluster) -> Optional[Tuple[int, str]]:
     """A node that campaigned before any timeout can have expired, and the
     evidence. The factor 2 allows for clocks that drift during the test."""
     fastest = max([1, *c.spec.clocks.values()])
@@ -53,7 +53,7 @@ async def _early_election(c: Any) -> Optional[Tuple[int, str]]:
     return None
 
 
-async def _name_cause(c: Any, failure: Failure) -> None:
+async def _name_cause(c: Cluster, failure: Failure) -> None:
     found = await _early_election(c)
     if found is None:
         return
@@ -71,7 +71,7 @@ def test(title: str, **spec: Any) -> Callable[[Any], Any]:
     """Like conclave.test."""
     def mark(function: Any) -> Any:
         @functools.wraps(function)
-        async def explained(c: Any) -> Any:
+        async def explained(c: Cluster) -> Any:
             try:
                 return await function(c)
             except Failure as failure:

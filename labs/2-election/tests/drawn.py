@@ -7,9 +7,9 @@ and from when to when it may stand for election.
 from __future__ import annotations
 
 from math import inf
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Dict, List, Optional, Tuple
 
-from conclave import Frame, Method
+from conclave import Cluster, Frame, Method
 from conclave.common.tolerance import TOLERANCE_MS
 
 from .causes import test
@@ -29,7 +29,7 @@ LOGS = [*BEHIND, (3, 2), (4, 2), (1, 3)]
 class Model:
     """What node 1 is, by all that it has been told."""
 
-    def __init__(self, c: Any, seats: List[Seat]):
+    def __init__(self, c: Cluster, seats: List[Seat]):
         self.c, self.rng, self.seats = c, c.rng, seats
         self.term = LOG[-1]
         self.vote: Optional[int] = None

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from conclave import Method
+from conclave import Cluster, Method
 from conclave.language import terms
 
 from .causes import test
@@ -22,7 +20,7 @@ REPLIES = (terms.Reply(Method.REQUEST_VOTE, lambda request: {"granted": True}),
       points=1, logs={1: [1]}, needs=("majority_wins", "grants_a_vote"),
       behind=("yields_to_leader", "leader_steps_down", "figure_two"),
       **terms.SPEC)
-async def every_term(c: Any) -> None:
+async def every_term(c: Cluster) -> None:
     """A follower, a candidate and a leader each receive RequestVotes,
     heartbeats and the replies to both, with a lower, an equal and a higher
     term. In a cluster of one, each restart must lead to a new term."""

@@ -9,7 +9,7 @@ import asyncio
 import functools
 from typing import Any
 
-from conclave import Follower, follow, test
+from conclave import Cluster, Follower, follow, test
 
 from .commit import disk_has
 from .machine import _overtake_proposals, ask, check_answer
@@ -23,7 +23,7 @@ _check = functools.partial(test, part="B", points=0, graded=False,
                            rule=PROPOSE)
 
 
-async def _idle_leader(c: Any) -> list[Follower]:
+async def _idle_leader(c: Cluster) -> list[Follower]:
     """Elects node 1, and returns just after one of its heartbeats."""
     seats = await follow(c, 2, 3)
     await until_led(c, *seats)
@@ -32,14 +32,14 @@ async def _idle_leader(c: Any) -> list[Follower]:
     return seats
 
 
-def _check_outcome(c: Any, made: Any, wanted: str, hint: str) -> None:
+def _check_outcome(c: Cluster, made: Any, wanted: str, hint: str) -> None:
     c.check(made.outcome == wanted, hint=hint,
             expected=f"PROPOSE {made.shown} returns {wanted}",
             observed=f"node 1 replied {made.text or made.outcome}")
 
 
 @_check("A cancelled proposal does not affect the others")
-async def proposer_gives_up(c: Any) -> None:
+async def proposer_gives_up(c: Cluster) -> None:
     """Two proposals wait for silent followers, and the second one times out.
     Then the followers reply, and more commands are proposed."""
     two, three = await _idle_leader(c)
@@ -61,7 +61,7 @@ async def proposer_gives_up(c: Any) -> None:
 
 
 @_check("A candidate refuses proposals")
-async def candidate_refuses(c: Any) -> None:
+async def candidate_refuses(c: Cluster) -> None:
     """No peer grants node 1 its vote."""
     two, three = await follow(c, 2, 3)
     two.votes = three.votes = False
@@ -73,7 +73,7 @@ async def candidate_refuses(c: Any) -> None:
 
 @_check("A deposed leader ends every uncommitted proposal",
         config=dict(KEEN, apply_ms=2000))
-async def lost_after_committed(c: Any) -> None:
+async def lost_after_committed(c: Cluster) -> None:
     """The state machine is slow. When the leader is deposed, one committed and
     two uncommitted proposals are waiting."""
     two, three = await follow(c, 2, 3)
@@ -102,7 +102,7 @@ async def lost_after_committed(c: Any) -> None:
 
 @_check("A command that arrives during a sync survives a crash",
         rule=DURABLE)
-async def appended_during_sync(c: Any) -> None:
+async def appended_during_sync(c: Cluster) -> None:
     """Node 3 is silent. A second command arrives while the leader syncs the
     first. The leader crashes as soon as it has committed the second."""
     two, three = await _idle_leader(c)
@@ -118,7 +118,7 @@ async def appended_during_sync(c: Any) -> None:
     await disk_has(c, two, made)
 
 
-async def _commits_at_once(c: Any, proposals: Any, hint: str) -> None:
+async def _commits_at_once(c: Cluster, proposals: Any, hint: str) -> None:
     await c.until(proposals.done, limit_s=0.5, hint=hint,
                   what="the proposal returns before the next heartbeat")
     for made in await proposals:
@@ -127,7 +127,7 @@ async def _commits_at_once(c: Any, proposals: Any, hint: str) -> None:
 
 @_check("A command does not wait for a heartbeat", config=SLOW,
         rule=LEADERS + " 3")
-async def sent_at_once(c: Any) -> None:
+async def sent_at_once(c: Cluster) -> None:
     """Heartbeats are a second apart. Commands arrive just after a heartbeat,
     before and after node 2 has failed some calls."""
     two, three = await _idle_leader(c)
@@ -145,7 +145,7 @@ async def sent_at_once(c: Any) -> None:
 
 @_check("A reply lets the leader send the next entries", config=SLOW,
         rule=LEADERS + " 3")
-async def sent_after_reply(c: Any) -> None:
+async def sent_after_reply(c: Cluster) -> None:
     """A second command arrives while the first is in flight."""
     two, three = await _idle_leader(c)
     two.holding = three.holding = True
@@ -161,7 +161,7 @@ async def sent_after_reply(c: Any) -> None:
 
 @_check("A cancelled proposal does not count toward proposals_max",
         config=dict(KEEN, proposals_max=1))
-async def cancelled_not_counted(c: Any) -> None:
+async def cancelled_not_counted(c: Cluster) -> None:
     """proposals_max is 1. One proposal times out, and one is lost."""
     two, three = await _idle_leader(c)
     two.holding = three.holding = True
@@ -177,7 +177,7 @@ async def cancelled_not_counted(c: Any) -> None:
 
 
 @_check("A peer that rejects everything is not flooded", rule=BUDGET)
-async def rejections_pause(c: Any) -> None:
+async def rejections_pause(c: Cluster) -> None:
     """Node 3 has lost its log, and the leader has a new entry for it."""
     _, three = await _idle_leader(c)
     three.log.clear()
@@ -191,7 +191,7 @@ async def rejections_pause(c: Any) -> None:
 
 @_check("A proposer can leave while its entry is applied",
         config=dict(SLOW, apply_ms=400), needs="answers_returned")
-async def proposer_leaves_early(c: Any) -> None:
+async def proposer_leaves_early(c: Cluster) -> None:
     """A client gives up while its command is applied, and at once proposes
     another command."""
     await _idle_leader(c)
@@ -204,7 +204,7 @@ async def proposer_leaves_early(c: Any) -> None:
 
 @_check("A snapshot ends the proposals that it covers",
         config=dict(SLOW, apply_ms=400))
-async def snapshot_ends_proposals(c: Any) -> None:
+async def snapshot_ends_proposals(c: Cluster) -> None:
     """A new leader's snapshot covers waiting proposals. No entry follows."""
     _, proposals = await _overtake_proposals(c)
     await c.until(lambda: all(one.done() for one in proposals), limit_s=1,

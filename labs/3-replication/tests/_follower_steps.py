@@ -7,9 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import functools
-from typing import Any
 
-from conclave import Method, Seat, follow, sit, test
+from conclave import Cluster, Method, Seat, follow, sit, test
 
 from .follower import SLOW_STORE
 from .machine import RESTORED, _send_snapshot
@@ -20,7 +19,7 @@ _check = functools.partial(test, part="A", points=0, graded=False,
                            peers=[2, 3], config=CALM)
 
 
-async def _check_entry(c: Any, seat: Seat, term: int, index: int,
+async def _check_entry(c: Cluster, seat: Seat, term: int, index: int,
                        entry_term: int, is_present: bool, hint: str) -> None:
     """Asks for an entry with a heartbeat of the given term."""
     verbs = {True: "accepts", False: "rejects"}
@@ -30,7 +29,7 @@ async def _check_entry(c: Any, seat: Seat, term: int, index: int,
             observed=f"node 1 {verbs[not is_present]} it")
 
 
-async def _check_term_survives(c: Any, term: int, hint: str) -> None:
+async def _check_term_survives(c: Cluster, term: int, hint: str) -> None:
     await c.restart(1)
     (two,) = await sit(c, 2)
     found = (await two.append(1))["term"]
@@ -41,7 +40,7 @@ async def _check_term_survives(c: Any, term: int, hint: str) -> None:
 
 @_check("A reply carries the node's term, once that is durable",
         config=SLOW_STORE, rule=DURABLE)
-async def term_is_durable(c: Any) -> None:
+async def term_is_durable(c: Cluster) -> None:
     """While a new term is synced, a request of an older, the same or a newer
     term arrives. The node crashes right after a reply."""
     two, three = await sit(c, 2, 3)
@@ -74,7 +73,7 @@ async def term_is_durable(c: Any) -> None:
 
 
 @_check("A term whose sync failed is not sent", rule=DURABLE)
-async def term_sync_fails(c: Any) -> None:
+async def term_sync_fails(c: Cluster) -> None:
     """Every sync fails, and a heartbeat brings a new term."""
     two, _ = await sit(c, 2, 3)
     await c.disk.set(1, fail=1)
@@ -89,7 +88,7 @@ async def term_sync_fails(c: Any) -> None:
 
 @_check("A candidate follows the leader of its term", config=SLOW,
         rule="Raft paper, Figure 2, Rules for Servers, Candidates 3")
-async def candidate_yields(c: Any) -> None:
+async def candidate_yields(c: Cluster) -> None:
     """Node 2, which has a longer log, wins the term of node 1's election."""
     two, three = await follow(c, 2, 3)
     two.votes = three.votes = False
@@ -104,7 +103,7 @@ async def candidate_yields(c: Any) -> None:
 
 @_check("A sync outlives its request", config=SLOW_STORE,
         rule="labs/3-replication/README.md, Task 1b")
-async def sync_outlives_request(c: Any) -> None:
+async def sync_outlives_request(c: Cluster) -> None:
     """A request's deadline passes in a sync. The node must keep running."""
     two, _ = await sit(c, 2, 3)
     await two.send_append(2)
@@ -120,7 +119,7 @@ async def sync_outlives_request(c: Any) -> None:
 
 @_check("Only a heartbeat that matches the log is accepted",
         logs={1: [1, 1, 2]}, rule=APPEND_2)
-async def heartbeats_compared(c: Any) -> None:
+async def heartbeats_compared(c: Cluster) -> None:
     """The follower's entries have the terms 1, 1 and 2."""
     two, _ = await sit(c, 2, 3)
     with c.hint("If the logs match, set success, and set match_index to "
@@ -137,7 +136,7 @@ async def heartbeats_compared(c: Any) -> None:
 
 @_check("Only a conflict truncates the log", needs="stores_entries",
         rule=APPEND_3)
-async def only_conflicts_truncate(c: Any) -> None:
+async def only_conflicts_truncate(c: Cluster) -> None:
     """Three entries are followed by a late request, an overlapping request,
     and a conflicting request."""
     two, three = await sit(c, 2, 3)
@@ -161,7 +160,7 @@ async def only_conflicts_truncate(c: Any) -> None:
 
 @_check("A reply shows no term that a crash can undo", config=SLOW_STORE,
         rule=DURABLE)
-async def terms_keep_rising(c: Any) -> None:
+async def terms_keep_rising(c: Cluster) -> None:
     """A new term starts during each of three consecutive syncs. The node
     crashes after its reply to the first request."""
     two, three = await sit(c, 2, 3)
@@ -175,7 +174,7 @@ async def terms_keep_rising(c: Any) -> None:
 
 @_check("The commit index follows the leader's, as far as the logs match",
         logs={1: [1, 1, 1, 1]}, rule=APPEND_5)
-async def commit_index_follows(c: Any) -> None:
+async def commit_index_follows(c: Cluster) -> None:
     """The follower has four entries, of which the leader has the first three.
     After each heartbeat, the test reads raft.commit_index."""
     two, _ = await sit(c, 2, 3)
@@ -194,7 +193,7 @@ async def commit_index_follows(c: Any) -> None:
 @_check("The applier reports an entry after it has applied it",
         config=dict(CALM, apply_ms=400), needs="applies_committed",
         rule="handout/raft/raft.h, raft.progress")
-async def applier_reports(c: Any) -> None:
+async def applier_reports(c: Cluster) -> None:
     """Applying an entry takes 400 ms, and a coroutine waits for that entry."""
     two, _ = await sit(c, 2, 3)
     await two.give(2, entries=entries(2, "a"), commit=1)
@@ -212,7 +211,7 @@ async def applier_reports(c: Any) -> None:
 
 
 @_check("A request may start in the compacted part of the log", rule=APPEND_2)
-async def request_overlaps_base(c: Any) -> None:
+async def request_overlaps_base(c: Cluster) -> None:
     """Entries 1 to 3 are compacted. Requests then repeat some of them."""
     two, _ = await sit(c, 2, 3)
     log = entries(1, "a", "b", "c") + entries(2, "d", "e")
@@ -229,7 +228,7 @@ async def request_overlaps_base(c: Any) -> None:
 
 @_check("A snapshot raises the commit index and the applied index",
         rule=RESTORED)
-async def snapshot_raises_indexes(c: Any) -> None:
+async def snapshot_raises_indexes(c: Cluster) -> None:
     """A follower with three uncommitted entries receives their snapshot."""
     two, _ = await sit(c, 2, 3)
     await two.give(2, entries=entries(2, "a", "b", "c"))

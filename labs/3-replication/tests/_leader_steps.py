@@ -6,9 +6,8 @@ Each check needs only the code up to its step in tasks.ini.
 from __future__ import annotations
 
 import functools
-from typing import Any
 
-from conclave import Follower, follow, leads, test
+from conclave import Cluster, Follower, follow, leads, test
 
 from .commit import OLD_HINT, check_not_committed
 from .leader import OLD
@@ -25,14 +24,15 @@ _SAME_LOGS = dict.fromkeys(range(7), OLD)
 _NO_OP_INDEX = len(OLD) + 1
 
 
-async def _until_no_op(c: Any, seat: Follower, term: int, hint: str,
+async def _until_no_op(c: Cluster, seat: Follower, term: int, hint: str,
                        limit_s: float = SOON_S) -> None:
     await c.until(lambda: (term, b"") in seat.log, hint=hint, limit_s=limit_s,
                   what=f"node {seat.id} receives the log up to the no-op of "
                        f"term {term}")
 
 
-async def _check_idle(c: Any, seat: Follower, last: int, hint: str) -> None:
+async def _check_idle(c: Cluster, seat: Follower, last: int,
+                      hint: str) -> None:
     """The next requests are empty, and follow the entry `last`."""
     start = len(seat.appends)
     await next_appends(c, seat)
@@ -45,7 +45,7 @@ async def _check_idle(c: Any, seat: Follower, last: int, hint: str) -> None:
                          f"{count}")
 
 
-async def _log_end(c: Any, seat: Follower) -> tuple[int, int]:
+async def _log_end(c: Cluster, seat: Follower) -> tuple[int, int]:
     """Node 1's last index and term, according to its next RequestVote."""
     start = len(seat.vote_requests)
     await c.until(lambda: len(seat.vote_requests) > start,
@@ -56,7 +56,7 @@ async def _log_end(c: Any, seat: Follower) -> tuple[int, int]:
 
 @_check("A new leader sends every peer a heartbeat at once", config=SLOW,
         ids=[0, 1, 4], peers=[0, 4], rule=LEADERS + " 1")
-async def first_heartbeat(c: Any) -> None:
+async def first_heartbeat(c: Cluster) -> None:
     """Node 1 is elected, and no peer replies to AppendEntries."""
     seats = await follow(c, 0, 4)
     for seat in seats:
@@ -74,7 +74,7 @@ async def first_heartbeat(c: Any) -> None:
 
 @_check("Heartbeats keep their interval, and end with the leadership",
         needs="sends_heartbeats", rule=LEADERS + " 1")
-async def heartbeats_last_one_term(c: Any) -> None:
+async def heartbeats_last_one_term(c: Cluster) -> None:
     """Node 3 never replies. Node 1 leads twice, and is deposed each time."""
     two, three = seats = await follow(c, 2, 3, logs=_SAME_LOGS)
     three.holding = True
@@ -102,7 +102,7 @@ async def heartbeats_last_one_term(c: Any) -> None:
 
 
 @_check("Only a reply with a higher term deposes the leader", rule=ALL + " 2")
-async def reply_deposes(c: Any) -> None:
+async def reply_deposes(c: Cluster) -> None:
     """Node 3 replies with errors. Later, node 2 replies with a higher term."""
     two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
     three.failing = True
@@ -122,7 +122,7 @@ async def reply_deposes(c: Any) -> None:
 
 
 @_check("A leader appends one no-op after every election", rule=NO_OP)
-async def no_op_in_log(c: Any) -> None:
+async def no_op_in_log(c: Cluster) -> None:
     """Twice, node 1 is elected, and the next leader commits its whole log."""
     two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
     term = 0
@@ -142,7 +142,7 @@ async def no_op_in_log(c: Any) -> None:
 
 @_check("A new leader starts sending at the end of its log", ids=[0, 1, 2],
         peers=[0, 2])
-async def no_op_arrives(c: Any) -> None:
+async def no_op_arrives(c: Cluster) -> None:
     """Node 1 is elected twice. Each time, its peers have its whole log."""
     _, two = seats = await follow(c, 0, 2, logs=_SAME_LOGS)
     last, term = len(OLD), 0
@@ -165,7 +165,7 @@ async def no_op_arrives(c: Any) -> None:
 
 
 @_check("An entry is sent until it is acknowledged, and no longer")
-async def sent_until_stored(c: Any) -> None:
+async def sent_until_stored(c: Cluster) -> None:
     """Node 2 replies with an error, a rejection, and successes that do not
     include the no-op. Then it stores the no-op. A later reply acknowledges
     fewer entries again."""
@@ -195,7 +195,7 @@ async def sent_until_stored(c: Any) -> None:
 
 
 @_check_of_five("Acknowledgements count only in their own term")
-async def acknowledgements_expire(c: Any) -> None:
+async def acknowledgements_expire(c: Cluster) -> None:
     """Only node 2 acknowledges four entries. Node 3 replaces all of them with
     one entry. Node 1 is elected again, and then receives an old reply."""
     two, three, *_ = seats = await follow(c, 2, 3, 4, 5, logs={2: OLD})
@@ -219,7 +219,7 @@ async def acknowledgements_expire(c: Any) -> None:
 
 
 @_check("A leader repairs logs that are short or in conflict")
-async def logs_repaired(c: Any) -> None:
+async def logs_repaired(c: Cluster) -> None:
     """Node 2's log is empty, and node 3's conflicts. After the repair, node 2
     rejects entries that it has acknowledged."""
     two, three = await follow(c, 2, 3, logs={3: [(1, b"")] * 5})
@@ -235,7 +235,7 @@ async def logs_repaired(c: Any) -> None:
 
 @_check("A majority commits an entry, and a minority does not",
         ids=[0, 1, 2, 4, 15], peers=[0, 2, 4, 15], rule=LEADERS + " 4")
-async def followers_commit(c: Any) -> None:
+async def followers_commit(c: Cluster) -> None:
     """One of four followers stores the no-op, and later three do."""
     seats = await follow(c, 2, 4, 15, 0, logs=_SAME_LOGS)
     for seat in seats[:3]:
@@ -254,7 +254,7 @@ async def followers_commit(c: Any) -> None:
 
 @_check_of_five("A new leader commits only what section 5.4.2 allows",
                 rule=OLD_TERMS)
-async def old_entries_wait(c: Any) -> None:
+async def old_entries_wait(c: Cluster) -> None:
     """Three followers acknowledge the entries of earlier terms, but not the
     no-op. The fourth is silent."""
     seats = await follow(c, 2, 3, 4, 5, logs=_SAME_LOGS)
@@ -270,7 +270,7 @@ async def old_entries_wait(c: Any) -> None:
 @_check("A committed entry survives a crash of the leader of four nodes",
         ids=[1, 2, 3, 4], peers=[2, 3, 4],
         config=dict(SLOW, store_sync_ms=400), rule=DURABLE)
-async def unsynced_copy_waits(c: Any) -> None:
+async def unsynced_copy_waits(c: Cluster) -> None:
     """Two of three followers store the no-op, and the leader's disk is slow.
     The leader crashes. If it has committed the no-op, it must still have it.
     """
@@ -289,7 +289,7 @@ async def unsynced_copy_waits(c: Any) -> None:
 
 @_check("A rejection is followed by the next probe at once", config=SLOW,
         rule=BACKTRACK)
-async def probes_at_once(c: Any) -> None:
+async def probes_at_once(c: Cluster) -> None:
     """The followers' logs are empty, and heartbeats are a second apart."""
     two, three = await follow(c, 2, 3)
     term = await until_led(c, two, three)

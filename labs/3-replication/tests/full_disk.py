@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from conclave import sit, test
+from conclave import Cluster, sit, test
 
 from .words import CALM, DURABLE
 
@@ -14,7 +12,7 @@ ENTRY_BYTES = 5000
 PLENTY = 1 << 30
 
 
-async def append_to_full_disk(c: Any) -> None:
+async def append_to_full_disk(c: Cluster) -> None:
     """Each round fills the disk, and sends one entry and two heartbeats."""
     two, _ = await sit(c, 2, 3)
     await two.give(TERM, entries=[(TERM, b"first")])
@@ -53,7 +51,7 @@ async def append_to_full_disk(c: Any) -> None:
       part="A", points=1, peers=[2, 3], config=dict(CALM, min_room_mb=1),
       worlds=("sim",), needs="stores_entries", behind="sync_fails",
       rule=DURABLE, about="term-kept")
-async def disk_fills(c: Any) -> None:
+async def disk_fills(c: Cluster) -> None:
     """The disk is full when an entry arrives, and heartbeats follow while the
     write is in progress. In every second round, space becomes free. Then the
     power fails."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Tuple
 
-from conclave import Method, Seat, sit, test
+from conclave import Cluster, Method, Seat, sit, test
 
 from .words import (APPEND_2, CALM, DURABLE, REPLY, check_applied_are,
                     entries, until_applied)
@@ -24,7 +24,7 @@ PATIENT_MS = 60_000  # the budget of a caller that waits for its answer
 class Leaders:
     """Nodes 2 and 3, which lead in turn, and the logs that they had."""
 
-    def __init__(self, c: Any, seats: List[Seat], log: Log):
+    def __init__(self, c: Cluster, seats: List[Seat], log: Log):
         self.c, self.rng, self.seats = c, c.rng, seats
         self.term = log[-1][0]            # the latest that was led
         self.logs = {self.term: log}      # of each term's leader

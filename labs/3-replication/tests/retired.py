@@ -6,7 +6,7 @@ A course's tests still import them from the modules that had them.
 import asyncio
 from typing import Any, List
 
-from conclave import Follower, Frame
+from conclave import Cluster, Follower, Frame
 
 from .words import SOON_S
 
@@ -19,7 +19,7 @@ WAKES = ("Wake the applier whenever commit_index rises. The applier must call "
 MAX_COMMAND = 1048576 - 32 - 40 - 12  # MAX_COMMAND_BYTES
 
 
-async def three_under_way(c: Any, seat: Follower, names: List[bytes]
+async def three_under_way(c: Cluster, seat: Follower, names: List[bytes]
                           ) -> "tuple[List[asyncio.Task[Any]], List[Frame]]":
     """Proposes three commands so that each leaves in a request of its own,
     which the seat keeps: the proposals, the requests."""

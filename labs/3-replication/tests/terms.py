@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, List, Tuple
+from typing import List, Tuple
 
-from conclave import Method, test
+from conclave import Cluster, Method, test
 from conclave.language import terms
 
 from .words import NO_OP, SOON_S, check_applied_are
@@ -27,7 +27,7 @@ REQUESTS = (
       part="B", points=1, needs=("commits", "stores_entries"),
       behind=("old_leader_refused", "deposed_by_answer", "begins_with_no_op"),
       **terms.SPEC)
-async def append_terms(c: Any) -> None:
+async def append_terms(c: Cluster) -> None:
     """A follower, a candidate and a leader each receive heartbeats, entries,
     requests that do not match and replies, with a lower, an equal and a higher
     term. A cluster of one restarts several times. Each time, its no-op must

@@ -6,7 +6,7 @@ import asyncio
 import struct
 from typing import Any, List, Tuple
 
-from conclave import Method, Seat, sit
+from conclave import Cluster, Method, Seat, sit
 
 from .causes import test
 from .words import KEEN, SOON_S
@@ -16,13 +16,13 @@ _HINT = ("Keep every index and term in a uint64_t, also in loops, parameters "
          "and helper functions.")
 
 
-def _check_reply(c: Any, reply: Any, **wanted: int) -> None:
+def _check_reply(c: Cluster, reply: Any, **wanted: int) -> None:
     seen = {name: reply[name] for name in wanted}
     c.check(seen == wanted, node=1, expected=f"the reply has {wanted}",
             observed=str(seen), hint=_HINT)
 
 
-async def _follow(c: Any, two: Seat, three: Seat, edge: int) -> None:
+async def _follow(c: Cluster, two: Seat, three: Seat, edge: int) -> None:
     """Node 1's log starts at edge - 3, and ends at edge + 2 in term edge - 1.
     It applies the entries up to edge - 1."""
     old, new = edge - 2, edge - 1
@@ -61,7 +61,7 @@ async def _serve(seat: Seat, ends: List[int], place: int) -> None:
         await seat.asked_on.reply(frame, term=msg["term"], **fields)
 
 
-async def _lead(c: Any, seats: Tuple[Seat, Seat], edge: int) -> None:
+async def _lead(c: Cluster, seats: Tuple[Seat, Seat], edge: int) -> None:
     """Node 2 lacks the entries from edge - 1 on."""
     ends = [edge - 2, edge + 2]
     tasks = [asyncio.ensure_future(_serve(seat, ends, place))
@@ -87,7 +87,7 @@ async def _lead(c: Any, seats: Tuple[Seat, Seat], edge: int) -> None:
       config=dict(KEEN, election_min_ms=1500, election_max_ms=1600), seeds=2,
       worlds=("sim",), needs="commits", behind="restored_snapshot",
       rule=_RULE)
-async def wide_numbers(c: Any) -> None:
+async def wide_numbers(c: Cluster) -> None:
     """A snapshot starts node 1's log just below 2^31 or 2^32. As a follower,
     the node appends and replaces entries across that index. It is then elected
     in the term of that number, repairs a peer's log, and commits a command."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterator, Tuple
+from typing import Dict, Iterator, Tuple
 
-from conclave import Region
+from conclave import Cluster, Region
 
 _Image = Dict[str, bytes]
 
@@ -16,7 +16,7 @@ def _overwritten(image: _Image, region: Region, data: bytes = b"") -> _Image:
     return {**image, region.name: old[:region.start] + new + old[region.end:]}
 
 
-def _corruptions(c: Any, image: _Image, region: Region
+def _corruptions(c: Cluster, image: _Image, region: Region
                  ) -> Iterator[Tuple[str, _Image]]:
     """Yields descriptions and images, each with damage inside the region."""
     name, start, end = region
@@ -47,7 +47,7 @@ def _corruptions(c: Any, image: _Image, region: Region
            {**image, name: bytes(data)})
 
 
-async def _replace_disk(c: Any, what: str, image: _Image) -> None:
+async def _replace_disk(c: Cluster, what: str, image: _Image) -> None:
     """Stops node 1, and gives it a damaged disk."""
     if c.alive(1):
         await c.power_cut(1)

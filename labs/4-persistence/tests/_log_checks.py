@@ -9,9 +9,9 @@ from __future__ import annotations
 import asyncio
 import functools
 import struct
-from typing import Any, Dict, List
+from typing import Dict, List
 
-from conclave import Method, test
+from conclave import Cluster, Method, test
 
 from ._corruption import _overwritten, _replace_disk
 from .batches import _LONG_FILE, _damage_long_file
@@ -34,7 +34,8 @@ async def _store(two: Seat, book: List[bytes], prev: int = 0) -> None:
         await two.give(1, last, min(last, 1), [(1, data)])
 
 
-async def _acknowledges(c: Any, two: Seat, prev: int, *book: bytes) -> bool:
+async def _acknowledges(c: Cluster, two: Seat, prev: int,
+                        *book: bytes) -> bool:
     """Sends one AppendEntries to a node that may fail, exit or stay silent."""
     msg = await said(c, two, Method.APPEND_ENTRIES, term=1, leader=2,
                      prev_log_index=prev, prev_log_term=min(prev, 1),
@@ -43,13 +44,13 @@ async def _acknowledges(c: Any, two: Seat, prev: int, *book: bytes) -> bool:
                 and msg["match_index"] == prev + len(book))
 
 
-async def _check_has(c: Any, two: Seat, index: int, hint: str) -> None:
+async def _check_has(c: Cluster, two: Seat, index: int, hint: str) -> None:
     c.check(await two.has(1, index, 1), node=1, hint=hint,
             expected=f"node 1 has entry {index}, which it acknowledged",
             observed="the entry is missing after a restart")
 
 
-async def _check_on_disk(c: Any, book: List[bytes], hint: str) -> bool:
+async def _check_on_disk(c: Cluster, book: List[bytes], hint: str) -> bool:
     """Returns whether the node is still running, without a restart."""
     files = (await c.disk.image(1)).values()
     lost = [index for index, one in enumerate(book, 1)
@@ -65,7 +66,7 @@ async def _check_on_disk(c: Any, book: List[bytes], hint: str) -> bool:
 
 
 @_test("Each batch is written after the previous one", config=CALM)
-async def batches_are_appended(c: Any) -> None:
+async def batches_are_appended(c: Cluster) -> None:
     """A follower stores three entries on a disk that keeps every write."""
     two, = await sit(c, 2)
     await c.disk.set(1, through=1)
@@ -77,7 +78,7 @@ async def batches_are_appended(c: Any) -> None:
 
 
 @_test("A reply waits for a successful sync", config=CALM)
-async def reply_waits_for_sync(c: Any) -> None:
+async def reply_waits_for_sync(c: Cluster) -> None:
     """A follower stores an entry and receives a heartbeat. Then all syncs
     fail, and another entry arrives."""
     two, = await sit(c, 2)
@@ -100,7 +101,7 @@ async def reply_waits_for_sync(c: Any) -> None:
 
 
 @_test("The sync comes after the write", config=CALM)
-async def sync_follows_write(c: Any) -> None:
+async def sync_follows_write(c: Cluster) -> None:
     """Syncs are slow, and the test watches when an entry's bytes are
     written."""
     two, = await sit(c, 2)
@@ -120,7 +121,7 @@ async def sync_follows_write(c: Any) -> None:
 
 
 @_test("Acknowledged entries are in files with durable names")
-async def files_are_durable(c: Any) -> None:
+async def files_are_durable(c: Cluster) -> None:
     """A follower stores entries that fill several segments. One entry is
     larger than a segment."""
     two, = await sit(c, 2)
@@ -144,7 +145,7 @@ async def files_are_durable(c: Any) -> None:
 
 
 @_test("Each caller waits for the batch with its changes", config=CALM)
-async def callers_wait_for_their_batch(c: Any) -> None:
+async def callers_wait_for_their_batch(c: Cluster) -> None:
     """Syncs are slow. An entry arrives, and a heartbeat or a second entry
     follows during its sync."""
     two, = await sit(c, 2)
@@ -169,7 +170,7 @@ async def callers_wait_for_their_batch(c: Any) -> None:
 
 
 @_test("A caller does not wait for later changes", config=CALM, rule=GROUP)
-async def callers_do_not_starve(c: Any) -> None:
+async def callers_do_not_starve(c: Cluster) -> None:
     """A vote waits for a slow sync, while new entries keep arriving."""
     two, = await sit(c, 2)
     await two.append(1)
@@ -211,7 +212,7 @@ def _header_fault(image: Dict[str, bytes]) -> str:
 
 @_test("Each batch has a header with its place and length",
        rule="labs/4-persistence/README.md, Task 2a")
-async def batches_have_headers(c: Any) -> None:
+async def batches_have_headers(c: Cluster) -> None:
     """A follower's entries fill several segments. Their headers have the
     suggested format, or else the node recovers them."""
     two, = await sit(c, 2)
@@ -227,7 +228,7 @@ async def batches_have_headers(c: Any) -> None:
 
 
 @_test("A log of several files is recovered and continued")
-async def several_files(c: Any) -> None:
+async def several_files(c: Cluster) -> None:
     """A follower's entries fill several segments. Then the power fails, or the
     process dies, at each sync in turn of an entry that needs a new segment."""
     two, = await sit(c, 2)
@@ -253,7 +254,7 @@ async def several_files(c: Any) -> None:
 
 
 @_test("A node does not start from a log that it could not read")
-async def unreadable_log(c: Any) -> None:
+async def unreadable_log(c: Cluster) -> None:
     """Each of the first disk operations of a restart fails in turn."""
     two, = await sit(c, 2)
     await _store(two, commands("entry ", 3, 3000))
@@ -266,7 +267,7 @@ async def unreadable_log(c: Any) -> None:
 
 
 @_test("Recovery syncs the batches that it reads")
-async def recovered_log_is_synced(c: Any) -> None:
+async def recovered_log_is_synced(c: Cluster) -> None:
     """The process dies before it syncs an entry. The next process acknowledges
     the entry, and then the power fails."""
     two, = await sit(c, 2)
@@ -287,13 +288,13 @@ async def recovered_log_is_synced(c: Any) -> None:
 
 @_test("Damage before an intact batch in the same file is reported",
        config=_LONG_FILE, rule=DAMAGE)
-async def damage_in_one_file(c: Any) -> None:
+async def damage_in_one_file(c: Cluster) -> None:
     """One or several batches are damaged, but never the last one."""
     await _damage_long_file(c)
 
 
 @_test("Damage at the end of a file is reported in that file", rule=DAMAGE)
-async def damage_between_files(c: Any) -> None:
+async def damage_between_files(c: Cluster) -> None:
     """Segments hold one or two batches. Each batch but the last is damaged in
     turn, so the next intact batch is often in another file."""
     book = [*commands("pair ", 4, 1500), *commands("single ", 3, 3000)]
@@ -312,7 +313,7 @@ async def damage_between_files(c: Any) -> None:
 
 
 @_test("Nothing is acknowledged that a failed operation lost", rule=DISK)
-async def log_operation_fails(c: Any) -> None:
+async def log_operation_fails(c: Cluster) -> None:
     """Each disk operation for an entry fails in turn, while a heartbeat waits
     for the same batch. The leader repeats the entry, and the power fails."""
     two, = await sit(c, 2)
@@ -335,7 +336,7 @@ async def log_operation_fails(c: Any) -> None:
 
 
 @_test("Waiting and later callers fail after a failed sync", rule=DISK)
-async def waiters_of_failed_sync(c: Any) -> None:
+async def waiters_of_failed_sync(c: Cluster) -> None:
     """Two copies of a RequestVote wait for a sync that fails. A third
     follows."""
     two, = await sit(c, 2)
@@ -354,7 +355,7 @@ async def waiters_of_failed_sync(c: Any) -> None:
 
 
 @_test("A full disk leaves no partial segment", rule=FULL)
-async def partial_segment_removed(c: Any) -> None:
+async def partial_segment_removed(c: Cluster) -> None:
     """The free space holds only a part of the segment for a large entry."""
     two, = await sit(c, 2)
     await _store(two, [b"first"])
@@ -372,7 +373,7 @@ async def partial_segment_removed(c: Any) -> None:
 
 @_test("The log continues when the disk has space again", rule=FULL,
        config={**FILES, "min_room_mb": 1})
-async def continues_with_space(c: Any) -> None:
+async def continues_with_space(c: Cluster) -> None:
     """Two entries arrive at a full disk, one shortly after the other. Then
     space becomes free. A node that has exited is restarted."""
     two, = await sit(c, 2)
@@ -396,7 +397,7 @@ async def continues_with_space(c: Any) -> None:
 
 
 @_test("A node votes again when the disk has space again", rule=FULL)
-async def votes_with_space(c: Any) -> None:
+async def votes_with_space(c: Cluster) -> None:
     """The node votes in one term after another until its disk is full. Then
     space becomes free. The node may exit instead."""
     two, = await sit(c, 2)

@@ -10,9 +10,9 @@ import asyncio
 import functools
 import itertools
 import struct
-from typing import Any, Dict, List, Set
+from typing import Dict, List, Set
 
-from conclave import RESTORE, Method, test, try_start
+from conclave import RESTORE, Cluster, Method, test, try_start
 
 from ._corruption import _replace_disk
 from .faults import FILES
@@ -35,13 +35,14 @@ _RECEIVED = "snapshot.received"
 _LEFTOVER = b"~" * 2000
 
 
-async def _holding(c: Any, mark: bytes) -> Dict[str, bytes]:
+async def _holding(c: Cluster, mark: bytes) -> Dict[str, bytes]:
     """Returns the durable files that contain these bytes."""
     return {name: data for name, data in (await c.disk.image(1)).items()
             if mark in data}
 
 
-async def _apply(c: Any, two: Seat, book: List[bytes], prev: int = 0) -> None:
+async def _apply(c: Cluster, two: Seat, book: List[bytes],
+                 prev: int = 0) -> None:
     """The follower stores and applies the commands after `prev`, in term 2."""
     for last, data in enumerate(book[prev:], prev):
         await two.give(2, last, last and 2, [(2, data)], commit=last + 1)
@@ -49,14 +50,14 @@ async def _apply(c: Any, two: Seat, book: List[bytes], prev: int = 0) -> None:
                   what=f"entry {len(book)} is applied")
 
 
-async def _restores(c: Any, index: int, term: int) -> bool:
+async def _restores(c: Cluster, index: int, term: int) -> bool:
     """Whether the follower starts from this snapshot after a power failure."""
     await sit_again(c, 2, 3)
     return any((act.kind, act.index, act.term) == (RESTORE, index, term)
                for act in latest_life(c, 1))
 
 
-async def _start_with(c: Any, names: List[str]) -> Seat:
+async def _start_with(c: Cluster, names: List[str]) -> Seat:
     """Restarts the follower with partial snapshots under these names."""
     await c.power_cut(1)
     await _replace_disk(c, f"a crash has left {' and '.join(names)}", {
@@ -86,7 +87,7 @@ def _fault_of(files: Dict[str, bytes], book: List[bytes]) -> str:
 
 @_follower_test("A snapshot's file holds the whole state and a header",
                 rule=TAKEN)
-async def state_is_written(c: Any) -> None:
+async def state_is_written(c: Cluster) -> None:
     """A follower in term 7 takes a snapshot of several chunks, whose last
     entry has term 2. A large entry then makes the log sync the directory."""
     two, _ = await sit(c, 2, 3)
@@ -107,7 +108,7 @@ async def state_is_written(c: Any) -> None:
 
 @_follower_test("A snapshot gets a durable name, one snapshot at a time",
                 rule=TAKEN)
-async def snapshot_is_published(c: Any) -> None:
+async def snapshot_is_published(c: Cluster) -> None:
     """Syncs are slow. SNAPSHOT arrives twice at once, and again after another
     entry. Finally, it arrives when nothing has changed. An earlier crash has
     left a long temporary file."""
@@ -143,7 +144,7 @@ async def snapshot_is_published(c: Any) -> None:
 
 
 @_follower_test("A state of several chunks is restored")
-async def large_state_restored(c: Any) -> None:
+async def large_state_restored(c: Cluster) -> None:
     """A follower restarts from a snapshot of 300 KB, and receives SNAPSHOT."""
     two, _ = await sit(c, 2, 3)
     book = commands("entry ", 15, 20_000)
@@ -161,7 +162,7 @@ async def large_state_restored(c: Any) -> None:
 
 
 @_follower_test("A snapshot removes its entries from the log", config=CHUNKS)
-async def log_is_compacted(c: Any) -> None:
+async def log_is_compacted(c: Cluster) -> None:
     """A leader takes a snapshot. Then an empty follower rejects its requests,
     so the leader sends the oldest entries that it still has."""
     three, _, following = await lead_with_snapshot(c)
@@ -191,7 +192,7 @@ async def log_is_compacted(c: Any) -> None:
 
 @_follower_test("Compaction keeps every entry that no durable snapshot covers",
                 rule=KEPT)
-async def snapshot_before_compaction(c: Any) -> None:
+async def snapshot_before_compaction(c: Cluster) -> None:
     """A follower has an uncommitted entry after those in its snapshot. Each
     sync of the snapshot in turn fails, or is followed by a power failure."""
     two, _ = await sit(c, 2, 3)
@@ -220,7 +221,7 @@ async def snapshot_before_compaction(c: Any) -> None:
 
 
 @_follower_test("A node starts from a snapshot that is newer than its log")
-async def snapshot_ahead_of_log(c: Any) -> None:
+async def snapshot_ahead_of_log(c: Cluster) -> None:
     """The test combines a snapshot up to entry 4 with earlier versions of the
     log: one ends before that entry, one has another term there, and one
     continues after it."""
@@ -254,7 +255,7 @@ async def snapshot_ahead_of_log(c: Any) -> None:
 
 
 @_alone_test("A node does not start with a gap before its log")
-async def snapshot_is_missing(c: Any) -> None:
+async def snapshot_is_missing(c: Cluster) -> None:
     """The snapshot is deleted, or replaced by an older one."""
     await leads(c)
     book = commands("entry ", 4, 5000)
@@ -275,7 +276,7 @@ async def snapshot_is_missing(c: Any) -> None:
 
 
 @_follower_test("A node starts without the segments that its snapshot covers")
-async def starts_without_old_files(c: Any) -> None:
+async def starts_without_old_files(c: Cluster) -> None:
     """A follower votes, fills several segments, and takes a snapshot. If it
     keeps its two oldest segments, the test deletes either or both."""
     two, three = await sit(c, 2, 3)
@@ -310,7 +311,7 @@ async def starts_without_old_files(c: Any) -> None:
 
 @_follower_test("A segment stays until the next one has a durable batch",
                 rule=KEPT)
-async def last_segment_stays(c: Any) -> None:
+async def last_segment_stays(c: Cluster) -> None:
     """A snapshot covers several segments. While they are removed, an entry
     starts a new segment, and the node crashes. The crash keeps all
     removals."""
@@ -335,7 +336,7 @@ async def last_segment_stays(c: Any) -> None:
 
 
 @_follower_test("One partial file does not hide another", rule=ANY_STEP)
-async def both_leftovers_removed(c: Any) -> None:
+async def both_leftovers_removed(c: Cluster) -> None:
     """The node starts with each of the suggested temporary files, and then
     with both, before and after its first snapshot. A name that it never
     removes is not one of its own."""
@@ -362,7 +363,7 @@ async def both_leftovers_removed(c: Any) -> None:
 
 @_alone_test("A failed snapshot leaves no file, and can be repeated",
              rule=ANY_STEP)
-async def failed_snapshot_is_undone(c: Any) -> None:
+async def failed_snapshot_is_undone(c: Cluster) -> None:
     """Each disk operation of a snapshot fails in turn. The power fails at
     once, or after another SNAPSHOT."""
     await leads(c)
@@ -398,7 +399,7 @@ async def failed_snapshot_is_undone(c: Any) -> None:
 
 @_follower_test("A restart removes both kinds of partial snapshots",
                 rule=ANY_STEP)
-async def partial_files_removed(c: Any) -> None:
+async def partial_files_removed(c: Cluster) -> None:
     """A follower receives half of a snapshot, and crashes while it takes one
     itself. The disk keeps every write."""
     two, _ = await sit(c, 2, 3)

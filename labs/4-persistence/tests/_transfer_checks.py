@@ -5,9 +5,8 @@ from __future__ import annotations
 import asyncio
 import functools
 import itertools
-from typing import Any
 
-from conclave import Method, test
+from conclave import Cluster, Method, test
 from conclave.language import terms
 
 from .lagging import COMMAND, SEDATE, TASK, WORTH, Lagger, Turn
@@ -29,7 +28,7 @@ _STATE = state_of(_BOOK)
 @_test("Every role follows the term of a chunk", nodes=5, peers=[2, 3, 4, 5],
        logs={1: [1]}, config={**CALM, **terms.SPEC["config"]},
        rule=terms.SPEC["rule"])
-async def chunk_terms(c: Any) -> None:
+async def chunk_terms(c: Cluster) -> None:
     """A follower, a candidate and a leader each receive a chunk at the wrong
     offset, with a lower, an equal and a higher term."""
     await terms.check_every_role(
@@ -37,7 +36,7 @@ async def chunk_terms(c: Any) -> None:
 
 
 @_test("The term in a reply to a chunk is durable", rule=DURABLE)
-async def chunk_term_is_durable(c: Any) -> None:
+async def chunk_term_is_durable(c: Cluster) -> None:
     """Syncs are slow, and candidates raise the term while a chunk waits. The
     power fails right after the reply."""
     two, three = await sit(c, 2, 3)
@@ -65,7 +64,7 @@ async def chunk_term_is_durable(c: Any) -> None:
 
 @_test("A chunk resets the election timer before it waits for the disk",
        config=PATIENT, about="silence")
-async def chunks_reset_the_timer(c: Any) -> None:
+async def chunks_reset_the_timer(c: Cluster) -> None:
     """A new leader sends only chunks, and syncing its term takes longer than
     an election timeout."""
     lead = Leader(c)
@@ -77,7 +76,7 @@ async def chunks_reset_the_timer(c: Any) -> None:
                        "a new term is synced")
 
 
-async def _expect(c: Any, seat: Seat, term: int, last: int, start: int,
+async def _expect(c: Cluster, seat: Seat, term: int, last: int, start: int,
                   wanted: int, why: str, size: int = 50) -> None:
     reply = await seat.install(term, last, 1, _STATE[start:start + size],
                                start,
@@ -88,7 +87,7 @@ async def _expect(c: Any, seat: Seat, term: int, last: int, start: int,
 
 
 @_test("A follower stores only the chunk that it needs next")
-async def chunks_in_order(c: Any) -> None:
+async def chunks_in_order(c: Cluster) -> None:
     """Chunks arrive early, twice, empty, from an old leader, and two at
     once."""
     two, three = await sit(c, 2, 3)
@@ -125,7 +124,7 @@ async def chunks_in_order(c: Any) -> None:
 
 
 @_test("A chunk that waited while its term ended is not counted")
-async def chunk_waits_too_long(c: Any) -> None:
+async def chunk_waits_too_long(c: Cluster) -> None:
     """A chunk waits for a snapshot on a slow disk, and a new leader
     appears."""
     two, three = await sit(c, 2, 3)
@@ -145,7 +144,7 @@ async def chunk_waits_too_long(c: Any) -> None:
 
 
 @_test("Chunks of different transfers are not mixed")
-async def transfers_differ(c: Any) -> None:
+async def transfers_differ(c: Cluster) -> None:
     """Chunks belong to newer and older snapshots of several leaders."""
     two, _ = await sit(c, 2, 3)
     expect = functools.partial(_expect, c, two)
@@ -162,7 +161,7 @@ async def transfers_differ(c: Any) -> None:
                                           "current transfer")
 
 
-async def _during_each_step(c: Any, event: Event) -> None:
+async def _during_each_step(c: Cluster, event: Event) -> None:
     lead = await begin(c)
     for step in range(STEPS):
         if not await overlap(lead, event, STEP_MS * step + 1, False):
@@ -170,14 +169,14 @@ async def _during_each_step(c: Any, event: Event) -> None:
 
 
 @_test("Entries that arrive during an installation are kept")
-async def entries_during_install(c: Any) -> None:
+async def entries_during_install(c: Cluster) -> None:
     """Entries beyond the snapshot arrive during each disk operation in
     turn."""
     await _during_each_step(c, entries_beyond)
 
 
 @_test("An installation succeeds although the applier overtakes it")
-async def install_is_overtaken(c: Any) -> None:
+async def install_is_overtaken(c: Cluster) -> None:
     """Committed entries beyond the snapshot arrive during each disk operation
     in turn."""
     async def overtake(lead: Leader, it: Transfer) -> None:
@@ -193,7 +192,7 @@ async def install_is_overtaken(c: Any) -> None:
 
 
 @_test("A leader sends the chunks that the follower asks for", config=CHUNKS)
-async def one_snapshot_is_sent(c: Any) -> None:
+async def one_snapshot_is_sent(c: Cluster) -> None:
     """The follower starts over once, and then accepts the whole snapshot. Its
     last reply is beyond the end of the state."""
     three, led, following = await lead_with_snapshot(c)
@@ -229,7 +228,7 @@ async def one_snapshot_is_sent(c: Any) -> None:
        peers=[2, 3, 4, 5], config=SEDATE,
        rule=TASK + "postpone the next snapshot while a transfer is making "
                    "progress")
-async def snapshot_is_postponed(c: Any) -> None:
+async def snapshot_is_postponed(c: Cluster) -> None:
     """Two followers slowly receive a snapshot while the log grows. One of them
     finishes, and the log grows to more than three times its normal size."""
     two, *seats = await sit(c, 2, 3, 4, 5)
@@ -255,7 +254,7 @@ async def snapshot_is_postponed(c: Any) -> None:
 
 @_test("A name is verified after another coroutine's sync has failed",
        config={**CALM, "segment_bytes": 4096}, rule=ANY_STEP)
-async def names_are_verified(c: Any) -> None:
+async def names_are_verified(c: Cluster) -> None:
     """While old segments are being removed, the follower takes a snapshot or
     starts a segment. Each sync fails in turn, and then the power fails."""
     lead = await begin(c)

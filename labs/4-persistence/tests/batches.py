@@ -5,9 +5,9 @@ This test runs only in the simulator, where its many restarts are cheap.
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Tuple
+from typing import Dict, List, Tuple
 
-from conclave import Region, changed, test
+from conclave import Cluster, Region, changed, test
 
 from ._corruption import _corruptions, _overwritten, _replace_disk
 from .damage import check_kept, check_refusal, largest, with_entries
@@ -22,7 +22,7 @@ _LONG_FILE = {**CALM, "segment_bytes": 96 << 10}
 class History:
     """Changes a follower's log one batch at a time, and finds each on disk."""
 
-    def __init__(self, c: Any, seat: Seat) -> None:
+    def __init__(self, c: Cluster, seat: Seat) -> None:
         self.c, self.seat = c, seat
         self.term = 1
         self.log: List[Tuple[int, bytes]] = []
@@ -122,7 +122,7 @@ async def _check_start(history: History, damaged: str) -> None:
                                        f"with {damaged} is damaged")
 
 
-async def _damage_long_file(c: Any) -> None:
+async def _damage_long_file(c: Cluster) -> None:
     """Damages batches of very different sizes, one or several at a time."""
     sizes = [*c.rng.sample((0, 600, 5000, 70_000), 4), 0, 0]
     book = [(b"entry %d" % index).ljust(size, b".")
@@ -156,7 +156,7 @@ async def _damage_long_file(c: Any) -> None:
       config={**CALM, "segment_bytes": SEGMENT_BYTES},
       clusters=[{"config": _LONG_FILE}, {}],
       needs="entries_survive", behind="flip_in_the_middle")
-async def any_damage(c: Any) -> str:
+async def any_damage(c: Cluster) -> str:
     """A follower's log has entries, replaced entries, terms and votes in
     several files, and each kind of change ends a file. Each batch in turn has
     flipped bits, zeros or random bytes, or its write is lost. A second run

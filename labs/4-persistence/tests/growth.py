@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
 
-from conclave import SNAPSHOT, test
+from conclave import SNAPSHOT, Cluster, test
 from conclave.language._load import check_ends_under_load
 
 from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
@@ -14,13 +13,13 @@ from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
 FILLED = 24000   # bytes of commands in one life: several files
 
 
-def _covered(c: Any) -> int:
+def _covered(c: Cluster) -> int:
     """The last index of node 1's newest snapshot."""
     return max((act.index for act in c.log.acts(1) if act.kind == SNAPSHOT),
                default=0)
 
 
-async def _limit_holds_under_load(c: Any) -> None:
+async def _limit_holds_under_load(c: Cluster) -> None:
     """The log always ends with entries that are not yet applied."""
     async def snapshot() -> None:
         first = c.log.reached(1)
@@ -39,7 +38,7 @@ async def _limit_holds_under_load(c: Any) -> None:
     await c.disk.set(1, sync_us=0)
 
 
-async def _limit_counts_bytes(c: Any) -> None:
+async def _limit_counts_bytes(c: Cluster) -> None:
     """A record takes at least 4 bytes in any format, and usually over 20."""
     limit = c.config["snapshot_log_bytes"]
 
@@ -94,7 +93,7 @@ async def seldom_if_large(c):
     return f"{count} snapshots"
 
 
-async def one_life(c: Any, number: int) -> int:
+async def one_life(c: Cluster, number: int) -> int:
     """Node 1 is restarted with a log of several files, and cuts it behind a
     snapshot, twice: the bytes on its disk then, less those of states."""
     book = commands(f"life {number}.", 8, size=FILLED // 8)

@@ -4,9 +4,8 @@ lag. The test is in the place of four followers."""
 from __future__ import annotations
 
 import asyncio
-from typing import Any
 
-from conclave import SNAPSHOT, Frame, Method, test
+from conclave import SNAPSHOT, Cluster, Frame, Method, test
 
 from .seat import Seat, sit
 from .send import lead_with_snapshot
@@ -25,7 +24,7 @@ FAST = "accepts whole chunks"
 SILENT = "stops replying"
 
 
-def count_taken(c: Any) -> int:
+def count_taken(c: Cluster) -> int:
     """How many snapshots node 1 has taken."""
     return sum(act.kind == SNAPSHOT for act in c.log.acts(1))
 
@@ -79,7 +78,8 @@ class Turn:
     """From one cut of node 1's log to the next. Node 3 has the snapshot, and
     is sent another one when the log is cut; node 5 is still being sent it."""
 
-    def __init__(self, c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
+    def __init__(self, c: Cluster, two: Seat, three: Lagger,
+                 five: Lagger) -> None:
         self.c, self.two, self.three, self.five = c, two, three, five
         self.base = three.offered
         self.taken = count_taken(c)
@@ -182,7 +182,8 @@ async def asked_for(turn: Turn) -> None:
     await take_snapshot(turn.c)
 
 
-async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
+async def take_turns(c: Cluster, two: Seat, three: Lagger,
+                     five: Lagger) -> None:
     """Three turns, in an order that is drawn."""
     events = [gets_on, ends_late,
               c.rng.choice([breaks_off, deposed, asked_for])]
@@ -218,7 +219,7 @@ async def take_turns(c: Any, two: Seat, three: Lagger, five: Lagger) -> None:
       config=SEDATE, needs="send_in_chunks",
       rule="docs/protocol.md, InstallSnapshot: the leader takes no newer "
            "snapshot while a transfer is making progress")
-async def two_transfers(c: Any) -> None:
+async def two_transfers(c: Cluster) -> None:
     """Two followers are sent a snapshot while the log grows slightly beyond
     snapshot_log_bytes. One transfer finishes. If the leader has postponed its
     next snapshot so far, the leader must keep postponing that snapshot. Next,

@@ -9,7 +9,7 @@ import functools
 import struct
 from typing import Any, Dict, Optional, Set
 
-from conclave import RESTORE, SNAPSHOT, START, Failure, Method
+from conclave import RESTORE, SNAPSHOT, START, Cluster, Failure, Method
 
 from .seat import Seat, sit, sit_or_refused
 from .words import (COMPACT, DISK, DURABLE, HELD, INSTALL, SOON_S, TAKEN,
@@ -78,7 +78,7 @@ class Leader:
     two: Seat
     three: Seat
 
-    def __init__(self, c: Any) -> None:
+    def __init__(self, c: Cluster) -> None:
         self.c = c
         self.term = ENTRY_TERM     # the latest in which node 1 was asked
         self.top = 0               # the last entry that it was sent in any way

@@ -3,7 +3,9 @@ chunks that are drawn to try it."""
 
 from __future__ import annotations
 
-from typing import Any, List, Optional, Tuple
+from typing import List, Optional, Tuple
+
+from conclave import Cluster
 
 from .leader import Leader, Transfer, filled_state
 
@@ -13,7 +15,7 @@ STEP = "docs/protocol.md, InstallSnapshot: the follower, step {}"
 class Model(Leader):
     """A leader that knows what node 1 has to want next."""
 
-    def __init__(self, c: Any) -> None:
+    def __init__(self, c: Cluster) -> None:
         super().__init__(c)
         self.sent: List[Transfer] = []      # all, in their order
         self.under_way: Optional[Transfer] = None

@@ -5,9 +5,9 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from typing import Any, Awaitable, Callable
+from typing import Awaitable, Callable
 
-from conclave import Method, test
+from conclave import Cluster, Method, test
 
 from .leader import ENTRY_TERM, Leader, Transfer
 from .steps import LAST_MS, STEP_MS, STEPS, begin, next_state
@@ -97,7 +97,7 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
 @test("Replies stay correct when requests arrive during an installation",
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
       worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks")
-async def any_step_overlaps(c: Any) -> str:
+async def any_step_overlaps(c: Cluster) -> str:
     """The follower installs a snapshot many times. Each time, another request
     arrives during a different disk operation of the installation. That request
     is one of these: RequestVote, entries that end before or after the
@@ -157,7 +157,7 @@ async def repeat_chunk(lead: Leader, it: Transfer, why: str) -> None:
       rule="labs/4-persistence/README.md, Task 13a: every chunk counts "
            "as a message from the leader, even while the disk is slow",
       needs="install_in_chunks")
-async def heard_while_busy(c: Any) -> None:
+async def heard_while_busy(c: Cluster) -> None:
     """The follower receives only snapshot chunks. Meanwhile, its disk takes
     longer than an election timeout to sync a new term, take a snapshot, write
     a chunk or install the snapshot. The follower also receives chunks that it

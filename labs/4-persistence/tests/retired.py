@@ -6,7 +6,7 @@ A course's tests still import them from the modules that had them.
 import asyncio
 from typing import Any, List, Tuple
 
-from conclave import Method, Region, START, changed
+from conclave import START, Cluster, Method, Region, changed
 
 from .damage import largest, record_of
 from .seat import Seat, sit
@@ -23,7 +23,7 @@ CHUNKS = {**PATIENT, "snapshot_chunk_bytes": PIECE}
 LATE = 30  # requests; after more it never happens
 
 
-async def lead_with_snapshot(c: Any) -> Tuple[Seat, List[Any], Any]:
+async def lead_with_snapshot(c: Cluster) -> Tuple[Seat, List[Any], Any]:
     """Node 1 leads, has committed commands with node 2, and has them in a
     snapshot: node 3's seat, the commands in their order, who follows
     beside."""
@@ -44,8 +44,8 @@ NOT_SENT = ("await_snapshot_send is for peers whose next index is at or below "
             "store_base_index().")
 
 
-async def next_chunk(c: Any, seat: Seat, wanted: int = 0, hint: str = NOT_SENT
-                     ) -> Any:
+async def next_chunk(c: Cluster, seat: Seat, wanted: int = 0,
+                     hint: str = NOT_SENT) -> Any:
     """The next InstallSnapshot; AppendEntries are told that nothing is there,
     and votes are not given."""
     for _ in range(200):
@@ -59,7 +59,7 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0, hint: str = NOT_SENT
             observed="200 other requests", rule=COMPACT, hint=hint)
 
 
-def first_act(c: Any, node: int) -> Any:
+def first_act(c: Cluster, node: int) -> Any:
     """What a node did to its machine first in its latest life."""
     lives = c.log.acts(node)
     starts = [at for at, act in enumerate(lives) if act.kind == START]
@@ -67,7 +67,7 @@ def first_act(c: Any, node: int) -> Any:
     return latest[0] if latest else None
 
 
-async def with_last_entry(c: Any) -> Tuple[Any, dict, Region]:
+async def with_last_entry(c: Cluster) -> Tuple[Any, dict, Region]:
     """Gives a follower two entries that are committed and one that is not, and
     cuts its power: the disk before the last one, and where that stands."""
     two, = await sit(c, 2)
@@ -81,7 +81,7 @@ async def with_last_entry(c: Any) -> Tuple[Any, dict, Region]:
     return two, before, largest(regions)
 
 
-async def kept_images(c: Any, count: int) -> Tuple[List[Region], dict]:
+async def kept_images(c: Cluster, count: int) -> Tuple[List[Region], dict]:
     """Commits so many commands: where each has its record, and the disk."""
     await leads(c)
     regions = [await record_of(c, one) for one in commands("entry", count)]

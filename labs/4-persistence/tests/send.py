@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Tuple
 
-from conclave import Failure, Method, test
+from conclave import Cluster, Failure, Method, test
 
 from .seat import Seat, sit, sit_again
 from .words import (COMPACT, INSTALL, PATIENT, PAST_TAIL, SOON_S,
@@ -20,7 +20,7 @@ FAILED = -6  # RPC_FAILED: docs/protocol.md, Frames
 LATE = 30  # requests; after more it never happens
 
 
-async def lead_with_snapshot(c: Any, seats: Sequence[Seat] = ()
+async def lead_with_snapshot(c: Cluster, seats: Sequence[Seat] = ()
                              ) -> Tuple[Seat, List[Any], Any]:
     """Node 1 leads, has committed commands with node 2, and has them in a
     snapshot: node 3's seat, the commands in order, who follows beside."""
@@ -41,7 +41,7 @@ NOT_SENT = ("Call await_snapshot_send for a peer whose next index is at or "
             "below store_base_index().")
 
 
-async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
+async def next_chunk(c: Cluster, seat: Seat, wanted: int = 0,
                      hint: str = NOT_SENT) -> Any:
     """The next InstallSnapshot; The peer's log stays empty, and it grants no
     vote."""
@@ -61,7 +61,7 @@ async def next_chunk(c: Any, seat: Seat, wanted: int = 0,
             rule=COMPACT, hint=hint)
 
 
-def check_piece(c: Any, msg: Any, led: List[Any]) -> int:
+def check_piece(c: Cluster, msg: Any, led: List[Any]) -> int:
     """A piece is one of the snapshot that it names: where it ends."""
     last, start = msg["last_included_index"], msg["offset"]
     state = state_of([one.data for one in led if one.index <= last])
@@ -148,7 +148,7 @@ async def send_in_chunks(c):
         following.cancel()
 
 
-async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
+async def deposed_while_reading(c: Cluster, two: Seat, three: Seat) -> None:
     """No chunk leaves in the term of node 1's successor."""
     await c.disk.set(1, op_us=20_000)
     frame = await next_chunk(c, three)
@@ -174,7 +174,7 @@ async def deposed_while_reading(c: Any, two: Seat, three: Seat) -> None:
                  "term.")
 
 
-async def answer_in_a_later_term(c: Any, three: Seat, next_offset: int
+async def answer_in_a_later_term(c: Cluster, three: Seat, next_offset: int
                                  ) -> None:
     """Node 3 does so to a chunk. Next it must hear of a campaign."""
     frame = await next_chunk(c, three)
@@ -255,7 +255,7 @@ async def transfer_broken_off(c):
         following.cancel()
 
 
-async def check_pause(c: Any, three: Seat, answer: str) -> None:
+async def check_pause(c: Cluster, three: Seat, answer: str) -> None:
     """For half a second node 3 answers so that the transfer gets no further.
     """
     clock = asyncio.get_event_loop().time
@@ -298,7 +298,7 @@ async def patient_sender(c):
         following.cancel()
 
 
-async def whole_snapshot(c: Any, three: Seat, led: List[Any]) -> Any:
+async def whole_snapshot(c: Cluster, three: Seat, led: List[Any]) -> Any:
     """Node 3 is sent each piece of a snapshot: the last one, which is not
     answered."""
     for _ in range(LATE):
@@ -319,7 +319,7 @@ async def follow_to_its_end(two: Seat) -> None:
         pass
 
 
-async def send_after_fault(c: Any, n: int, led: List[Any]) -> bool:
+async def send_after_fault(c: Cluster, n: int, led: List[Any]) -> bool:
     """Node 1 starts and leads; it takes a snapshot and sends one, and the n-th
     operation of its disk fails: whether there were so many."""
     two, three = await sit_again(c, 2, 3)

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import struct
-from typing import Any
 
-from conclave import test
+from conclave import Cluster, test
 
 from .leader import Leader, filled_state, pieces_state
 from .seat import sit_or_refused
@@ -20,7 +19,7 @@ CHUNKS = 3
 @test("An undone rename is noticed between snapshots of the same size",
       part="B", points=1, peers=[2, 3], config=CALM, worlds=("sim",),
       rule=ANY_STEP, needs="install_in_chunks", about="durable")
-async def equal_snapshots(c: Any) -> None:
+async def equal_snapshots(c: Cluster) -> None:
     """All snapshots have the same size and term, and differ only in their
     index. While one is installed, the log's sync of the directory fails at
     each step in turn. Then the power fails."""
@@ -65,7 +64,7 @@ async def unreadable_state(lead: Leader) -> None:
       points=1, peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), needs="install_in_chunks", about="restore-failed",
       rule="handout/raft/machine.h, await_machine_restore")
-async def restore_fails(c: Any) -> str:
+async def restore_fails(c: Cluster) -> str:
     """The state has several pieces. The follower installs it, or starts from
     it, and the n-th disk operation fails, for every n. Then the next leader
     sends entries instead of the snapshot, and a client sends SNAPSHOT.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Awaitable, Dict, Optional
 
-from conclave import test
+from conclave import Cluster, test
 
 from .leader import FILLER, ROOM, Leader, Transfer, filled_state
 from .seat import sit_or_refused
@@ -28,7 +28,7 @@ EVERY_SYNC = ("Check the outcome of every sync. A successful last sync of a "
 Fault = Dict[str, Any]
 
 
-async def begin(c: Any, same_state: bytes = b"",
+async def begin(c: Cluster, same_state: bytes = b"",
                 state: Optional[bytes] = None) -> Leader:
     """Node 1 has a snapshot, and no log before it. `state` is the state of
     this first snapshot only, and `same_state` that of every snapshot."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Callable
+from typing import Callable
 
-from conclave import Method, test
+from conclave import Cluster, Method, test
 from conclave.language import terms
 
 from .words import CALM, HELD, state_of, take_snapshot, write
@@ -38,7 +38,7 @@ REPLY = terms.Reply(Method.INSTALL_SNAPSHOT,
       needs=("install_in_chunks", "send_in_chunks"),
       behind=("term_stays", "deposed_by_chunk"),
       **{**terms.SPEC, "config": {**CALM, **terms.SPEC["config"]}})
-async def snapshot_terms(c: Any) -> None:
+async def snapshot_terms(c: Cluster) -> None:
     """A follower, a candidate and a leader each receive chunks that they need,
     chunks that they do not need and replies, with a lower, an equal and a
     higher term. A cluster of one restarts from snapshots, and must lead a new

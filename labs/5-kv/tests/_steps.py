@@ -6,7 +6,7 @@ import asyncio
 import itertools
 from typing import Any, Callable, List
 
-from conclave import test
+from conclave import Cluster, test
 from conclave.common.resp import encode_command
 from conclave.language.client import describe_reply
 
@@ -34,7 +34,7 @@ def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any],
 
 @_step("1a", "A", "Pipelined SETs become one entry with a timestamp",
        hint="Encode all commands in one entry, and execute each of them.")
-async def writes_logged(c: Any) -> None:
+async def writes_logged(c: Cluster) -> None:
     """A client sends one SET, and a second later three SETs together."""
     await leader(c)
     await c.sleep(1000)
@@ -57,7 +57,7 @@ async def writes_logged(c: Any) -> None:
 @_step("1a", "A", "await_entry returns the result of await_propose", nodes=3,
        peers=[2, 3], config=dict(STALLED, proposals_max=8),
        hint="Propose once, and return the result unchanged.")
-async def refusals_passed_on(c: Any) -> None:
+async def refusals_passed_on(c: Cluster) -> None:
     """The leader is deposed while a SET waits to commit. Then more SETs arrive
     than can wait."""
     async def write(_: Any, turn: int) -> List[Ask]:
@@ -84,7 +84,7 @@ async def refusals_passed_on(c: Any) -> None:
 
 @_step("1b", "A", "GET returns the latest value, or nil",
        hint="Read with pair_find, and write with write_pair.")
-async def reads_in_order(c: Any) -> None:
+async def reads_in_order(c: Cluster) -> None:
     """Reads are sent alone, together, and between writes. GETM is a KV_GET
     that also shows the version."""
     store = await drawn(c)
@@ -97,7 +97,7 @@ async def reads_in_order(c: Any) -> None:
 
 @_step("2a", "A", "MGET, EXISTS and DBSIZE count every key",
        hint="Missing and repeated keys each get their own reply in MGET.")
-async def several_keys(c: Any) -> None:
+async def several_keys(c: Cluster) -> None:
     """The commands name existing, missing and repeated keys."""
     store = await drawn(c)
     await store.send([("SET", "a", b"1"), ("SET", "b", b"")])
@@ -106,7 +106,7 @@ async def several_keys(c: Any) -> None:
 
 
 @_step("2b", "A", "DEL takes one version per key that it removes")
-async def deletes_take_versions(c: Any) -> None:
+async def deletes_take_versions(c: Cluster) -> None:
     """A SET after each DEL shows the next version."""
     store = await drawn(c)
     await store.send([("SET", key, b"1") for key in "abc"])
@@ -117,7 +117,7 @@ async def deletes_take_versions(c: Any) -> None:
 @_step("4a", "A", "Keys expire by the timestamps in the log",
        hint="Call pairs_advance(stamp_ms) before an entry's commands, and "
             "take the timestamps from kv_now_ms().")
-async def time_in_the_log(c: Any) -> None:
+async def time_in_the_log(c: Cluster) -> None:
     """A key expires while the wall clock jumps. The node then restarts and
     replays its log. Finally, the kit adds a KV_TICK to a large transaction."""
     store = await drawn(c)
@@ -149,7 +149,7 @@ async def time_in_the_log(c: Any) -> None:
 @_step("4b", "A",
        "EXPIRE changes only the expiry and version of an existing key",
        hint="Check with pair_find before you change anything.")
-async def expiry_changed(c: Any) -> None:
+async def expiry_changed(c: Cluster) -> None:
     """EXPIRE names a missing and an existing key. PERSIST is a KV_EXPIRE with
     an expiry of 0."""
     store = await drawn(c)
@@ -164,7 +164,7 @@ async def expiry_changed(c: Any) -> None:
 
 @_step("2c", "A", "INCRBY takes a version and keeps the expiry",
        hint="Keep the key's expiry, and change nothing if you refuse.")
-async def sums_stored(c: Any) -> None:
+async def sums_stored(c: Cluster) -> None:
     """The key holds numbers, and strings that are almost numbers."""
     store = await drawn(c)
     for value in b"41", *pool.STRINGS:
@@ -178,7 +178,7 @@ async def sums_stored(c: Any) -> None:
 
 @_step("2d", "A", "APPEND takes a version, keeps the expiry and has a limit",
        hint="Keep the key's expiry, and change nothing if you refuse.")
-async def values_appended(c: Any) -> None:
+async def values_appended(c: Cluster) -> None:
     """The test appends to missing, expiring and almost full values."""
     store = await drawn(c)
     await store.send([("SET", "b", b"x", "PX", HOUR_MS)])
@@ -192,7 +192,7 @@ async def values_appended(c: Any) -> None:
 @_step("3a", "A", "CAS writes only if the version is right",
        hint="A missing key has version 0. SET ... XX is a KV_CAS with "
             "KV_ANY_VERSION.")
-async def versions_compared(c: Any) -> None:
+async def versions_compared(c: Cluster) -> None:
     """CAS names wrong and right versions of a missing and an existing key."""
     store = await drawn(c)
     await store.send([("CAS", "a", 1, b"x"), ("GET", "a"),
@@ -207,7 +207,7 @@ async def versions_compared(c: Any) -> None:
 
 @_step("3b", "A", "A failed check skips exactly the commands that it guards",
        hint="Skip `amount` commands, including checks, and run the rest.")
-async def checks_guard(c: Any) -> None:
+async def checks_guard(c: Cluster) -> None:
     """Random transactions with WATCH and MSETNX are compared with a model."""
     store = await drawn(c)
     for _ in range(30):
@@ -215,7 +215,7 @@ async def checks_guard(c: Any) -> None:
 
 
 @_step("2e", "A", "SESSION returns the next version")
-async def numbers_issued(c: Any) -> None:
+async def numbers_issued(c: Cluster) -> None:
     """Two SESSION commands precede a write."""
     store = await drawn(c)
     await store.send([("SESSION",), ("SESSION",), *_PROBE])
@@ -224,7 +224,7 @@ async def numbers_issued(c: Any) -> None:
 @_step("5a", "A", "A snapshot keeps the time and the last version", nodes=3,
        config=BRISK, start=False,
        hint="Save and restore pairs_time_ms() and last_version.")
-async def counters_restored(c: Any) -> None:
+async def counters_restored(c: Cluster) -> None:
     """All keys are deleted, and the nodes restart from snapshots with clocks
     that are an hour slower."""
     def last_stamp(node: int) -> int:
@@ -248,7 +248,7 @@ async def counters_restored(c: Any) -> None:
                      "earlier")
 
 
-async def _send_snapshot(c: Any, node: int, *meanwhile: Any) -> None:
+async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
     """A follower misses a command and many more, and catches up from a
     snapshot."""
     await equal_states(c)
@@ -268,7 +268,7 @@ async def _send_snapshot(c: Any, node: int, *meanwhile: Any) -> None:
 
 @_step("5b", "A", "A restored snapshot replaces all pairs", **_COMPACTING,
        hint="Call pairs_clear at the first chunk.")
-async def state_replaced(c: Any) -> None:
+async def state_replaced(c: Cluster) -> None:
     """All keys are deleted while a follower is down."""
     node = await leader(c)
     await says(c, node, b"OK", "SET", "old", "x")
@@ -276,7 +276,7 @@ async def state_replaced(c: Any) -> None:
 
 
 @_step("5b", "A", "All pairs of a snapshot are from one moment")
-async def pairs_are_frozen(c: Any) -> None:
+async def pairs_are_frozen(c: Cluster) -> None:
     """Keys change during a 4 MB snapshot, and the node restarts from it."""
     await _check_one_moment(c, has_session=False)
 
@@ -285,7 +285,7 @@ async def pairs_are_frozen(c: Any) -> None:
        nodes=3, peers=[2, 3], config=STALLED,
        hint="Wait in a loop until raft.last_applied reaches the read index. "
             "Read only if every step returned PROPOSED_OK.")
-async def read_index_applied(c: Any) -> None:
+async def read_index_applied(c: Cluster) -> None:
     """Reads wait for a tick to commit. Then the node restarts, and a read
     arrives when the log is committed but not yet applied."""
     async def nothing(_: Any, turn: int) -> List[Ask]:
@@ -306,7 +306,7 @@ async def read_index_applied(c: Any) -> None:
 @_step("7", "C", "Reads are correct while keys keep expiring", nodes=3,
        config=dict(BRISK, heartbeat_ms=150, rpc_timeout_ms=140,
                    election_min_ms=600, election_max_ms=900))
-async def reads_while_keys_expire(c: Any) -> None:
+async def reads_while_keys_expire(c: Cluster) -> None:
     """Links take 20 ms, and a key expires every 20 ms for three seconds. One
     client reads, while others keep renewing a lock. A slow read only gets a
     note, because kit 1.7 taught a loop of ticks that causes it."""
@@ -355,7 +355,7 @@ async def reads_while_keys_expire(c: Any) -> None:
             "read may show keys that expire while it waits")
 
 
-async def _write_soon(c: Any) -> None:
+async def _write_soon(c: Cluster) -> None:
     """Causes a broadcast of raft.progress."""
     await c.sleep(100)
     await c.cmd(1, "SET", "y", "1")
@@ -364,7 +364,7 @@ async def _write_soon(c: Any) -> None:
 @_step("8", "C", "A node without peers replays its log before it reads",
        config=dict(ALONE, apply_ms=40),
        hint="A cluster of one node needs both waits too.")
-async def lone_leader_waits(c: Any) -> None:
+async def lone_leader_waits(c: Cluster) -> None:
     """A client reads as soon as the restarted node is the leader."""
     client = c.kv.client()
     for value in range(20):
@@ -378,7 +378,7 @@ async def lone_leader_waits(c: Any) -> None:
 @_step("10a", "D", "Only a write needs an open session",
        hint="Refuse a write in an unknown session. Execute reads and commands "
             "with session 0 directly.")
-async def sessions_opened(c: Any) -> None:
+async def sessions_opened(c: Cluster) -> None:
     """Requests name an open and an unknown session."""
     await leader(c)
     session = await number(c, 1, "SESSION")
@@ -395,7 +395,7 @@ async def sessions_opened(c: Any) -> None:
 
 
 @_step("10b", "D", "A session remembers only the reply to its own request")
-async def requests_pipelined(c: Any) -> None:
+async def requests_pipelined(c: Cluster) -> None:
     """Random new, repeated and old requests of two sessions share entries."""
     store = await drawn(c)
     await store.send([("SESSION",)] * 2)
@@ -407,7 +407,7 @@ async def requests_pipelined(c: Any) -> None:
 @_step("11", "D", "A restored snapshot replaces all sessions", **_COMPACTING,
        hint="Forget the current sessions first. Keep the order of the saved "
             "ones, and all 64 bits of their numbers.")
-async def sessions_replaced(c: Any) -> None:
+async def sessions_replaced(c: Cluster) -> None:
     """A session writes while a follower is down. After the follower has caught
     up, all nodes restart, and the request is repeated."""
     node = await leader(c)

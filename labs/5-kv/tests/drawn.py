@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
-from conclave import RespError, test
+from conclave import Cluster, RespError, test
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe, describe_reply
@@ -22,7 +22,7 @@ Why = Tuple[str, Optional[str]]    # a rule, and a hint
 class Drawn:
     """One node, a client who sends drawn commands, and what they must do."""
 
-    def __init__(self, c: Any, node: int, version: int) -> None:
+    def __init__(self, c: Cluster, node: int, version: int) -> None:
         self.c, self.rng, self.node = c, c.rng, node
         self.model = Model(version)
         self.model.answer(("SET", "who leads", b"?"))
@@ -224,7 +224,7 @@ class Drawn:
         return ("REQ", session, number, *words)
 
 
-async def drawn(c: Any) -> Drawn:
+async def drawn(c: Cluster) -> Drawn:
     """One node that leads, and its model."""
     one = await leader(c)
     return Drawn(c, one, await version_of(c, one, "who leads", b"?") - 1)

@@ -3,12 +3,10 @@
 A course's tests still import them from the modules that had them.
 """
 
-from typing import Any
-
-from conclave import START
+from conclave import START, Cluster
 
 
-def place_of(c: Any, node: int) -> int:
+def place_of(c: Cluster, node: int) -> int:
     """How far a node's state machine has come."""
     last = 0
     for act in c.log.acts(node):

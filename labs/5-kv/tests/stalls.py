@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 
-from conclave import Follower, RespError, follow, leads, power_cut
+from conclave import Cluster, Follower, RespError, follow, leads, power_cut
 from conclave.common.resp import encode_command
 from conclave.language.client import describe, describe_reply
 
@@ -69,7 +69,8 @@ Prepare = Callable[[Any, int], Awaitable[List[Ask]]]   # cluster, turn
 class Stalls:
     """Node 1, its followers, and the clients that wait for it."""
 
-    def __init__(self, c: Any, seats: Sequence[Follower], prepare: Prepare):
+    def __init__(self, c: Cluster, seats: Sequence[Follower],
+                 prepare: Prepare):
         self.c, self.seats, self.prepare = c, seats, prepare
         self.term = 0     # the latest in which anybody has led
         self.turn = 0
@@ -266,7 +267,7 @@ class Stalls:
                  if words == ("LOST",) else None)
 
 
-async def stalled(c: Any, prepare: Prepare, first: Sequence[Ask] = ()
+async def stalled(c: Cluster, prepare: Prepare, first: Sequence[Ask] = ()
                   ) -> Stalls:
     """Node 1 comes to lead; these are asked before its no-op is stored."""
     stalls = Stalls(c, await follow(c, *c.ids[1:]), prepare)

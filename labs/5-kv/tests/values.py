@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import itertools
-from typing import Any, List
+from typing import List
 
-from conclave import test
+from conclave import Cluster, test
 
 from . import pool
 from .drawn import Drawn, drawn
@@ -45,7 +45,7 @@ async def at_limits(store: Drawn) -> None:
       "arguments", part="A", points=1, nodes=1, config=ALONE, worlds=("sim",),
       needs="sets_and_gets", behind=("counters", "appends", "any_bytes"),
       rule=COMMANDS)
-async def any_values(c: Any) -> None:
+async def any_values(c: Cluster) -> None:
     """Each string of a pool is a key and a value of every command. INCRBY adds
     pairs of extreme numbers, a value grows to its limit, and commands name
     1,023 keys. Finally, the node restarts from a snapshot. Every reply is

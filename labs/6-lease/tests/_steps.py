@@ -8,9 +8,8 @@ no clock drift, so the lease is as long as the promise.
 from __future__ import annotations
 
 import functools
-from typing import Any
 
-from conclave import Method, sit, test
+from conclave import Cluster, Method, sit, test
 
 from . import leader, voter
 from .words import (ENDS, LEASE, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
@@ -25,7 +24,7 @@ _leader = functools.partial(_voter, part="B", needs="no_round", rule=LEASE,
 
 
 @_voter("A promise lasts election_min_ms, and a vote starts none", rule=ENDS)
-async def promise_expires(c: Any) -> None:
+async def promise_expires(c: Cluster) -> None:
     """The leader sends one heartbeat. The voter's wall clock jumps forward,
     and later backward."""
     two, three = await sit(c, 2, 3)
@@ -45,7 +44,7 @@ async def promise_expires(c: Any) -> None:
 
 
 @_voter("Every kind of request from the leader starts or renews the promise")
-async def any_request_promises(c: Any) -> None:
+async def any_request_promises(c: Cluster) -> None:
     """The leader sends each kind of request, one second after a heartbeat.
     Then a new leader sends a heartbeat. Finally, a candidate asks while the
     voter is still syncing an entry."""
@@ -73,7 +72,7 @@ async def any_request_promises(c: Any) -> None:
 
 
 @_voter("A candidate's promise outlasts its role and its term", config=LED)
-async def promise_outlasts_role(c: Any) -> None:
+async def promise_outlasts_role(c: Cluster) -> None:
     """Node 1 is a candidate, and node 2 wins that term. Node 3 replies late to
     node 1's RequestVote with a higher term, and then requests a vote."""
     two, three = await sit(c, 2, 3)
@@ -89,26 +88,26 @@ async def promise_outlasts_role(c: Any) -> None:
 
 
 @_leader("Without drift, a lease ends with the promises")
-async def ends_without_drift(c: Any) -> None:
+async def ends_without_drift(c: Cluster) -> None:
     """The voters stop replying, later calls fail, and the wall clock jumps."""
     await leader.lease_ends(c)
 
 
 @_leader("A slow reply does not make the lease outlast the promise")
-async def counted_from_sending(c: Any) -> None:
+async def counted_from_sending(c: Cluster) -> None:
     """The voter replies late to some requests, and out of order to others."""
     await leader.from_sending(c)
 
 
 @_leader("A lease needs the promises of a majority of all voters",
          ids=[0, 1, 7, 15], peers=[0, 7, 15])
-async def majority_promises(c: Any) -> None:
+async def majority_promises(c: Cluster) -> None:
     """Two of the three other nodes reply, and later only one."""
     await leader.with_and_without(c, 0, 15, 7)
 
 
 @_leader("A lease ends on time, even if the leader's timers are late")
-async def timers_are_late(c: Any) -> None:
+async def timers_are_late(c: Cluster) -> None:
     """The voters stop replying, and the leader's timers do not fire."""
     began_ms = silence(c, *await led(c, 2, 3))
     c.node(1).late_alarms(voter.HOUR_MS)

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from conclave import Failure, follow, own_stages, test
+from conclave import Cluster, Failure, follow, own_stages, test
 
 from conclave_lab_5_kv.reads import any_reads
 from conclave_lab_5_kv.stalls import (AGAIN, EXPIRED, RESTARTED, RESTORED,
@@ -47,7 +45,7 @@ class LeasedStalls(Stalls):
 @test("A read under a lease still waits for the current state", part="B",
       points=2, peers=[2, 3], config=SHORT_LEASE, worlds=("sim",),
       needs="no_round", own_labs=True, rule=ONLY_THE_ROUND)
-async def current_state(c: Any) -> None:
+async def current_state(c: Cluster) -> None:
     """The followers reply but store nothing. Reads arrive at a leader that was
     elected again, has restarted, is still applying its log, or has a key that
     has expired. At first the replies are too slow to give a lease. Then the

@@ -10,7 +10,7 @@ import functools
 import itertools
 from typing import Any, Sequence
 
-from conclave import coroutines, power_cut, test
+from conclave import Cluster, coroutines, power_cut, test
 from conclave.common.tolerance import TOLERANCE_MS
 
 from .messages import LOCAL_READ, LOCAL_WRITE
@@ -26,7 +26,7 @@ _NEWEST = ("labs/7-register/README.md, register/3a: a Get returns the "
            "newest value among the replies")
 
 
-async def _give(c: Any, peers: Sequence[Replica], key: str, cell: Cell,
+async def _give(c: Cluster, peers: Sequence[Replica], key: str, cell: Cell,
                 nodes: Sequence[int]) -> None:
     """Gives a copy to some of the nodes, which may include node 1."""
     c.note(f"the copy of '{key}' at node{'s' * (len(nodes) > 1)} "
@@ -39,7 +39,7 @@ async def _give(c: Any, peers: Sequence[Replica], key: str, cell: Cell,
             await peers[0].write(key, *cell.stamp, cell.value)
 
 
-def _silence(c: Any, peers: Sequence[Replica], *methods: Any) -> None:
+def _silence(c: Cluster, peers: Sequence[Replica], *methods: Any) -> None:
     """Makes the peers ignore these methods, or else both."""
     for peer in peers:
         peer.holds, peer.held = set(methods or _BOTH), []
@@ -48,7 +48,7 @@ def _silence(c: Any, peers: Sequence[Replica], *methods: Any) -> None:
            f"no reply from node{'s' * (len(peers) > 1)} {names}")
 
 
-async def _check_ends(c: Any, asked: Asked, began_ms: float,
+async def _check_ends(c: Cluster, asked: Asked, began_ms: float,
                       hint: str = "") -> None:
     await c.sleep(began_ms + LIMIT_MS + TOLERANCE_MS - c.now_ms())
     c.check(asked.is_answered, rule=TRIES, node=1, hint=hint or None,
@@ -56,7 +56,7 @@ async def _check_ends(c: Any, asked: Asked, began_ms: float,
             observed=f"it still waits after {LIMIT_MS + TOLERANCE_MS} ms")
 
 
-async def _check_quiet(c: Any, peers: Sequence[Replica]) -> None:
+async def _check_quiet(c: Cluster, peers: Sequence[Replica]) -> None:
     before = sum(len(peer.asked_for) for peer in peers)
     await c.sleep(1000)
     more = sum(len(peer.asked_for) for peer in peers) - before
@@ -67,7 +67,7 @@ async def _check_quiet(c: Any, peers: Sequence[Replica]) -> None:
 
 @_check("The counter decides before the writer, with all 64 bits", part="A",
         nodes=2, peers=[2], needs="stores", rule=NEWER, about="replica_keeps")
-async def wide_counters(c: Any) -> None:
+async def wide_counters(c: Cluster) -> None:
     """Two values arrive in both orders. The one with the lower counter has the
     higher writer, and the counters are up to 2^63 apart."""
     two, = await replicas(c, 2)
@@ -81,7 +81,7 @@ async def wide_counters(c: Any) -> None:
 
 @_check("A Get returns the value with the newest timestamp",
         ids=(0, 1, 4, 9, 15), peers=[0, 4, 9, 15], rule=_NEWEST)
-async def newest_reply(c: Any) -> None:
+async def newest_reply(c: Cluster) -> None:
     """Three of five nodes have the newest value, and the other two have an
     older one. The newest value has a higher counter or only a higher writer,
     and it may be empty or contain a zero byte."""
@@ -101,7 +101,7 @@ async def newest_reply(c: Any) -> None:
         needs="newest_reply",
         hint="Other Gets run during each wait. Check that two Gets share no "
         "static variable.")
-async def concurrent_gets(c: Any) -> None:
+async def concurrent_gets(c: Cluster) -> None:
     """Three clients read different registers at once, over slow links."""
     peers = await replicas(c, 2, 3)
     await c.link("*", "*", delay_ms=10)
@@ -113,7 +113,7 @@ async def concurrent_gets(c: Any) -> None:
 
 @_check("A silent minority neither delays a Get nor leaves coroutines behind",
         nodes=15, peers=range(2, 16), rule=TRIES)
-async def silent_minority(c: Any) -> None:
+async def silent_minority(c: Cluster) -> None:
     """Nodes 2 to 8 of 15 are silent. Only one of the other nodes has the
     newest value."""
     peers = await replicas(c, *range(2, 16))
@@ -142,7 +142,7 @@ async def silent_minority(c: Any) -> None:
 
 @_check("Without a majority, a Get returns CLUSTERDOWN in time", nodes=4,
         peers=[2, 3, 4], rule=MAJORITY)
-async def get_needs_a_majority(c: Any) -> None:
+async def get_needs_a_majority(c: Cluster) -> None:
     """Two of four nodes are silent. Then one of these two fails every call."""
     peers = await replicas(c, 2, 3, 4)
     _silence(c, peers[1:])
@@ -164,7 +164,7 @@ async def get_needs_a_majority(c: Any) -> None:
 
 
 @_check("A Get asks again after every kind of failed call", rule=TRIES)
-async def get_retries(c: Any) -> None:
+async def get_retries(c: Cluster) -> None:
     """Node 3 is silent, and only node 2 has the value. Node 2 loses, refuses
     or fails a LocalRead, or sends a malformed reply. Finally it does all
     four."""
@@ -182,7 +182,7 @@ async def get_retries(c: Any) -> None:
 
 
 @_check("A Get waits for slow replies, up to its time limit", rule=TRIES)
-async def slow_replies(c: Any) -> None:
+async def slow_replies(c: Cluster) -> None:
     """Node 3 is silent. Node 2 is silent for three seconds. Then each of its
     replies takes 200 ms."""
     two, _ = peers = await replicas(c, 2, 3)
@@ -201,7 +201,7 @@ async def slow_replies(c: Any) -> None:
 
 @_check("A Set returns OK only when a majority has stored its value", nodes=4,
         peers=[2, 3, 4], config={"store_sync_ms": 50}, rule=MAJORITY)
-async def set_needs_a_majority(c: Any) -> None:
+async def set_needs_a_majority(c: Cluster) -> None:
     """All four nodes reply to LocalRead, but nodes 3 and 4 hold LocalWrite.
     Node 3 then acknowledges it. In a second Set, node 1's own disk is the last
     to finish, and node 1 loses power as soon as the client has its reply."""
@@ -221,7 +221,7 @@ async def set_needs_a_majority(c: Any) -> None:
 
 @_check("A Set in a cluster of one node is durable", nodes=1, peers=[],
         config={"store_sync_ms": 50}, rule=REPLICA)
-async def lone_set(c: Any) -> None:
+async def lone_set(c: Cluster) -> None:
     """The only node loses power as soon as the client has its reply."""
     await Asked(c, "SET", "x", "1").gives(b"OK")
     await c.power_cut()
@@ -231,7 +231,7 @@ async def lone_set(c: Any) -> None:
 
 @_check("A newer copy at the coordinator neither ends a Set nor is lost",
         rule=ATOMIC, about="replica_keeps")
-async def set_keeps_newer_copy(c: Any) -> None:
+async def set_keeps_newer_copy(c: Cluster) -> None:
     """While a Set waits in phase 1, a newer value reaches node 1 alone."""
     peers = await replicas(c, 2, 3)
     _silence(c, peers, LOCAL_READ)
@@ -251,8 +251,8 @@ async def set_keeps_newer_copy(c: Any) -> None:
             "one", observed=f"its copy is {shown(cell)}")
 
 
-async def _stall_both_phases(c: Any, peers: Sequence[Replica], *command: str
-                             ) -> Asked:
+async def _stall_both_phases(c: Cluster, peers: Sequence[Replica],
+                             *command: str) -> Asked:
     """Node 2 replies to LocalRead after four seconds, and to nothing else."""
     _silence(c, peers)
     began_ms, asked = c.now_ms(), Asked(c, *command)
@@ -266,7 +266,7 @@ async def _stall_both_phases(c: Any, peers: Sequence[Replica], *command: str
 
 @_check("A failed Set says whether it can still take effect", rule=TOLD,
         config={"store_sync_ms": LIMIT_MS + 500})
-async def set_failures(c: Any) -> None:
+async def set_failures(c: Cluster) -> None:
     """First no peer replies. Then phase 1 takes four seconds, and no peer
     acknowledges LocalWrite. Finally phase 1 is fast, but no node acknowledges
     LocalWrite, not even node 1, whose disk is slow."""
@@ -289,7 +289,7 @@ async def set_failures(c: Any) -> None:
 
 @_check("A Get fails in time if a majority cannot store its value",
         rule=ATOMIC)
-async def get_failures(c: Any) -> None:
+async def get_failures(c: Cluster) -> None:
     """Only node 1 has the value, and node 3 is silent. Node 2 replies to
     LocalRead after four seconds, and never acknowledges LocalWrite."""
     peers = await replicas(c, 2, 3)

@@ -7,9 +7,9 @@ and what is there.
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Dict, List, Optional, Sequence, Set, Tuple
 
-from conclave import power_cut, test
+from conclave import Cluster, power_cut, test
 
 from .messages import LOCAL_READ, LOCAL_WRITE
 from .words import (ATOMIC, FAILED, LIMIT_MS, MAJORITY, NEVER, NO_COPY,
@@ -85,7 +85,8 @@ Sent = Set[Tuple[bytes, Stamp]]  # values, and the stamps they came with
 class Round:
     """What replicas have of each register, and what clients ask meanwhile."""
 
-    def __init__(self, c: Any, seats: Sequence[Replica], own: Dict[str, Cell]):
+    def __init__(self, c: Cluster, seats: Sequence[Replica],
+                 own: Dict[str, Cell]):
         self.c = c
         self.seats = seats
         self.own = own           # node 1's copies, as it has shown them

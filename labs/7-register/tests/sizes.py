@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Optional
 
-from conclave import RespError, test
+from conclave import Cluster, RespError, test
 from conclave.language.client import describe_reply
 
 from .words import MAJORITY
@@ -17,16 +17,16 @@ CLUSTERS = [{"ids": ids} for ids in (
     (0,), (1, 2), (0, 7, 15), (1, 2, 3, 4), tuple(range(6)), tuple(range(16)))]
 
 
-async def _ask(c: Any, *words: Any) -> Any:
+async def _ask(c: Cluster, *words: Any) -> Any:
     node = c.rng.choice([one for one in c.ids if c.alive(one)])
     return await c.cmd(node, *words, timeout_s=50)
 
 
-def _running(c: Any) -> str:
+def _running(c: Cluster) -> str:
     return f"{sum(map(c.alive, c.ids))} of {len(c.ids)} nodes are running"
 
 
-async def _reads(c: Any, values: Dict[bytes, Optional[bytes]]) -> None:
+async def _reads(c: Cluster, values: Dict[bytes, Optional[bytes]]) -> None:
     for key, value in values.items():
         reply = await _ask(c, "GET", key)
         c.check(reply == value, observed=describe_reply(reply),
@@ -34,7 +34,7 @@ async def _reads(c: Any, values: Dict[bytes, Optional[bytes]]) -> None:
                 f"because {_running(c)}")
 
 
-async def _writes(c: Any, values: Dict[bytes, Optional[bytes]], key: bytes,
+async def _writes(c: Cluster, values: Dict[bytes, Optional[bytes]], key: bytes,
                   value: bytes) -> None:
     reply = await _ask(c, "SET", key, value)
     c.check(reply == b"OK", observed=describe_reply(reply),
@@ -45,7 +45,7 @@ async def _writes(c: Any, values: Dict[bytes, Optional[bytes]], key: bytes,
 @test("A cluster of any size serves exactly while a majority runs", part="C",
       points=1, clusters=CLUSTERS, config={"store_sync_ms": 20},
       worlds=("sim",), behind=("majority", "survives"), rule=MAJORITY)
-async def any_size(c: Any) -> None:
+async def any_size(c: Cluster) -> None:
     """Clusters have 1 to 16 nodes. As many nodes as possible are killed, and
     then one more. All nodes lose power right after a SET, a different majority
     restarts, and clients read before they write. The cluster is also idle for

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from conclave import Cluster
+
 from ._steps import check, outcome, returns
 from .active import FIRST, follows
 from .backup import replaced_in_a_pause
@@ -34,7 +36,7 @@ async def _unanswered(seat: Place, call: int, why: str,
                  observed="node 2 has replied with OK", node=2, rule=rule)
 
 
-async def _held(c: Any, backup: Place, limit_s: float = 10) -> Any:
+async def _held(c: Cluster, backup: Place, limit_s: float = 10) -> Any:
     """Waits for an update that a holding backup has not answered."""
     await c.until(lambda: backup.held, limit_s=limit_s,
                   what=f"node 2 sends an update to node {backup.id}")
@@ -48,7 +50,7 @@ async def _reject(backup: Place, frame: Any) -> None:
 
 
 @check("The primary has the monitor add a server that asks", rule=JOINING)
-async def admits_a_server(c: Any) -> None:
+async def admits_a_server(c: Cluster) -> None:
     """Incarnation 5 of node 3 sends Join, and accepts any update."""
     (three,) = await places(c, 3)
     three.me = Member(3, 5)
@@ -65,7 +67,7 @@ async def admits_a_server(c: Any) -> None:
 
 @check("Each request is followed by a new update to every member", nodes=4,
        peers=[1, 3, 4], rule=_SENT)
-async def updates_sent(c: Any) -> None:
+async def updates_sent(c: Cluster) -> None:
     """Node 2 has two backups. It gets a write, a duplicate and a read."""
     backups = await places(c, 3, 4)
     backups[0].me = Member(3, 5)
@@ -89,7 +91,7 @@ async def updates_sent(c: Any) -> None:
 
 
 @check("An update is sent again until the backup accepts it", rule=_RESENT)
-async def updates_resent(c: Any) -> None:
+async def updates_resent(c: Cluster) -> None:
     """Node 3 rejects an update, fails the next call, and loses the third. Then
     it accepts every update, but its replies take 320 ms."""
     (three,) = await places(c, 3)
@@ -119,7 +121,7 @@ async def updates_resent(c: Any) -> None:
 
 
 @check("Reads and errors wait for an accepted update too", rule=HELD)
-async def every_reply_waits(c: Any) -> None:
+async def every_reply_waits(c: Cluster) -> None:
     """Node 3 first rejects the update after a read, and then after a command
     that fails."""
     (three,) = await places(c, 3)
@@ -137,7 +139,7 @@ async def every_reply_waits(c: Any) -> None:
 
 @check("A held reply waits for the members of the newest view", nodes=4,
        peers=[1, 3, 4], rule=HELD)
-async def replies_follow_the_view(c: Any) -> None:
+async def replies_follow_the_view(c: Cluster) -> None:
     """Node 4 is silent, and is removed while a reply is held. Later, node 3
     rejects an update and reports a view without node 2."""
     three, four = await places(c, 3, 4)
@@ -162,7 +164,7 @@ async def replies_follow_the_view(c: Any) -> None:
 
 @check("A late acknowledgment confirms only the update that it answers",
        nodes=4, peers=[1, 3, 4], rule=HELD)
-async def late_acknowledgment(c: Any) -> None:
+async def late_acknowledgment(c: Cluster) -> None:
     """While an update is in flight, a second request arrives and node 4 is
     removed. Node 3 then acknowledges only that earlier update."""
     three, four = await places(c, 3, 4)
@@ -182,7 +184,7 @@ async def late_acknowledgment(c: Any) -> None:
 
 
 @check("A checkpoint brings the state and the saved replies", rule=ONCE)
-async def state_travels(c: Any) -> None:
+async def state_travels(c: Cluster) -> None:
     """Node 2 makes a checkpoint, restarts, gets that checkpoint as a backup,
     and becomes the primary. The client repeats its request while node 3 is
     slow."""
@@ -207,7 +209,7 @@ async def state_travels(c: Any) -> None:
 
 
 @check("A held reply is dropped if the state is replaced", rule=HELD)
-async def state_replaced(c: Any) -> None:
+async def state_replaced(c: Cluster) -> None:
     """Node 2 executes a request that no backup has, and is paused. When it
     resumes, it gets node 3's state and learns that it is the primary again."""
     (three,) = await places(c, 3)
@@ -218,13 +220,13 @@ async def state_replaced(c: Any) -> None:
 
 @check("A server that is no member keeps asking the current primary", nodes=4,
        peers=[1, 3, 4])
-async def keeps_asking_to_join(c: Any) -> None:
+async def keeps_asking_to_join(c: Cluster) -> None:
     """Node 2 is removed. Nodes 3 and 4 lead in turn, and never add it."""
     three, four = await places(c, 3, 4)
     await asks_to_join(c, await lead(c, three), three, four)
 
 
-async def _joins_and_dies(c: Any, server: Place) -> None:
+async def _joins_and_dies(c: Cluster, server: Place) -> None:
     server.holding = True
     while not server.held:
         await server.send(Method.JOIN, life=server.me.life)
@@ -233,7 +235,7 @@ async def _joins_and_dies(c: Any, server: Place) -> None:
     server.is_mute = True
 
 
-async def _proposed(c: Any, monitor: Monitor, server: Place) -> None:
+async def _proposed(c: Cluster, monitor: Monitor, server: Place) -> None:
     async def is_proposed() -> int:
         await server.send(Method.JOIN, life=server.me.life)
         await c.sleep(100)
@@ -245,7 +247,7 @@ async def _proposed(c: Any, monitor: Monitor, server: Place) -> None:
 
 @check("A joining server that dies early blocks no reply", config=_WATCHFUL,
        rule=JOINING)
-async def dead_joiner(c: Any) -> None:
+async def dead_joiner(c: Cluster) -> None:
     """Node 3 asks to join, and dies before it accepts the state."""
     (three,) = await places(c, 3)
     monitor = await lead(c)
@@ -259,7 +261,7 @@ async def dead_joiner(c: Any) -> None:
 
 @check("A proposed server counts until the monitor has decided", nodes=4,
        peers=[1, 3, 4], config=_WATCHFUL, rule=JOINING)
-async def proposed_joiner(c: Any) -> None:
+async def proposed_joiner(c: Cluster) -> None:
     """The request to add node 3 is delayed. Node 3 repeats its Join and falls
     silent. Node 4 asks to join too, and is silent for a while. Then the
     monitor works again."""
@@ -286,7 +288,7 @@ async def proposed_joiner(c: Any) -> None:
 
 @check("A backup accepts only requests that continue its last update",
        part="D", config=dict(CALM, active=1), needs="all_execute", rule=ORDER)
-async def requests_in_order(c: Any) -> None:
+async def requests_in_order(c: Cluster) -> None:
     """Node 2 is a backup. It gets a state and the next update, an update after
     a gap, and an update of a view whose state it lacks."""
     (three,) = await places(c, 3)
@@ -317,7 +319,7 @@ async def requests_in_order(c: Any) -> None:
 @check("A backup that executes the updates has the primary's state", part="D",
        config=dict(CALM, active=1, checkpoint_ms=50), needs="all_execute",
        rule=EQUAL)
-async def same_state(c: Any) -> None:
+async def same_state(c: Cluster) -> None:
     """Node 2 is deposed with a request in progress, and leads again. Requests
     share an update, including duplicates, reads and errors. Node 2 then
     restarts, and gets these updates as a backup."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import functools
 from typing import Any, Optional
 
-from conclave import coroutines, test
+from conclave import Cluster, coroutines, test
 
 from . import detector
 from .causes import lately
@@ -43,7 +43,7 @@ async def returns(seat: Place, wanted: bytes, *request: Any, why: str,
 @check("Heartbeats reach every peer, and carry the sender's incarnation",
        part="A", ids=(1, 2, 15), peers=[1, 15], config={"detect_ms": 400},
        rule=_BEATS, about="newest_told")
-async def heartbeats_flow(c: Any) -> None:
+async def heartbeats_flow(c: Cluster) -> None:
     """Node 2 is in its second incarnation. Node 15 replies to heartbeats, and
     node 1 does not."""
     await c.restart(2)
@@ -65,7 +65,7 @@ async def heartbeats_flow(c: Any) -> None:
 
 @check("No node is suspected while all nodes run", part="A", peers=[],
        config={}, rule=ACCURATE)
-async def live_nodes_trusted(c: Any) -> None:
+async def live_nodes_trusted(c: Cluster) -> None:
     """Three nodes run for two seconds, without faults."""
     await c.sleep(2000)
     for node in c.ids:
@@ -77,7 +77,7 @@ async def live_nodes_trusted(c: Any) -> None:
 
 @check("A restart does not make the timeout grow", part="A", nodes=4, peers=[],
        config={}, rule=COMPLETE)
-async def restart_keeps_timeout(c: Any) -> None:
+async def restart_keeps_timeout(c: Cluster) -> None:
     """Node 3 dies many times. It alternately stays down until it is suspected,
     or restarts at once."""
     await detector.notices_restart(c)
@@ -85,7 +85,7 @@ async def restart_keeps_timeout(c: Any) -> None:
 
 @check("A View call waits for a view above its number", part="B",
        rule="labs/8-failover/view.h, await_view_beyond", about="beyond")
-async def view_calls_wait(c: Any) -> None:
+async def view_calls_wait(c: Cluster) -> None:
     """Node 2 learns views 3 and 7 while calls wait for a view above 0 and
     above 5. Then twenty calls are cancelled."""
     monitor, three = await around(c, 2, 1, 3)
@@ -113,7 +113,7 @@ async def view_calls_wait(c: Any) -> None:
 
 @check("Heartbeats and their replies spread the newest view", part="B",
        config={"detect_ms": 400}, rule=TOLD, about="newest_told")
-async def heartbeats_spread_views(c: Any) -> None:
+async def heartbeats_spread_views(c: Cluster) -> None:
     """The monitor is silent. Node 3 reports view 5 only in its replies to
     heartbeats, and then a heartbeat with view 3 arrives late."""
     monitor, three = await around(c, 2, 1, 3)
@@ -130,7 +130,7 @@ async def heartbeats_spread_views(c: Any) -> None:
 
 
 @check("A lone server forms the first view", nodes=2, peers=[1], rule=VIEWS)
-async def first_member(c: Any) -> None:
+async def first_member(c: Cluster) -> None:
     """Node 2 is in its second incarnation. The monitor loses its requests for
     a second. It then reports the new view only in its reply to Change."""
     await c.restart(2)
@@ -147,7 +147,7 @@ async def first_member(c: Any) -> None:
 
 @check("A repeated request gets its original reply", nodes=2, peers=[1],
        rule=ONCE)
-async def executes_once(c: Any) -> None:
+async def executes_once(c: Cluster) -> None:
     """Node 2 is the only member. Two clients send new, repeated and outdated
     requests."""
     seat = await lead(c)
@@ -171,7 +171,7 @@ async def executes_once(c: Any) -> None:
 
 @check("A server that is not the primary executes nothing",
        rule="labs/8-failover/README.md, failover/8b: other servers refuse")
-async def only_the_primary_executes(c: Any) -> None:
+async def only_the_primary_executes(c: Cluster) -> None:
     """Node 3 is the only member, and a request reaches node 2."""
     monitor, three = await around(c, 2, 1, 3)
     monitor.idle = True

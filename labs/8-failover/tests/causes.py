@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 from typing import Any, Iterator, Optional, Tuple
 
-from conclave import Failure
+from conclave import Cluster, Failure
 
 from .messages import NO_VIEW, Method, View, views_in
 
@@ -17,20 +17,20 @@ _LATELY_US = 2_000_000
 Cause = Optional[Tuple[str, str]]   # what is missing, and a hint
 
 
-def lately(c: Any, frm: int, *methods: int) -> Any:
+def lately(c: Cluster, frm: int, *methods: int) -> Any:
     """The requests of a node in the last two seconds."""
     since = c.frames[-1].time_us - _LATELY_US if c.frames else 0
     return [one for one in c.frames if one.time_us >= since and one.frm == frm
             and one.type == "REQUEST" and one.method in methods]
 
 
-def newest(c: Any) -> View:
+def newest(c: Cluster) -> View:
     """The latest view that anybody has told of."""
     return max((view for frame, view in views_in(c.frames)
                 if frame.frm in c.nodes), default=NO_VIEW)
 
 
-def not_accused(c: Any) -> Cause:
+def not_accused(c: Cluster) -> Cause:
     """A member is gone, and one that lives does not ask to have it removed."""
     view = newest(c)
     gone = [one for one in view.members
@@ -47,7 +47,7 @@ def not_accused(c: Any) -> Cause:
     return None
 
 
-def not_joining(c: Any) -> Cause:
+def not_joining(c: Cluster) -> Cause:
     """A server that lives is no member, and does not ask to be one."""
     view = newest(c)
     for node in list(c.ids)[1:]:
@@ -65,7 +65,7 @@ def not_joining(c: Any) -> Cause:
     return None
 
 
-def not_beating(c: Any) -> Cause:
+def not_beating(c: Cluster) -> Cause:
     """A node sends another one no heartbeats."""
     for frm in c.ids:
         told = {one.to for one in lately(c, frm, Method.HEARTBEAT)}
@@ -79,7 +79,7 @@ def not_beating(c: Any) -> Cause:
 
 
 @contextlib.contextmanager
-def explained(c: Any, *causes: Any) -> Iterator[None]:
+def explained(c: Cluster, *causes: Any) -> Iterator[None]:
     """What fails here is told with the first of these causes that is there."""
     try:
         yield

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List
 
-from conclave import test
+from conclave import Cluster, test
 
 from .messages import Member, Method, command
 from .primary import LONG_MS, places
@@ -64,7 +64,7 @@ async def leads_after(monitor: Monitor, three: Place, me: Member,
     await three.tell(await monitor.set(me, THREE))
 
 
-async def is_deposed(c: Any, monitor: Monitor, three: Place) -> None:
+async def is_deposed(c: Cluster, monitor: Monitor, three: Place) -> None:
     """Node 2 has executed a request, and made no update of it, when it hears
     of a view without itself."""
     await c.sleep(LONG_MS)
@@ -97,7 +97,7 @@ async def equal_again(c):
     await repeats_own_updates(c, ALONE[:1])
 
 
-async def repeats_own_updates(c: Any, waiting: Any) -> None:
+async def repeats_own_updates(c: Cluster, waiting: Any) -> None:
     """The scenario of equal_again, with requests that wait at the backup."""
     (three,) = await places(c, 3)
     monitor = await lead(c, three)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, List, Sequence, Set, Tuple
 
-from conclave import test
+from conclave import Cluster, test
 
 from .messages import Method, View, command
 from .drawn import DETECT_MS
@@ -64,7 +64,7 @@ class Server(Place):
 class Group:
     """Nodes 3 and 4 are its members."""
 
-    def __init__(self, c: Any):
+    def __init__(self, c: Cluster):
         self.c = c
         self.servers = [Server(self, node) for node in (3, 4)]
         self.serves = 0         # who answers; 0: nobody
@@ -137,7 +137,7 @@ class Group:
                 "whether the view changes or no view is known yet.")
 
 
-async def asks(c: Any) -> None:
+async def asks(c: Cluster) -> None:
     """Commands that are answered in the end, and two that are not."""
     group = Group(c)
     await group.begin()

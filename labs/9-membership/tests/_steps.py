@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Callable
 
-from conclave import power_cut, test
+from conclave import Cluster, power_cut, test
 
 from .leader import TERM_OF_ANOTHER
 from .log import OLD, Log
@@ -23,7 +23,7 @@ def _step(task: str, title: str, **spec: Any) -> Callable[[Any], Any]:
 
 
 @_step("1", "The voters follow the log when entries are replaced", **_FOLLOWER)
-async def after_truncations(c: Any) -> None:
+async def after_truncations(c: Cluster) -> None:
     """Leaders append, commit and truncate entries at random, and the node
     loses power. It applies entries slowly, and takes no snapshot."""
     log = Log(c, await voters(c, 2, 3))
@@ -40,7 +40,7 @@ async def after_truncations(c: Any) -> None:
 
 
 @_step("2", "A node campaigns as its current log says", **_FOLLOWER)
-async def campaigns_by_log(c: Any) -> None:
+async def campaigns_by_log(c: Cluster) -> None:
     """Leaders add and remove the node at random, and commit or truncate those
     entries. Nobody asks the node for the voters in between."""
     log = Log(c, await voters(c, 2, 3))
@@ -51,7 +51,7 @@ async def campaigns_by_log(c: Any) -> None:
 
 @_step("3", "A snapshot of several chunks restores the voters and the keys",
        ids=[1, 2, 4], peers=[2], spares=[4])
-async def long_snapshot(c: Any) -> None:
+async def long_snapshot(c: Cluster) -> None:
     """Node 1 becomes the only voter, stores three long values, takes a
     snapshot and restarts."""
     two, = await voters(c, 2)
@@ -70,7 +70,7 @@ async def long_snapshot(c: Any) -> None:
 
 @_step("4a", "A leader makes one change at a time, and reports its outcome",
        ids=[1, 2, 4, 15], peers=[2, 15], spares=[4])
-async def one_change(c: Any) -> None:
+async def one_change(c: Cluster) -> None:
     """A second request arrives before the first is committed. The cluster then
     shrinks to one voter and grows again. Finally, the leader is deposed during
     a change, and gets further requests."""
@@ -101,7 +101,7 @@ async def one_change(c: Any) -> None:
 
 @_step("4c", "A request that changes nothing gets OK only if that is true",
        ids=[1, 2, 3, 4], peers=[2, 3], spares=[4])
-async def nothing_to_change(c: Any) -> None:
+async def nothing_to_change(c: Cluster) -> None:
     """A removal is repeated before it is committed, and while the followers
     are silent. Finally, a non-voter is removed from a cluster of one voter."""
     two, three = await led(c, 2, 3)

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import itertools
-from typing import Any
 
-from conclave import Follower, test
+from conclave import Cluster, Follower, test
 
 from .words import EAGER, ROUNDS, Change, hold, led, members, voters_in
 
@@ -23,7 +22,7 @@ _HINTS = {
            "nothing to wait for."}
 
 
-async def _recovers(c: Any, seat: Follower) -> None:
+async def _recovers(c: Cluster, seat: Follower) -> None:
     seat.held.clear()   # these calls ended long ago
     seat.holding, seat.most = False, None
     await c.heal()
@@ -32,7 +31,7 @@ async def _recovers(c: Any, seat: Follower) -> None:
                   what=f"node 1 sends AppendEntries to node {seat.id} again")
 
 
-async def _is_added_if_alive(c: Any, two: Follower, new: Follower,
+async def _is_added_if_alive(c: Cluster, two: Follower, new: Follower,
                              stored: str, state: str) -> None:
     if stored == BEHIND:
         hold(new)
@@ -69,7 +68,7 @@ async def _is_added_if_alive(c: Any, two: Follower, new: Follower,
       ids=[1, 2, 15], peers=[2, 15], spares=[15], worlds=("sim",),
       config=dict(EAGER, heartbeat_ms=100, rpc_timeout_ms=95),
       behind=("keeps_up_first", "told_the_truth"), rule=ROUNDS)
-async def any_newcomer(c: Any) -> None:
+async def any_newcomer(c: Cluster) -> None:
     """The new node has stored the whole log, or lacks a write. It replies, has
     long been silent or unreachable, or has just recovered. Each combination is
     tried, in random order. No client writes in the meantime."""
