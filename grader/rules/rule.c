@@ -7,18 +7,24 @@
 
 #define FIGURE_2 "Raft paper, Figure 2, "
 
+/* Marks a safety rule, for conclave/course/raft_rules.py. The rules durable,
+ * term-kept and power-cut have no mark, because harmless code violates them
+ * too. */
+#define SAFETY(name) name
+
 /* Judged in requests.c and elections.c. */
 static const struct rule elections[] = {
-    {"election-safety", "at most one leader is elected in a term",
+    {SAFETY("election-safety"), "at most one leader is elected in a term",
      "Election Safety, Raft paper, Figure 3",
      "A winner needs more than half of all votes, all from the term in which "
      "it is still a candidate, and each voter has one vote per term."},
-    {"vote-once",
+    {SAFETY("vote-once"),
      "a node votes for at most one candidate per term, including itself",
      FIGURE_2 "RequestVote, Receiver 2, and section 5.2",
      "Compare voted_for with NO_NODE before you grant a vote, and record the "
      "vote before any wait. Clear voted_for only when the term increases."},
-    {"vote-quorum", "a node becomes leader only with votes from a majority",
+    {SAFETY("vote-quorum"),
+     "a node becomes leader only with votes from a majority",
      FIGURE_2 "Candidates, and section 5.2",
      "A candidate needs more than half of the whole cluster, with each voter "
      "counted once and only in the term of its vote. A node that has stepped "
@@ -27,11 +33,11 @@ static const struct rule elections[] = {
      FIGURE_2 "persistent state, and section 5.1",
      "Sync a term before a message carries it. Check that nothing stores a "
      "lower term afterward, and that the term is read back at startup."},
-    {"vote-kept", "a node remembers its vote after a restart",
+    {SAFETY("vote-kept"), "a node remembers its vote after a restart",
      FIGURE_2 "persistent state, and section 5.2",
      "Check that the term and the vote are stored together, and are both read "
      "back at startup. They must be synced before the vote is sent."},
-    {"log-check",
+    {SAFETY("log-check"),
      "a node votes only for a candidate whose log is at least as up to date as "
      "its own",
      "Raft paper, section 5.4.1, and Figure 2, RequestVote, Receiver 2",
@@ -64,7 +70,7 @@ static const struct rule elections[] = {
      FIGURE_2 "RequestVote and AppendEntries, Receiver 1",
      "Compare the request's term with current_term before you do anything "
      "else."},
-    {"confirmed",
+    {SAFETY("confirmed"),
      "a leader answers a read only after a majority has acknowledged its "
      "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
@@ -108,13 +114,13 @@ static const struct rule elections[] = {
 
 /* Judged in logs.c, commits.c, machine.c and durable.c. */
 static const struct rule logs_rules[] = {
-    {"leader-append-only",
+    {SAFETY("leader-append-only"),
      "a leader only appends to its log, and its requests match that log",
      "Leader Append-Only, Raft paper, Figure 3",
      "Check that a request has the entries that follow prev_log_index, without "
      "gaps, and that prev_log_term is the term at that index. If it does, look "
      "for code that removes or replaces a leader's entries."},
-    {"log-matching",
+    {SAFETY("log-matching"),
      "if two logs have an entry with the same index and term, they are "
      "identical up to that entry",
      "Log Matching, Raft paper, Figure 3, and section 5.3",
@@ -122,17 +128,18 @@ static const struct rule logs_rules[] = {
      "A follower must check the previous "
      "entry's index and term, and remove conflicting entries before it "
      "appends."},
-    {"leader-completeness",
+    {SAFETY("leader-completeness"),
      "a committed entry is in the log of every later leader",
      "Leader Completeness, Raft paper, Figure 3, and section 5.4.3",
      "There are three usual causes: the leader committed the entry before a "
      "majority had the entry on disk, a voter elected a candidate that lacked "
      "the entry, or a node lost an entry that it had acknowledged."},
-    {"commit-quorum", "an entry is committed only when a majority has it",
+    {SAFETY("commit-quorum"),
+     "an entry is committed only when a majority has it",
      FIGURE_2 "Leaders, last rule",
      "Check how many nodes you count, and that each match_index covers only "
      "entries that the peer acknowledged in the current term."},
-    {"commit-own-term",
+    {SAFETY("commit-own-term"),
      "a leader commits an entry by counting replicas only if the entry is from "
      "its own term",
      "Raft paper, section 5.4.2, and Figure 8",
@@ -141,36 +148,36 @@ static const struct rule logs_rules[] = {
      FIGURE_2 "State, commitIndex",
      "A delayed request can carry an older leader_commit. Use leader_commit "
      "only if it is higher than your commit index."},
-    {"own-disk",
+    {SAFETY("own-disk"),
      "a leader counts itself toward a majority only after the entry is on its "
      "own disk",
      FIGURE_2 "Leaders, last rule, and persistent state",
      "Count only the entries that a completed sync covered. Reset your record "
      "of the last synced index in each new term, because entries that were "
      "durable in an earlier term may have been replaced."},
-    {"match-kept",
+    {SAFETY("match-kept"),
      "a follower keeps the entries that it has acknowledged to the leader",
      "Raft paper, section 5.3, and Figure 2, AppendEntries, Receiver 3",
      "Truncate the log only at a conflicting entry. An old request with fewer "
      "entries can arrive late."},
-    {"apply-order", "a node applies each entry once, in log order",
+    {SAFETY("apply-order"), "a node applies each entry once, in log order",
      FIGURE_2 "All Servers, first rule",
      "Apply entries in a single coroutine, and advance last_applied before you "
      "take the next entry, even if the coroutine suspends while applying an "
      "entry."},
-    {"apply-committed",
+    {SAFETY("apply-committed"),
      "a node applies only entries that it knows are committed",
      "Raft paper, section 5.3", ""},
-    {"state-machine-safety",
+    {SAFETY("state-machine-safety"),
      "no two nodes apply different entries at the same index",
      "State Machine Safety, Raft paper, Figure 3, and section 5.4.3", ""},
-    {"snapshot-equal",
+    {SAFETY("snapshot-equal"),
      "the state after a given entry is the same on every node",
      "Raft paper, section 7",
      "The states differ if applying an entry depends on the node, if a "
      "snapshot is not exactly the state after its last entry, or if a restore "
      "omits something or keeps old state."},
-    {"restore-failed",
+    {SAFETY("restore-failed"),
      "a node neither applies an entry nor takes a snapshot after a restore "
      "has failed",
      "handout/raft/machine.h, await_machine_restore",
@@ -245,30 +252,30 @@ static const struct rule trials[] = {
      "The monitor must sync a view before telling any node about that view. "
      "After a restart, the monitor must load the saved view before it serves "
      "the first change."},
-    {"one-store",
+    {SAFETY("one-store"),
      "each command takes effect at a single moment between its call and its "
      "reply",
      "linearizability: Raft paper, section 8",
      "Check whether a node with stale state answers reads, such as a deposed "
      "leader or a replica that missed writes. Also check whether a write runs "
      "twice, or is reported as done when it was not."},
-    {"state", "the same entries produce the same state on every node",
+    {SAFETY("state"), "the same entries produce the same state on every node",
      "Raft paper, section 2",
      "Check that applying entries uses no clock, randomness or node ID."},
-    {"seen-commit",
+    {SAFETY("seen-commit"),
      "an entry that was reported to a client as committed is never lost",
      "Raft paper, section 8",
      "Reply to the client only when the entry for that client's command has "
      "been applied. A different entry may be applied at the same index, so "
      "compare the term too."},
-    {"applied-once", "a command takes effect at most once",
+    {SAFETY("applied-once"), "a command takes effect at most once",
      "Raft paper, section 8",
      "Check whether your code proposes the same command a second time."},
-    {"invented", "nodes apply only commands that clients proposed",
+    {SAFETY("invented"), "nodes apply only commands that clients proposed",
      "Raft paper, section 5.3",
      "Check whether you reuse a buffer before the entry in that buffer has "
      "been copied."},
-    {"match-true",
+    {SAFETY("match-true"),
      "a follower acknowledges only entries that are in its log, and keeps them",
      FIGURE_2 "AppendEntries, Receiver 2 to 4; docs/protocol.md, match_index",
      "Acknowledge only the entries that this request has matched. Truncate the "
@@ -284,7 +291,7 @@ static const struct rule trials[] = {
      "Check when a cached configuration becomes stale: entries are truncated, "
      "replaced and compacted, and a leader's snapshot can replace the whole "
      "log."},
-    {"refusal-true", "a proposal that is refused is not in the log",
+    {SAFETY("refusal-true"), "a proposal that is refused is not in the log",
      "labs/3-replication/replication.h, enum proposed",
      "Return PROPOSED_LOST, not PROPOSED_NOT_LEADER or PROPOSED_BUSY, once the "
      "command has been appended."},

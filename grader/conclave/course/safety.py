@@ -1,0 +1,29 @@
+"""Where the deduction for safety applies. scoring.py computes it."""
+
+from __future__ import annotations
+
+from typing import Dict, Optional, Sequence
+
+from . import own_tests, raft_rules
+from .discover import Course
+from .spec import SAFETY_SINCE, Lab, kit_order
+
+
+def is_in_kit(version: Optional[str]) -> bool:
+    """Whether a kit has the deduction. None is this kit."""
+    return not version or kit_order(version.partition("+")[0]) >= kit_order(SAFETY_SINCE)
+
+
+def percents(courses: Sequence[Course], chosen: Sequence[Course]) -> Dict[str, int]:
+    """The percentage of each lab of which all graded tests are chosen."""
+    names = {course.lab.name: {test.name for test in course.tests} for course in chosen}
+    return {course.lab.name: course.lab.safety_percent for course in courses
+            if all(test.name in names.get(course.lab.name, ()) for test in course.tests
+                   if test.points and test.part != own_tests.PART)}
+
+
+def rules_of(lab: Lab) -> Sequence[str]:
+    """The ids of the safety rules that hold in a lab."""
+    shared = raft_rules.safety_rules() if "election" in lab.stages else ()
+    return [*(name for name in shared if name not in lab.replaces),
+            *(rule.name for rule in lab.rules if rule.safety)]
