@@ -76,10 +76,11 @@ class Reuse:
 
     def keep(self, trial: Trial, result: TestResult) -> None:
         """Stores a pass, and forgets an earlier pass after a failure. A pass
-        of a node that does not behave the same twice may have been luck."""
+        of a node that does not behave the same twice may have been luck, and a
+        measurement must write its plot again."""
         with contextlib.suppress(OSError):  # A full disk only costs time.
             if not result.passed or trial.spec.kind == HUNTING or \
-                    result.verdict.nondeterministic:
+                    result.verdict.nondeterministic or result.evidence.figures:
                 (self._directory / _name(trial)).unlink()
             elif self._writes:
                 has_script = trial.scripts is not None and \

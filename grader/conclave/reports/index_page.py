@@ -27,13 +27,18 @@ def write_index(folder: pathlib.Path, grade: Grade) -> None:
 
 def index(grade: Json, about: str, pages: Container[str]) -> str:
     """The page of a grade as JSON. Tests link to those in `pages`."""
+    return _document(
+        causes.total(grade, grade["score"], grade["max_score"]),
+        f"{about}. The name of a failed test links to its timeline.",
+        _causes(grade, pages) + _adjustments(grade)
+        + "".join(_lab(lab, pages) for lab in grade["labs"]))
+
+
+def _document(title: str, about: str, body: str) -> str:
+    """A self-contained page without scripts. Only `body` is HTML."""
     parts = {"STYLE": (_PARTS / "index.css").read_text(encoding="utf-8"),
-             "SCORE": escape(causes.total(grade, grade["score"],
-                                          grade["max_score"])),
-             "ABOUT": escape(about),
-             "LABS": _causes(grade, pages) + _adjustments(grade)
-             + "".join(_lab(lab, pages) for lab in grade["labs"])}
-    return re.sub(r"@(STYLE|SCORE|ABOUT|LABS)@", lambda found: parts[found[1]],
+             "TITLE": escape(title), "ABOUT": escape(about), "BODY": body}
+    return re.sub(r"@(STYLE|TITLE|ABOUT|BODY)@", lambda found: parts[found[1]],
                   (_PARTS / "index.html").read_text(encoding="utf-8"))
 
 
