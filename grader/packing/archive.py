@@ -15,6 +15,8 @@ import tarfile
 import zipfile
 from typing import Mapping, NamedTuple
 
+from basics.atomic import replace_file
+
 _TIME = 1767225600                    # 2026-01-01: any time does
 _ZIP_TIME = (2026, 1, 1, 0, 0, 0)
 
@@ -82,6 +84,4 @@ def zip_bytes(files: Files) -> bytes:
 def replace(path: pathlib.Path, content: bytes) -> None:
     """All of it or nothing."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    new = path.with_name(path.name + ".part")
-    new.write_bytes(content)
-    os.replace(new, path)
+    replace_file(path, content)

@@ -26,6 +26,7 @@ from dataclasses import dataclass
 from typing import (Any, Dict, Iterator, List, Mapping, Optional, Sequence,
                     Set, Tuple)
 
+from basics import lab_names
 from conclave.course import scoring
 from conclave.course.course_file import suggest
 
@@ -285,7 +286,8 @@ def combined(overrides: Sequence[Override]
 
 
 def _lab(over: Override, labs: Sequence[str]) -> str:
-    name = over.name if over.name in labs else re.sub(r"^\d+-", "", over.name)
+    name = over.name if over.name in labs else \
+        re.sub(r"^\d+-", "", lab_names.canonical(over.name))
     if name not in labs:
         raise Trouble(f"{over.where}: these results have no lab "
                       f"'{over.name}'; {suggest(name, labs)}")
@@ -295,8 +297,11 @@ def _lab(over: Override, labs: Sequence[str]) -> str:
 def _tests(over: Override, parts: Mapping[str, str]) -> Tuple[str, ...]:
     """A test, a part or a pattern. The lab may be omitted if there is one."""
     labs = {part.partition("/")[0] for part in parts.values()}
-    name = over.name if "/" in over.name or len(labs) != 1 else \
-        f"{min(labs)}/{over.name}"
+    name = over.name
+    if "/" in name:
+        name = lab_names.canonical(name)
+    elif len(labs) == 1:
+        name = f"{min(labs)}/{name}"
     found = [test for test in parts if fnmatch.fnmatchcase(test, name)] or \
         [test for test, part in parts.items() if part.lower() == name.lower()
          and not name.endswith("/")]

@@ -15,8 +15,9 @@ import difflib
 import fnmatch
 import pathlib
 import re
-from typing import (Callable, Dict, Iterable, List, Optional, Sequence, Set,
-                    Tuple)
+from typing import Callable, Dict, List, Sequence, Set, Tuple
+
+from basics.lab_names import split
 
 from ..course import discover, tasks
 from ..course.discover import Course, test_id
@@ -24,19 +25,6 @@ from ..course.spec import Lab, Test
 from .options import UsageError
 
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
-
-
-def split(name: str, folders: Iterable[str]) -> Tuple[Optional[str], str]:
-    """Returns the directory of the lab that a name starts with, and the rest.
-
-    If the name starts with no lab, returns None and the whole name.
-    """
-    first, _, rest = re.sub(r"^(\./)?labs/", "", name).partition("/")
-    for folder in discover.by_precedence(folders):
-        number, _, lab = folder.partition("-")
-        if first.lower() in (folder, lab, number, f"lab{number}"):
-            return folder, rest
-    return None, name
 
 
 def choose(courses: Sequence[Course], names: Sequence[str],

@@ -10,6 +10,8 @@ import math
 import pathlib
 from typing import Dict, List, Optional, Union
 
+from basics import lab_names
+
 from . import discover
 from .course_file import BadCourse, CourseFile
 
@@ -49,10 +51,10 @@ def order(root: pathlib.Path, plan: CourseFile) -> List[str]:
     on. If the course lists no lab, these are all labs, by number. Lab 12 is
     not among them, because its parts come before different labs."""
     labs = root / "labs"
-    folders = {name.partition("-")[2]: name for name in sorted(
-        discover.by_precedence(sorted(
+    folders = {lab_names.name_of(name): name for name in sorted(
+        lab_names.by_precedence(sorted(
             path.parent.name for path in labs.glob("[0-9]*-*/lab.mk"))),
-        key=_number)}
+        key=lab_names.number_of)}
     return list(dict.fromkeys(
         folders[below] for name in assigned(plan) or folders if name in folders
         for below in discover.stages_of(labs, folders[name])))
@@ -66,14 +68,11 @@ def released(root: pathlib.Path, plan: CourseFile,
     folders = order(root, plan)
     if last is None:
         return folders
-    number = _number(str(last))
-    named = [one for one in discover.by_precedence(folders)
-             if last in (one, _number(one))]
+    number = lab_names.number_of(str(last))
+    named = [one for one in lab_names.by_precedence(folders)
+             if last in (one, lab_names.number_of(one))]
     end = folders.index(named[0]) if named else max(
-        (at for at, one in enumerate(folders) if _number(one) < number),
+        (at for at, one in enumerate(folders)
+         if lab_names.number_of(one) < number),
         default=-1)
     return folders[:end + 1]
-
-
-def _number(folder: str) -> int:
-    return int(folder.partition("-")[0])

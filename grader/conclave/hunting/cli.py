@@ -8,6 +8,8 @@ import sys
 import tempfile
 from typing import List, Optional, Sequence
 
+from basics import lab_names
+
 from ..common.cpus import usable_cpus
 from ..common.failure import GraderError
 from ..course import discover
@@ -37,8 +39,8 @@ def _parser(names: Sequence[str]) -> argparse.ArgumentParser:
                     "and buggy nodes.",
         formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("part", choices=names, help="the part to run; its hunts are in "
-                                    "labs/12-hunt/PART.py")
+    add("part", choices=names, type=lab_names.canonical,
+        help="the part to run; its hunts are in labs/12-hunt/PART.py")
     add("hunts", nargs="*", metavar="HUNT", help="run only these hunts")
     add("--show", metavar="HUNT:NODE", help="show one run: its steps, its "
         "output, and the path of a timeline page")

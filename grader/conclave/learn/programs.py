@@ -9,9 +9,9 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 from typing import Sequence, Union
 
+from ..common import browser
 from ..reports.explanation import short_path
 
 _TAKE_PLUS_LINE = ("vi", "vim", "nvim", "nano", "emacs", "emacsclient",
@@ -76,14 +76,9 @@ def _give_terminal(group: int) -> None:
 
 
 def browse(page: Union[pathlib.Path, str]) -> str:
-    """Opens a file or an address. A text browser cannot show the pages, so
-    none is started."""
+    """Opens a file or an address."""
     name, address = (page, page) if isinstance(page, str) else \
         (short_path(page), page.absolute().as_uri())
-    if not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
+    if not browser.open_page(address):
         return f"Open this page in a browser: {name}"
-    subprocess.Popen(
-        [sys.executable, "-m", "webbrowser", address],
-        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL, start_new_session=True)
     return f"Opening {name}"

@@ -6,15 +6,14 @@ import argparse
 import asyncio
 import contextlib
 import functools
-import os
 import pathlib
 import signal
-import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Dict, Optional, Sequence, Tuple
 
+from ..common import browser
 from ..common.failure import GraderError
 from ..demo import bind
 from ..demo.web import Route, Web
@@ -100,15 +99,6 @@ def _first_page(options: argparse.Namespace,
     return lambda: session.page(text)
 
 
-def _open_browser(address: str) -> None:
-    if sys.stdout.isatty() and {"DISPLAY", "WAYLAND_DISPLAY"} & {*os.environ}:
-        with contextlib.suppress(OSError):
-            subprocess.Popen(
-                ["xdg-open", address], stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                start_new_session=True)
-
-
 async def _serve(session: Session, page: Callable[[], str], port: int,
                  worker: ThreadPoolExecutor, report: Report) -> None:
     loop = asyncio.get_running_loop()
@@ -137,7 +127,8 @@ async def _serve(session: Session, page: Callable[[], str], port: int,
     if session.runner.is_reference:
         report.line("To break Raft yourself, click Tours and puzzles, and "
                     "choose a challenge.")
-    _open_browser(address)
+    if sys.stdout.isatty():
+        browser.open_page(address)
     while not stop.is_set():
         await asyncio.sleep(_POLL_S)
         if await loop.run_in_executor(worker, session.runner.forget_edited):

@@ -11,6 +11,8 @@ import re
 import shlex
 from typing import Any, Dict, List, Set
 
+from basics.atomic import replace_file
+
 from ..command import local_tests
 from ..common.failure import GraderError
 from ..course import own_tests
@@ -238,7 +240,7 @@ class Session:
                 text += "\n"
         syntax.parse(text, scenario.lab)  # It may exceed a limit now.
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text, encoding="utf-8")
+        replace_file(path, text)
         flag = f" --submission {shlex.quote(short_path(self.runner.folder))}" \
             * (self.runner.folder != self.runner.root / "labs")
         return {"text": f"{short_path(path)}. Run it with: "

@@ -9,6 +9,8 @@ import sys
 from dataclasses import replace
 from typing import Dict, List, Sequence
 
+from basics import lab_names
+
 from ..course import discover
 from ..course.spec import Lab
 from ..demo import lab as demos
@@ -76,10 +78,10 @@ def names() -> List[str]:
 
 
 def named(word: str) -> str:
-    """Accepts "election", "2" and "2-election". Raises ValueError."""
-    for name, folder in _folders().items():
-        if word.lower() in (name, folder, folder.partition("-")[0]):
-            return name
+    """Accepts each of a lab's names. Raises ValueError."""
+    folder = lab_names.find(word, _folders().values())
+    if folder:
+        return lab_names.name_of(folder)
     raise ValueError(f"this kit has no lab {word[:40]!r}; use one of: "
                      + ", ".join(names()))
 

@@ -45,7 +45,7 @@ class NotRun(unittest.TestCase):
         subject.mkdir(parents=True)
         (top / "Makefile").write_text("tools sim kit selftest rogue:\n")
         shutil.copy(runner.__file__, subject.parent)
-        for name in "grader/conclave", "grader/update.py":
+        for name in "grader/conclave", "grader/basics", "grader/update.py":
             (top / name).symlink_to(ROOT / name)
         env = {**os.environ, "MAKEFLAGS": ""}
         recipe = subprocess.check_output(

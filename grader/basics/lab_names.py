@@ -1,0 +1,62 @@
+"""A lab's names. Users may write 5, lab5, kv, 5-kv or labs/5-kv/."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Iterable, List, Optional, Tuple
+
+_LABS = pathlib.Path(__file__).resolve().parents[2] / "labs"
+_FOLDER = re.compile(r"[0-9]+-[\w-]+")
+
+
+def name_of(folder: str) -> str:
+    """Returns "kv" for "5-kv"."""
+    return folder.partition("-")[2]
+
+
+def number_of(folder: str) -> int:
+    """Returns 5 for "5-kv"."""
+    return int(folder.partition("-")[0])
+
+
+def folders_in(labs: pathlib.Path) -> List[str]:
+    """The labs' directories, by number."""
+    found = [path.name for path in labs.glob("*-*")
+             if _FOLDER.fullmatch(path.name) and path.is_dir()]
+    return sorted(found, key=lambda folder: (number_of(folder), folder))
+
+
+def by_precedence(folders: Iterable[str]) -> List[str]:
+    """The order in which to look up a lab's number. Courses could use the
+    number 13 before the kit did, so their lab keeps it."""
+    return sorted(folders, key=lambda folder: folder == "13-gossip")
+
+
+def split(name: str, folders: Iterable[str]) -> Tuple[Optional[str], str]:
+    """Returns the directory of the lab that a name starts with, and the rest.
+
+    If the name starts with no lab, returns None and the whole name.
+    """
+    first, _, rest = re.sub(r"^(\./)?labs/", "", name).partition("/")
+    for folder in by_precedence(folders):
+        number, _, lab = folder.lower().partition("-")
+        if first.lower() in (folder.lower(), lab, number, f"lab{number}"):
+            return folder, rest
+    return None, name
+
+
+def find(name: str, folders: Iterable[str]) -> Optional[str]:
+    """Returns the directory of the lab with this name."""
+    folder, rest = split(name, folders)
+    return None if rest else folder
+
+
+def canonical(name: str) -> str:
+    """Returns "kv" for any name of that lab in this kit, and "kv/reads" for
+    "5/reads". An unknown name is returned unchanged, so that each command can
+    list the labs that it supports."""
+    folder, rest = split(name, folders_in(_LABS))
+    if folder is None:
+        return name
+    return f"{name_of(folder)}/{rest}" if rest else name_of(folder)
