@@ -68,7 +68,7 @@ def places(found: Mapping[str, Position]) -> Dict[str, Place]:
         if one.step:
             listed[one.step].students += 1
             listed[one.step].untouched += one.state == steps.UNTOUCHED
-        if one.failure:
+        if one.failure and one.state == steps.FAILING:
             failure = listed[one.step].failures.setdefault(
                 one.failure["name"], Failure(one.failure["title"], one.failure["hint"]))
             failure.seen[_seen(one)] += 1
@@ -94,12 +94,12 @@ def table(rows: Sequence[Tuple[Graded, str]], found: Mapping[str, Position]
 
 
 def parts(graded: Sequence[Graded]) -> List[Part]:
-    """All parts, in the order of the labs."""
+    """All parts, in the order of the labs. --steps gives no points, so it has none."""
     found: Dict[str, Part] = {}
     for one in graded:
         mine: Dict[str, List[float]] = {}
         for lab, test in one.tests():
-            if test.get("hidden") or not test["max_score"]:
+            if test.get("hidden") or not test["max_score"] or "step" in one.meta:
                 continue
             key = f"{lab} {test.get('part', '')}".strip()
             found.setdefault(key, Part(lab, str(test.get("part", ""))))

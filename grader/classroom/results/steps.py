@@ -18,6 +18,7 @@ from . import store, summary
 from .store import Graded
 
 NAME = "step.json"
+CHECKS = "checks.json"  # by lab: the failed checks that the grade lacks
 FINISHED, FAILING = "finished", "failing"
 UNTOUCHED, BROKEN = "not started", "does not build"
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
@@ -29,7 +30,7 @@ class Position(NamedTuple):
     route: Route
     state: str
     step: str = ""  # its id, if the state is FAILING or UNTOUCHED
-    failure: Optional[summary.Test] = None  # as the student may see it
+    failure: Optional[summary.Test] = None  # without secret seeds
 
 
 def directory_of(lab: str) -> pathlib.Path:

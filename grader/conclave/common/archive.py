@@ -17,7 +17,7 @@ import re
 import tarfile
 import tempfile
 import zipfile
-from typing import IO, Dict, Iterator, Tuple, cast
+from typing import IO, Dict, Iterator, Optional, Tuple, cast
 
 from .failure import GraderError
 
@@ -55,10 +55,12 @@ def refuse_untrusted(folder: pathlib.Path) -> None:
 
 
 def unpack(path: pathlib.Path, build: pathlib.Path,
-           is_trusted: bool = False) -> pathlib.Path:
-    """The directory with exactly the archive's files. An earlier copy is used
-    again unless it has been edited. Raises BadArchive."""
-    files = _read(path)
+           is_trusted: bool = False,
+           files: Optional[Dict[str, bytes]] = None) -> pathlib.Path:
+    """The directory with exactly the archive's files, which another reader may
+    have found already. An earlier copy is used again unless it has been
+    edited. Raises BadArchive."""
+    files = files or _read(path)
     digest = hashlib.sha256(ascii(sorted(
         files.items())).encode()).hexdigest()[:8]
     stem = re.sub(r"[^\w-]+", "_", path.name.partition(".")[0])[:40]
@@ -67,7 +69,7 @@ def unpack(path: pathlib.Path, build: pathlib.Path,
     copies = (top / (f"{stem}-{digest}" + f"-{count}" * (count > 1))
               for count in itertools.count(1))
     folder = next(one for one in copies
-                  if not one.exists() or _holds(one, files))
+                  if not one.exists() or files_in(one) == files)
     if not folder.exists():
         with tempfile.TemporaryDirectory(dir=top) as scratch:
             for name, content in files.items():
@@ -78,13 +80,15 @@ def unpack(path: pathlib.Path, build: pathlib.Path,
     return folder
 
 
-def _holds(folder: pathlib.Path, files: Dict[str, bytes]) -> bool:
-    return files == {
-        name: path.read_bytes()
-        for path in (*folder.glob("*"), *folder.glob("*/*"))
-        for name in [path.relative_to(folder).as_posix()]
-        for found in [_MEMBER.fullmatch(name)]
-        if found and not found["top"] and path.is_file()}
+def files_in(folder: pathlib.Path) -> Dict[str, bytes]:
+    """The labs' files in a directory, by their relative names."""
+    files = {}
+    for path in (*folder.glob("*"), *folder.glob("[0-9]*-*/*")):
+        name = path.relative_to(folder).as_posix()
+        is_source = "/" in name and path.suffix in (".c", ".h")
+        if path.is_file() and (is_source or _MEMBER.fullmatch(name)):
+            files[name] = path.read_bytes()
+    return files
 
 
 def _read(path: pathlib.Path) -> Dict[str, bytes]:

@@ -10,7 +10,7 @@ import signal
 import sys
 from typing import List, Optional, Sequence
 
-from ..command import names, watch
+from ..command import names, upload, watch
 from ..command.options import UsageError
 from ..common import archive
 from ..common.failure import GraderError
@@ -18,7 +18,6 @@ from ..course import course_file, guidance
 from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable
-from ..submissions.build import build_word
 from ..submissions.older import BadKit
 from . import (changes_page, hint_page, puzzles, route, screen, task_page,
                terminal)
@@ -70,7 +69,8 @@ def main() -> int:
     options = parser().parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        session = start(options.submission, options.name)
+        session = start(options.submission, options.name,
+                        is_staff=(ROOT / "solution").is_dir())
         if options.guidance:
             _print([Line(hint_page.switch(session, options.guidance)), Line()])
         if options.changes is not None:
@@ -101,12 +101,13 @@ def main() -> int:
         return EXIT_INTERRUPTED
 
 
-def start(submission: pathlib.Path, name: str = "") -> Session:
+def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
+          ) -> Session:
     """A session in the named lab or at the named task. Raises UsageError."""
     folders = sorted((path.parent.name for path in ROOT.glob("labs/*/lab.mk")),
                      key=lambda one: (one.find("-"), one))
-    if submission.is_file():
-        submission = archive.unpack(submission, ROOT / build_word())
+    if upload.is_upload(submission):
+        submission = upload.unpack(submission, [name])
     if not any((submission / one).is_dir() for one in folders):
         raise UsageError(f"{submission} contains no lab, such as 1-rpc/")
     if submission.resolve() == ROOT / "labs":
@@ -131,12 +132,16 @@ def start(submission: pathlib.Path, name: str = "") -> Session:
                 f"{folder} has no graded task '{label}'; its tasks are "
                 + ", ".join(one.task.label for one in in_lab))
         scope = [optional]
-    if archive.is_untrusted(submission) and not name:
+    is_review = archive.is_untrusted(submission) or \
+        is_staff and submission != ROOT / "labs"
+    if is_review and not name:
         # The student may have been given the solutions of the first labs.
         scope = list(itertools.dropwhile(
             lambda one: not progress.code(one.folder).is_started,
             scope)) or scope
-    return Session(progress, scope)
+    session = Session(progress, scope)
+    session.is_review = is_review
+    return session
 
 
 def grade(progress: Progress, args: Sequence[str]) -> Outcome:

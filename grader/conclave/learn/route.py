@@ -60,8 +60,9 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     graded = _graded(root, plan)
     found = []
     for folder in assigned:
-        if reference.is_supplied(root, folder) and \
-                folder != folders.get(wanted):
+        is_supplied = reference.is_supplied(root, folder) or \
+            folder in map(folders.get, plan.supply)
+        if is_supplied and folder != folders.get(wanted):
             continue
         seen: Set[Function] = set()
         for task in tasks.of_lab(labs / folder):

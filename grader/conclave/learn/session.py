@@ -60,6 +60,7 @@ class Session:
         self.history_error = ""
         # Until the student acts, each verdict may change the current task.
         self._scope = scope
+        self.is_review = False  # Staff look at code that they have not edited.
         self.wants_failure = False
         self.step = progress.first_open(scope) or scope[-1]
         # The task whose next "Done" makes a checkpoint, if there is one.
@@ -80,6 +81,8 @@ class Session:
 
     @property
     def shows_failure(self) -> bool:
+        if self.is_review and self.progress.code(self.step.folder).is_started:
+            return True
         return self.wants_failure or self.progress.is_started(self.step)
 
     def blockers(self) -> List[Step]:
@@ -123,6 +126,7 @@ class Session:
     # What the student does
 
     def saved(self) -> None:
+        self.is_review = False
         self.progress.reread()
         self._scope, self.score, self.is_outdated = (), None, True
         self.earlier = self.own_tests = None

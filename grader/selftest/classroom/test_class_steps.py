@@ -45,15 +45,19 @@ class Steps(IntakeClass):
         args = dict(zip(command, command[1:]))
         failing = pathlib.Path(args["--submission"],
                                "2-election/election.c").read_text().split()[1]
-        tests = self.course.tests if "election" in command else [
-            one for one in self.course.lab.checks
-            if f"election/{one.name}" in command]
-        lab = one_lab("election", [
-            one_test(
-                f"election/{one.name}", one.points * (one.name != failing),
-                one.points, "failed" if one.name == failing else "passed",
-                part=one.part, observed=f"{args['--submission']}/x.c is wrong")
-            for one in tests])
+
+        def results(tests):
+            return [one_test(
+                f"election/{test.name}", test.points * (test.name != failing),
+                test.points, "failed" if test.name == failing else "passed",
+                part=test.part,
+                observed=f"{args['--submission']}/x.c is wrong")
+                for test in tests]
+
+        lab = one_lab("election", results(self.course.tests))
+        store.write_json(pathlib.Path(args["--checks-file"]), {
+            "election": results(test for test in self.course.lab.checks
+                                if test.name == failing)})
         output.touch()
         store.write_json(
             pathlib.Path(args["--json"]), {
@@ -79,10 +83,22 @@ class Steps(IntakeClass):
             {"annika": "", "boris": checked, "cemil": step, "deepa": step})
         page = pathlib.Path("election-steps/stuck.html").read_text()
         self.assertNotRegex(page, "annika|boris|cemil|deepa")
+        self.assertNotIn("Points earned", page)
+        self.commands.clear()
         self.do("d --lab election", None)
-        self.assertEqual(
-            pathlib.Path("election-results/stuck.html").read_text(), page)
+        self.assertEqual(len(self.commands), 3, "one run per distinct work")
+        self.assertIn(page.partition("</section>")[0],
+                      pathlib.Path("election-results/stuck.html").read_text())
         self.assertEqual(*self.finals("election")[:2])
+
+    def test_a_rerun_refreshes_the_step(self):
+        self.do("d --lab election", None)
+        kept = "election-results/students/cemil/submission/2-election"
+        shutil.copy("d/boris/2-election/election.c", kept)
+        self.do("--report election-results --rerun cemil "
+                f"election/{self.test.name}", None)
+        rows = self.table("election-results/steps.csv", "name")
+        self.assertEqual(rows["cemil"]["test"], f"election/{self.check.name}")
 
     def test_official_results_are_never_touched(self):
         self.do("d --lab election", None)

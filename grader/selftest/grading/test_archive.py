@@ -6,9 +6,11 @@ import random
 import tarfile
 import tempfile
 import unittest
+import zipfile
 from unittest import mock
 
 from conclave import cli
+from conclave.command import upload
 from conclave.common import archive
 from conclave.common.failure import GraderError
 from conclave.learn import main as learn
@@ -86,6 +88,29 @@ class Archives(unittest.TestCase):
         self.assertFalse(
             archive.is_untrusted(
                 order(self.pack(FILES), "--sandbox", "none").folder))
+
+    def test_the_staff_open_what_class_grading_accepts(self):
+        name, code = next(iter(FILES.items()))
+        uploads = [self.top / "election.c", self.top / "moodle"]
+        uploads[0].write_bytes(code)
+        uploads[1].mkdir()
+        (uploads[1] / "a.tgz").write_bytes(
+            self.pack({name: code}).read_bytes())
+        for member, content in (
+                ("election.c", code), ("Lab 2/election (1).c", code),
+                ("labs\\2-election\\election.c", code),
+                ("inner.tar.gz", self.pack({name: code}).read_bytes())):
+            uploads.append(self.top / f"{len(uploads)}.zip")
+            with zipfile.ZipFile(uploads[-1], "w") as zipped:
+                zipped.writestr(member, content)
+        for path in uploads:
+            with self.subTest(path.name), mock.patch("sys.stderr"):
+                self.assertTrue(upload.is_upload(path))
+                folder = upload.unpack(path, ["election/A"])
+                self.assertEqual(archive.files_in(folder), {name: code})
+                self.assertTrue(archive.is_untrusted(folder))
+        self.assertRaisesRegex(archive.BadArchive, "no C file", upload.unpack,
+                               self.pack({"a.pdf": b"%PDF"}), [])
 
     def test_no_command_builds_it_without_a_sandbox(self):
         submission = mock.Mock(folder=self.unpack(FILES))
