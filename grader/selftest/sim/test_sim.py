@@ -145,8 +145,8 @@ class Ports(Base):
 
 
 class Clocks(Base):
-    def test_a_sleep_takes_exactly_its_time(self):
-        self.assertEqual(self.world().ask(1, "SLEEP", 1500), "1500000")
+    def test_a_sleep_ends_a_microsecond_late(self):
+        self.assertEqual(self.world().ask(1, "SLEEP", 1500), "1500001")
 
     def test_a_fast_clock_sleeps_shorter(self):
         world = self.world()
@@ -161,7 +161,7 @@ class Clocks(Base):
         before = int(world.ask(1, "WALL"))
         world("wall", 1, -60000)
         self.assertLess(int(world.ask(1, "WALL")), before - 59000000)
-        self.assertEqual(world.ask(1, "SLEEP", 10), "10000")
+        self.assertEqual(world.ask(1, "SLEEP", 10), "10001")
 
     def test_a_paused_node_answers_when_it_goes_on(self):
         world = self.world()

@@ -250,6 +250,7 @@ static void copy_new(struct copy *copy, struct conversation *c,
                               .code = world_code(c->world, NODE),
                               .watch = &copy->watch},
         error);
+    world_set_slack(copy->world, world_slack_us(c->world));
 }
 
 /* Runs the copy until a flag is set. Returns that flag. */

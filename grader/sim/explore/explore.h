@@ -14,6 +14,8 @@
  *         operated=1    with PreVote, leader handover and backups (operator.h)
  *         edges=0       without the edge cases of kit 1.5 (edges.h)
  *         wraps=1       with clocks that pass 2^31 and 2^32 (edges.h)
+ *         realistic=0   as before kit 1.9: timers are exact, and the initial
+ *                       logs need not be reachable (trial_start.c)
  *         show=1        prints the schedules, runs nothing
  *         stop=1        stops at the first failure
  *         hashes=1      a line for every seed: PASS seed=8 hash=...
@@ -68,6 +70,7 @@ struct plan {
     const char *file;        /* a schedule for all seeds, or NULL */
     const char *without;     /* rules of Raft that do not hold: a,b */
     bool is_operated;        /* see operator.h */
+    bool is_realistic;       /* see realistic=0 above */
     bool has_edges;          /* see edges.h */
     bool has_wraps;          /* see edges_draw_uptimes */
     bool has_hashes;         /* a line for every seed */

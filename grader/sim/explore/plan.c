@@ -83,6 +83,7 @@ struct trial plan_trial(const struct plan *plan, uint64_t seed,
                           .fastest = SWARM_FASTEST,
                           .schedule = schedule,
                           .is_operated = plan->is_operated,
+                          .is_realistic = plan->is_realistic,
                           .has_edges = plan->has_edges,
                           .without = plan->without};
 }
@@ -187,6 +188,8 @@ static bool read_word(struct plan *plan, const char *word)
         plan->has_edges = n != 0;
     else if (strncmp(word, "wraps=", 6) == 0)
         plan->has_wraps = n != 0;
+    else if (strncmp(word, "realistic=", 10) == 0)
+        plan->is_realistic = n != 0;
     else if (strncmp(word, "show=", 5) == 0)
         plan->is_shown = n != 0;
     else if (strncmp(word, "stop=", 5) == 0)
@@ -226,6 +229,7 @@ bool plan_read(struct plan *plan, const struct code *code, int argc,
                           .seed = 1,
                           .seeds = 100,
                           .nodes = 5,
+                          .is_realistic = true,
                           .has_edges = true,
                           .without = ""};
     for (int i = 0; i < argc; i++) {

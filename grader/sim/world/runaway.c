@@ -15,7 +15,8 @@
 #define MAX_GROWTH_MB   256
 #define FEW_ALLOCATIONS 100 /* they are no loop, however large they are */
 
-/* Upcalls at one instant. It is less than WORLD_BUSY_LIMIT, which has no line. */
+/* Upcalls plus microseconds without a rest. It is less than WORLD_BUSY_LIMIT,
+ * which has no line. */
 #define MAX_WAKEUPS 90000
 
 /* A snapshot may exceed what the node's heap explains by this much. */
@@ -55,7 +56,7 @@ static void on_timer_set(uint64_t at_us)
 
     if (host->wakeups >= MAX_WAKEUPS && at_us <= clock_now_us(host))
         guest_end(END_BUSY, "zero-wait",
-                  "endless loop: it keeps waiting for 0 ms, so no time passes");
+                  "endless loop: it keeps waiting for 0 ms, so it never rests");
 }
 
 static void on_snapshot_piece(uint64_t chunks, uint64_t bytes)
@@ -85,14 +86,18 @@ void runaway_watch_snapshots(struct host *host)
 
 void runaway_begin(struct host *host)
 {
+    uint64_t gap_us = host->world->now_us - host->woken_us;
+    uint64_t turn_us = host->world->slack_us > 0 ? 2 * WORLD_SPIN_US : 0;
+
     upcall.lines = upcall.writes = 0;
     upcall.allocations = 0;
     upcall.first_bytes = heap_bytes(host);
-    if (host->woken_us != host->world->now_us || host->ops == NULL) {
-        host->woken_us = host->world->now_us;
-        host->wakeups = 0;
-    }
-    if (++host->wakeups == MAX_WAKEUPS) {
+    host->woken_us = host->world->now_us;
+    if (gap_us > turn_us || host->ops == NULL)
+        host->wakeups = 1;
+    else
+        host->wakeups += 1 + gap_us;
+    if (host->wakeups >= MAX_WAKEUPS) {
         void (**hook)(uint64_t) = image_symbol(host->image,
                                                "conclave_on_timer_set");
 
