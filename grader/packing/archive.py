@@ -12,6 +12,7 @@ import os
 import pathlib
 import shutil
 import tarfile
+import time
 import zipfile
 from typing import Mapping, NamedTuple
 
@@ -38,11 +39,14 @@ def _mode(entry: Entry) -> int:
 def write_folder(files: Files, folder: pathlib.Path) -> None:
     """Makes the folder anew."""
     shutil.rmtree(folder, ignore_errors=True)
+    # With one date, a grade need not read the files to find edits (kit.edited).
+    now = int(time.time()) - 2
     for name in sorted(files):
         path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(files[name].content)
         os.chmod(path, _mode(files[name]))
+        os.utime(path, (now, now))
 
 
 def tar_bytes(files: Files, top: str = "") -> bytes:

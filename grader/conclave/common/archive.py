@@ -16,7 +16,6 @@ import pathlib
 import re
 import tarfile
 import tempfile
-import zipfile
 from typing import IO, Dict, Iterator, Optional, Tuple, cast
 
 from .failure import GraderError
@@ -135,6 +134,7 @@ def _members(path: pathlib.Path) -> Iterator[Tuple[str, IO[bytes]]]:
     with open(path, "rb") as file:
         data = _at_most(file, MAX_BYTES)
     if data.startswith(b"PK"):
+        import zipfile
         with zipfile.ZipFile(io.BytesIO(data)) as zipped:
             yield from ((name, zipped.open(name))
                         for name in zipped.namelist())

@@ -7,13 +7,15 @@ import re
 import shutil
 import tempfile
 from dataclasses import dataclass
-from typing import List, Optional
-from xml.etree import ElementTree
+from typing import TYPE_CHECKING, List, Optional
 
 from ..common.defects import Defect
 from .bug import UNINITIALIZED, Bug
 from .rerun import Rerun
 from .sources import Place, Sources
+
+if TYPE_CHECKING:
+    from xml.etree import ElementTree
 
 MAX_UNSET = 3  # variables that a report offers as the uninitialized one
 
@@ -61,6 +63,7 @@ class Valgrind:
                 *["--copies", folder] * explains], self.node, {})
             xml = "".join(path.read_text(errors="replace") for path
                           in sorted(pathlib.Path(folder).glob("*.xml")))
+        from xml.etree import ElementTree
         errors = [ElementTree.fromstring(one) for one in _ERROR.findall(xml)
                   if "<kind>Uninit" in one]
         if not errors and not rerun.completed(output) and rerun.scripted and \

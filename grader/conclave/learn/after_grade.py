@@ -9,7 +9,6 @@ from ..course import tasks
 from ..course.course_file import CourseFile
 from ..course.discover import Course, test_id
 from ..course.results import Grade
-from .progress import Progress
 
 
 def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
@@ -31,6 +30,7 @@ def next_step(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
                 unchecked.add(task.id)
     if len(seen) == 1 and seen <= incomplete and submission == root / "labs":
         return "the task's other tests. Run: grader/grade " + seen.pop()
+    from .progress import Progress
     progress = Progress(root, submission, plan)
     progress.note_passed(seen - incomplete - unchecked)
     # A grade of a lab or a part has no test of a task whose check gives no

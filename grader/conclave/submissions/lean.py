@@ -19,11 +19,28 @@ _WITHOUT_HISTORIES = "rpc", "election", "replication", "persistence"
 def is_enough(builder: Builder, courses: Sequence[Course],
               submission: Submission, labs: Mapping[str, Lab]) -> bool:
     """Whether these simulated tests get their verdicts from a lean build."""
-    if (builder.folder / CHECKER).exists() or not all(
-            one.lab.name in _WITHOUT_HISTORIES
-            and test.kind in (SCENARIO, PEER)
-            for one in courses for test in one.tests):
-        return False
+    return _is_scripted(builder, courses) and \
+        _needs_no_host(builder, courses, submission, labs)
+
+
+def choose(builder: Builder, courses: Sequence[Course],
+           submission: Submission, labs: Mapping[str, Lab]) -> None:
+    """Makes the builder leave out what these simulated tests do not need."""
+    builder.is_lean = is_enough(builder, courses, submission, labs)
+    builder.omits_host = builder.is_lean or \
+        _needs_no_host(builder, courses, submission, labs)
+
+
+def _is_scripted(builder: Builder, courses: Sequence[Course]) -> bool:
+    return not (builder.folder / CHECKER).exists() and all(
+        course.lab.name in _WITHOUT_HISTORIES and test.kind in (SCENARIO, PEER)
+        for course in courses for test in course.tests)
+
+
+def _needs_no_host(builder: Builder, courses: Sequence[Course],
+                   submission: Submission, labs: Mapping[str, Lab]) -> bool:
+    if (builder.folder / "handout/uv/main.c.o").exists():
+        return False  # Nothing would be saved.
     stages = {name for one in courses for name in one.lab.stages}
     try:
         used = _identifiers(content for name in stages for content

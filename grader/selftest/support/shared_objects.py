@@ -1,9 +1,12 @@
-"""Gives a copy of the kit this tree's objects, which saves compiling them."""
+"""Gives a copy of the kit this tree's objects and bytecode, which saves
+compiling them."""
 
 import functools
+import importlib.util
 import pathlib
 import re
 import shutil
+import struct
 import subprocess
 from typing import List, Tuple
 
@@ -37,3 +40,25 @@ def share_objects(kit: pathlib.Path) -> None:
     contents.save(str(into / "sources.json"), {
         name: entry for name, entry in sources.items()
         if (kit / name).exists() == (ROOT / name).exists()})
+    share_bytecode(kit)
+
+
+def _stamp(source: pathlib.Path) -> bytes:
+    """The header of a source file's valid bytecode (PEP 552)."""
+    info = source.stat()
+    return importlib.util.MAGIC_NUMBER + struct.pack(
+        "<3I", 0, int(info.st_mtime), info.st_size)
+
+
+def share_bytecode(kit: pathlib.Path) -> None:
+    """Only files that equal this tree's get its bytecode."""
+    for copy in (*kit.glob("grader/**/*.py"), *kit.glob("labs/*/tests/*.py")):
+        source = ROOT / copy.relative_to(kit)
+        cached = pathlib.Path(importlib.util.cache_from_source(source))
+        if not (source.exists() and cached.exists()):
+            continue
+        code, stamp = cached.read_bytes(), _stamp(source)
+        if code.startswith(stamp) and copy.read_bytes() == source.read_bytes():
+            target = pathlib.Path(importlib.util.cache_from_source(copy))
+            target.parent.mkdir(parents=True, exist_ok=True)
+            target.write_bytes(_stamp(copy) + code[len(stamp):])
