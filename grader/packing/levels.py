@@ -16,9 +16,9 @@ import pathlib
 import re
 from typing import Callable, Dict, List, Sequence
 
+from basics.manifest import OPEN_LABS
 from conclave.course import contracts, guidance, starters, tasks
 from conclave.course.course_file import CourseFile
-from update import OPEN_LABS
 
 from .archive import Entry
 

@@ -1,1 +1,1 @@
-"""The command `make update`. grader/update.py starts it, and moves files."""
+"""The command `make update`. grader/update.py starts it."""

@@ -11,9 +11,13 @@ import tarfile
 import tempfile
 from typing import Optional, Sequence
 
-from update import MANIFEST, ROOT, Trouble, Update, is_older, read_manifest
+from basics import atomic
+from basics.manifest import MANIFEST, Trouble, read_manifest
 
 from .news import News
+from .overlay import Update, is_older
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def unpack(archive: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
@@ -55,14 +59,21 @@ def lay_over(kit: pathlib.Path, into: pathlib.Path, may_check: bool = True
     """Does it, and says what it did."""
     if kit.resolve() == into.resolve():
         raise Trouble("the new kit and the directory to update are the same")
-    update = Update(kit, into)
-    news = News(update)
-    warnings = news.warnings()
+    warnings = News(Update(kit, into)).warnings()
     for warning in warnings:
         print(f"Warning: {warning}.", flush=True)
     if warnings and not _agrees():
         raise Trouble("nothing was changed")
-    update.run()
+    # The student may have started a lab while the question was open.
+    with atomic.locked(into):
+        update = Update(kit, into)
+        news = News(update)
+        try:
+            update.run()
+        except (OSError, KeyboardInterrupt):
+            for sentence in update.told:
+                print(f"- {sentence}", flush=True)
+            raise
     for line in itertools.chain(news.lines(), news.setbacks(may_check)):
         print(line, flush=True)
 

@@ -1,4 +1,4 @@
-"""What `make update` tells the student. update.py does the work."""
+"""What `make update` tells the student. overlay.py does the work."""
 
 from __future__ import annotations
 
@@ -7,10 +7,11 @@ import re
 import textwrap
 from typing import Iterator, List, Set, Tuple
 
-from update import (BEGUN, TESTS, TODAY, Update, is_older, number_of,
-                    version_key)
+from basics import lab_names
+from basics.manifest import BEGUN, TESTS, TODAY
 
 from . import steps
+from .overlay import Update, is_older, number_of, version_key
 
 
 class News:
@@ -77,7 +78,7 @@ class News:
             news = [*news, *self._steps[lab].news(graded),
                     *self._of_starting_files(lab)]
             if news:
-                lines += [f"Lab {lab.partition('-')[0]}:",
+                lines += [f"Lab {lab_names.number_of(lab)}:",
                           *(_wrapped(line) for line in news)]
         return lines + [f"- {sentence}" for sentence in update.told]
 
@@ -94,7 +95,7 @@ class News:
     def _of_tests(self, lab: str) -> List[str]:
         update = self._update
         lines = _read(update.kit / TESTS).splitlines()
-        prefix = lab.partition("-")[2] + "/"
+        prefix = lab_names.name_of(lab) + "/"
         number, before = self._old_tests(lab)
         tests = [line for line in lines if line.startswith(prefix)]
         added = [name for name in tests if name not in before]
@@ -143,7 +144,7 @@ class News:
             if version_key(path.parent.name) <= version_key(number):
                 listed ^= {line.removeprefix("- ")
                            for line in _read(path).splitlines()}
-        own = {f"{lab.partition('-')[2]}/{name}"
+        own = {f"{lab_names.name_of(lab)}/{name}"
                for path in update.into.glob(f"course-tests/{lab}/**/*.py")
                for name in re.findall(r"def (\w+)", _read(path))}
         return number, own | {line.split()[0] for line in listed}

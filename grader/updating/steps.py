@@ -17,6 +17,8 @@ import sys
 import tempfile
 from typing import Dict, List, Mapping, Optional, Sequence, Set
 
+from basics import lab_names
+
 Checks = Dict[str, List[str]]  # a step's label -> the tests of its check
 _FAILED = ("failed", "crashed", "timeout")
 
@@ -25,9 +27,9 @@ class Steps:
     """Of one lab. Must be created before the update writes anything."""
 
     def __init__(self, old: pathlib.Path, new: pathlib.Path):
-        self._name = new.name.partition("-")[2]
+        self._name = lab_names.name_of(new.name)
         before, self._now = _checks(old), _checks(new)
-        known = {name for path in old.glob("tests/*.py") for name in
+        known = {name for path in old.glob("tests/[!.#]*.py") for name in
                  re.findall(r"def (\w+)", path.read_text("utf-8", "replace"))}
         known.update(*before.values())
         # A kit without steps has no progress that could be lost.

@@ -7,7 +7,7 @@ import pathlib
 import re
 from typing import Dict, List, Mapping, Set
 
-from update import MANIFEST, read_manifest
+from basics.manifest import MANIFEST, read_manifest
 
 PLACEHOLDER = "(Write your answer here.)"
 _INCLUDE = re.compile(rb'^[ \t]*#[ \t]*include[ \t]*["<]([^">]+)', re.M)

@@ -19,7 +19,7 @@ from functools import partial
 from types import ModuleType
 from typing import Any, List, Optional
 
-from update import MANIFEST, read_manifest
+from basics.manifest import MANIFEST, read_manifest
 
 PREFIX = "tests_"
 

@@ -6,17 +6,17 @@ here" starts no task.
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import hashlib
 import pathlib
 from typing import Collection, Dict, Iterable, List, Mapping, Optional, Set
 
+from basics import sources
+
 from ..common import c_source
 from ..course import kit, releases, starters, tasks
 from ..course.places import Function
 from ..submissions import begun, design
-from ..submissions.stage_files import BadFile, is_source, read_regular
 
 
 @functools.lru_cache(maxsize=256)
@@ -84,15 +84,11 @@ class LabCode:
     def __init__(self, root: pathlib.Path, directory: pathlib.Path):
         self._root, self._directory = root, directory
         self._folder = directory.name
-        self.files: Dict[str, bytes] = {}
-        for path in sorted(directory.glob("*")):
-            if is_source(path.name):
-                with contextlib.suppress(BadFile, OSError):
-                    self.files[path.name] = read_regular(path) or b""
+        self.sources = sources.read(directory)
+        self.files = {name: content or b""
+                      for name, content in self.sources.items()}
         self.digest = digest(self.files)
-        self.is_started = not all(
-            begun.is_skeleton(root, f"{self._folder}/{name}", content)
-            for name, content in self.files.items() if name.endswith(".c"))
+        self.is_started = begun.is_started(root, self._folder, self.sources)
 
     @property
     def _skeleton(self) -> Mapping[str, bytes]:

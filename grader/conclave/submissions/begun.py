@@ -9,23 +9,31 @@ the level `open` count too, because official grading has only the skeletons.
 from __future__ import annotations
 
 import functools
-import hashlib
 import pathlib
-from typing import Dict, FrozenSet, List, Mapping
+from typing import Dict, List, Mapping, Optional
+
+from basics import sources
 
 from ..course import starters
 from ..course.spec import Lab
 from .submission import BadSubmission, Submission
 
-_RECORD = "labs/.skeletons"  # lines "DIGEST  1-rpc/frame.c"
+_record = functools.lru_cache(maxsize=None)(sources.skeleton_record)
 
 
 def is_begun(root: pathlib.Path, submission: Submission, lab: Lab) -> bool:
-    """Whether a submission's stage holds a file that was not handed out so. A
-    stage that cannot be read counts as begun: building it says what is
-    wrong."""
-    files = _files(submission, lab)
-    return not files or len(untouched(root, submission, lab)) < len(files)
+    """Whether a submission has started a lab. A stage that cannot be read
+    counts as begun: building it says what is wrong."""
+    directory = submission.stage(lab)
+    return directory is None or not _files(submission, lab) or \
+        is_started(root, lab.folder, sources.read(directory))
+
+
+def is_started(root: pathlib.Path, folder: str,
+               files: Mapping[str, Optional[bytes]]) -> bool:
+    """sources.is_started() with the starting files of the kit at `root`."""
+    return sources.is_started(folder, files,
+                              functools.partial(is_skeleton, root))
 
 
 def unstarted(root: pathlib.Path, submission: Submission,
@@ -45,8 +53,8 @@ def untouched(root: pathlib.Path, submission: Submission, lab: Lab
 
 def is_skeleton(root: pathlib.Path, name: str, content: bytes) -> bool:
     """Whether a file, such as "1-rpc/frame.c", is as it was handed out."""
-    return _line(content, name) in _record(root) or (
-        content.replace(b"\r\n", b"\n")
+    return sources.record_line(name, content) in _record(root) or (
+        sources.normalized(content)
         == starters.files(root, name.partition("/")[0]).get(name))
 
 
@@ -56,15 +64,3 @@ def _files(submission: Submission, lab: Lab) -> Dict[str, bytes]:
         return submission.files(lab) if submission.stage(lab) else {}
     except BadSubmission:
         return {}
-
-
-@functools.lru_cache(maxsize=None)
-def _record(root: pathlib.Path) -> FrozenSet[str]:
-    path = root / _RECORD
-    return frozenset(path.read_text().splitlines() if path.is_file() else ())
-
-
-def _line(content: bytes, name: str) -> str:
-    """A file's line in the record, however its own lines end."""
-    content = content.replace(b"\r\n", b"\n")
-    return f"{hashlib.sha256(content).hexdigest()}  {name}"

@@ -82,10 +82,11 @@ class Versions(unittest.TestCase):
         files = {"VERSION": version,
                  **{str(one.relative_to(ROOT)): one.read_bytes() for one in (
                      ROOT / "grader/update.py",
+                     *ROOT.glob("grader/basics/*.py"),
                      *ROOT.glob("grader/updating/*.py"))}}
         files[update.MANIFEST] = update.manifest_text(files).encode()
-        (path / "grader/updating").mkdir(parents=True)
         for name, content in files.items():
+            (path / name).parent.mkdir(parents=True, exist_ok=True)
             (path / name).write_bytes(content)
         return path
 
