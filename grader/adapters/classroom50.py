@@ -28,10 +28,10 @@ def results(view: View) -> Dict[str, Any]:
     """The document. One without a test would count as passed: what cannot be
     graded is a test that failed."""
     tests: List[Dict[str, Any]] = [{
-        "test-name": f"{test['name']}: {test['title']}",
+        "test-name": f"{test['name']}: {test.get('deduction', test['title'])}",
         "passed": common.is_good(test), "score": int(test["score"]),
         "max-score": max(common.max_score(test), int(test["score"]))}
-        for test in common.tests_of(view)]
+        for test in common.rows_of(view, allows_negative=False)]
     if not tests:
         tests = [{"test-name": "the submission can be graded", "passed": False,
                   "score": 0, "max-score":

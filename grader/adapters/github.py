@@ -41,7 +41,7 @@ def results(view: View, most: int = common.MAX_OUTPUT) -> Dict[str, Any]:
     """The document behind the base64. The most costly cause comes first."""
     lost = [name for cause in common.lost_points(view) for name, _ in cause.tests]
     place = {name: at for at, name in enumerate(lost)}
-    tests = sorted(common.tests_of(view),
+    tests = sorted(common.rows_of(view, allows_negative=False),
                    key=lambda test: place.get(test["name"], len(place)))
     unit = math.gcd(*(int(points) for test in tests
                       for points in (test["score"], common.max_score(test)))) or 1
@@ -64,7 +64,9 @@ def _entries(test: common.Test, unit: int, most: int) -> List[Dict[str, Any]]:
                for at in range(count) for is_earned in [at >= count - earned]]
     for first in entries[:1]:
         first["name"] = test["name"] + f": {test['title']}" * bool(most)
-        if most:
+        if "deduction" in test:
+            first.update(message=common.output(test)[:10 * most])
+        elif most:
             first.update(message=common.output(test)[:most],
                          test_code=f"grader/grade --only {test['name']}",
                          execution_time=f"{test['seconds']:.1f}s")

@@ -21,7 +21,7 @@ def results(view: View) -> Dict[str, Any]:
     then without details. Until all entries are seen, no student sees a total: so
     what the staff alone may read is no entry, but printed (drive.py)."""
     tests: List[Dict[str, Any]] = []
-    for number, test in enumerate(common.tests_of(view), 1):
+    for number, test in enumerate(common.rows_of(view), 1):
         hidden = common.is_hidden(test)
         tests.append({
             "name": f"{test['name']}: {test['title']}",

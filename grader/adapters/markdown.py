@@ -9,6 +9,7 @@ from conclave.course import causes
 
 from . import common
 from .common import View
+from .text import points as lab_points
 
 _SIGNS = {"passed": "✅", "not_run": "⏸", "grader_error": "⚠️"}
 
@@ -28,7 +29,7 @@ def render(view: View) -> str:
     for lab in view.result["labs"]:
         tests = lab["tests"]
         lines.append(
-            f"| {cell(lab['title'])} | {sum(test['score'] for test in tests)} "
+            f"| {cell(lab['title'])} | {lab_points(lab)} "
             f"of {sum(map(common.max_score, tests))} | "
             f"{sum(map(common.passed, tests))} of {len(tests)} |")
     for sentence in common.notes(view):

@@ -27,7 +27,7 @@ def results(view: View,
             most: int = common.MAX_OUTPUT) -> Dict[str, Any]:
     """The document. What does not build is not gradable: it costs no
     attempt."""
-    tests = common.tests_of(view)
+    tests = common.rows_of(view)
     said = "\n\n".join(common.notes(view))
     if not tests or all(test["status"] == common.NOT_BUILT for test in tests):
         return {"gradable": False, "format_errors":

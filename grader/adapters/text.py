@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import List
 
-from conclave.course import causes
+from conclave.course import causes, scoring
 
 from . import common
 from .common import View
@@ -43,12 +43,15 @@ def _lab(lab: common.Result, is_adjusted: bool) -> List[str]:
                          + " (overridden)" * bool(test.get("overridden")))
             found += [f"          {line}"
                       for line in common.output(test).splitlines()]
+    safety = scoring.deduction_of(lab)
+    if safety.withheld:
+        found.append(f"  {-safety.withheld:>3g}     {safety.line()}")
     kept = common.kept_line(lab)
     return found + [f"  {kept}"] * bool(kept)
 
 
 def points(lab: common.Result) -> common.Points:
-    return sum(test["score"] for test in lab["tests"])
+    return sum(test["score"] for test in lab["tests"]) - scoring.deduction_of(lab).withheld
 
 
 def most(lab: common.Result) -> common.Points:

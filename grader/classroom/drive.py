@@ -130,6 +130,8 @@ def run(submitted: pathlib.Path, settings: Settings,
             result = {}
         if not result.get("labs"):
             return _no_result(said, settings, limit)
+        if not result.get("finished"):  # Running out of time must not pay.
+            result = dict(retries.count_unrun(result))
         if result.get("official") and result.get("finished"):
             result = dict(retries.settle(result, lambda labs, names: _once_more(
                 top, path, (labs, names), settings, root, limit)))

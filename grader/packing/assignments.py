@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
+import textwrap
 from typing import Dict
 
+from conclave.course import safety, scoring
 from conclave.course.discover import HIDDEN_PART, Course
 from conclave.course.maximum import Maximum
 
@@ -17,6 +19,7 @@ _PART_ROW = re.compile(r"^\| ([\w-]+) \| \d+ \| (.*) \|$", re.M)
 _PART_TABLE = re.compile(
     r"^(\| Part \| Points \| Subject \|\n\|[-|]+\n)((?:\|.*\n)+)", re.M)
 _TOTAL = re.compile(r"\b(Its|(?:lab|elective)\s+is\s+worth)\s+(\d+)\s+points")
+_SAFETY = re.compile(r"^\n\*\*Safety:\*\* \d+%(?:[^<\n].*\n)+", re.M)
 _SPECIAL = re.compile(r"[\\`*_\[\]<>|~{}]|&(?=#?\w+;)|(?<!\S)#")
 # Code comes first, because it may contain what looks like a comment.
 _COMMENT = re.compile(r"""
@@ -69,6 +72,31 @@ def with_points_in_headings(text: str, points: Dict[str, int]) -> str:
             str(points[part]) for part in parts) + found[3]
 
     return _PART_HEADING.sub(heading, text)
+
+
+def safety_paragraph(course: Course) -> str:
+    """The rule of the deduction, after an empty line; "" without one."""
+    if not course.lab.safety_percent:
+        return ""
+    text = scoring.safety_rule(course.lab.safety_percent).replace(
+        "Safety:", "**Safety:**").replace(
+        "safety rule", "safety [rule](../../docs/rules.md)")
+    for subject, marked in (
+            ("The safety tests", safety.tests_of(course)),
+            ("This lab's own safety rules",
+             [rule for rule in course.lab.rules if rule.safety])):
+        if marked:
+            names = ", ".join(f"`{item.name}`" for item in marked)
+            text += f" {subject}: {names}."
+    return f"\n{textwrap.fill(text, 88, break_long_words=False)}\n"
+
+
+def with_safety(text: str, graded: Course) -> str:
+    """States the deduction as the course grades it. If the page has no such
+    paragraph, it gets one before its first section."""
+    place = _SAFETY.search(text) or re.search(r"(?=\n## )|\Z", text)
+    assert place is not None
+    return text[:place.start()] + safety_paragraph(graded) + text[place.end():]
 
 
 def with_official_points(text: str, original: Course, graded: Course) -> str:

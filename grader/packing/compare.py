@@ -5,8 +5,9 @@ from __future__ import annotations
 import pathlib
 from typing import Dict, List, Sequence
 
-from conclave.course import discover, kit, releases
+from conclave.course import discover, kit, releases, safety, scoring
 from conclave.course.discover import Course
+from conclave.course.spec import SAFETY_SINCE
 
 from .tracked import Trouble
 
@@ -37,7 +38,20 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
         if changes:
             lines += [f"{course.lab.title}: {totals[0]} -> {totals[1]} points",
                       *changes]
-    return lines or [f"Kits {old} and {new} have the same tests and points."]
+    lines = lines or [f"Kits {old} and {new} have the same tests and points."]
+    if safety.is_in_kit(old) != safety.is_in_kit(new):
+        lines += _safety(courses)
+    return lines
+
+
+def _safety(courses: Sequence[Course]) -> List[str]:
+    labs: Dict[int, List[str]] = {}  # by percentage
+    for lab in (course.lab for course in courses if course.lab.safety_percent):
+        labs.setdefault(lab.safety_percent, []).append(str(lab.number))
+    return [f"Since kit {SAFETY_SINCE}, in lab {', '.join(numbers)}, "
+            f"{scoring.SAFETY_RULE.format(percent)}. The course file's "
+            "safety_percent changes this."
+            for percent, numbers in labs.items()]
 
 
 def _points(root: pathlib.Path, courses: Sequence[Course], version: str
@@ -81,4 +95,5 @@ def update_warning(root: pathlib.Path, courses: Sequence[Course]) -> List[str]:
             *(f"  from kit {number} or older: lab {', '.join(changed[number])}"
               for number in reversed(kits) if number in changed),
             "  `make compare-kits KIT=N` lists them. To keep the tests of "
-            "kit N, set kit = N in the course file."]
+            "kit N, set kit = N in the course file.",
+            *(f"  {line}" for line in _safety(courses))]

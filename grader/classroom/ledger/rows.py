@@ -19,7 +19,7 @@ from conclave.common import times
 
 from ..common import sheet
 from ..marks import lateness
-from ..marks.overrides import EVERYBODY, HELD, Override
+from ..marks.overrides import EVERYBODY, HELD, SAFETY, WAIVED, Override
 from ..reports.standing import Class
 from ..results import store
 from ..results.store import Graded
@@ -146,6 +146,8 @@ def _entries(pairs: Iterable[Tuple[str, str]]) -> str:
 
 def _decision(over: Override) -> Tuple[str, str]:
     score = over.score
+    if over.what == SAFETY:
+        return f"{over.name} {SAFETY}", f"{WAIVED} ({over.reason})"
     if over.worth is not None:
         value = f"worth {over.worth:g}" + ", total stays" * over.total_stays
     elif score.is_held:

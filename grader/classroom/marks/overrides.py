@@ -4,6 +4,7 @@
      "reason": "Showed the proof in office hours", "by": "M. K."}
     {"student": "*", "test": "rpc/A", "worth": 0, "reason": "We skip part A"}
     {"student": "bob", "lab": "rpc", "score": "-10 %", "reason": "Style"}
+    {"student": "bob", "lab": "kv", "safety": "waived", "reason": "Fixed it"}
     {"student": "bob", "total": 120, "reason": "Illness"}
     {"student": "dee", "total": "excused", "reason": "Joined late"}
     {"student": "eve", "total": "held", "reason": "Integrity review"}
@@ -38,8 +39,9 @@ from ..roster.identity import Directory
 
 EVERYBODY, FULL, EXCUSED, HELD = "*", "full", "EX", "held"
 TEST, PART, LAB, TOTAL, WITH = _WHAT = ("test", "part", "lab", "total", "with")
+SAFETY, WAIVED = "safety", "waived"
 _KEYS = ("student", *_WHAT, "score", "worth", "total_stays", "was", "reason",
-         "by", "date")
+         "by", "date", SAFETY)
 _RELATIVE = re.compile(r"(?P<by>[+-] ?\d+(?:\.\d+)?) ?(?P<percent>%?)")
 Lab = Dict[str, Any]
 
@@ -70,7 +72,7 @@ class Override:
     """One entry of overrides.json."""
 
     student: str                  # or EVERYBODY
-    what: str                     # TEST (also parts), LAB, TOTAL or WITH
+    what: str                     # TEST (also parts), LAB, SAFETY, TOTAL, WITH
     name: str                     # of the tests, the lab or the partner
     score: Score
     was: Optional[float]
@@ -120,10 +122,14 @@ def _override(data: Any, where: str) -> Override:
         raise Trouble(f"{where} must be an object: {{...}}")
     check_keys(data, _KEYS, where)
     whats = [name for name in _WHAT if name in data]
+    if SAFETY in data and (data[SAFETY] != WAIVED or whats != [LAB]
+                           or data.keys() & {"score", "worth", "was"}):
+        raise Trouble(f'{where}: write "{SAFETY}": "{WAIVED}" with a "lab", '
+                      'and without "score", "worth" or "was"')
     if len(whats) != 1:
         raise Trouble(f"{where} must have exactly one of the keys "
                       f"{', '.join(_WHAT)}")
-    what = TEST if whats == [PART] else whats[0]
+    what = SAFETY if SAFETY in data else TEST if whats == [PART] else whats[0]
     for name in ("student", "reason"):
         if not str(data.get(name) or "").strip():
             raise Trouble(f'{where} needs a "{name}"')
@@ -143,6 +149,8 @@ def _override(data: Any, where: str) -> Override:
 def _points(data: Mapping[str, Any], what: str, where: str
             ) -> Tuple[Score, Optional[float]]:
     """The score that an entry gives, or what it makes tests worth."""
+    if what == SAFETY:
+        return Score(), None
     if "worth" in data:
         if what != TEST or data["student"] != EVERYBODY or "score" in data:
             raise Trouble(f'{where}: "worth" requires "test" or "part", and '
@@ -194,13 +202,18 @@ def resolved(overrides: Sequence[Override], graded: Sequence[Graded],
     labs = [*dict.fromkeys(lab["name"] for one in graded for lab in one.labs),
             *more_labs]
     found = []
+    with_safety = {lab["name"] for student in graded for lab in student.labs
+                   if scoring.deduction_of(lab).percent}
     priced: Dict[str, Override] = {}
     for over in (one for one in overrides if one.what != WITH):
         if over.student != EVERYBODY:
             over = dataclasses.replace(
                 over, student=directory.find(over.student, over.where))
-        if over.what == LAB:
+        if over.what in (LAB, SAFETY):
             over = dataclasses.replace(over, name=_lab(over, labs))
+        if over.what == SAFETY and over.name not in with_safety:
+            raise Trouble(f"{over.where}: {over.name} has no safety deduction "
+                          "in these results; remove the entry")
         if over.what == TEST:
             over = dataclasses.replace(over, tests=_tests(over, parts))
         for test in over.tests if over.worth is not None else ():
@@ -333,9 +346,8 @@ def priced(graded: Sequence[Graded], overrides: Sequence[Override]
     for one in graded:
         labs = [_priced(lab, prices) for lab in one.labs]
         labs = [{**lab, "tests": [shared.setdefault(
-            (test["name"], test["status"], test["score"], test["max_score"],
-             test.get("provisional")), test) for test in lab["tests"]]}
-            for lab in labs]
+            (scoring.outcome_of(test), test["score"]), test)
+            for test in lab["tests"]]} for lab in labs]
         found.append(dataclasses.replace(one, result={
             **one.result, "labs": labs,
             "score": sum(lab["score"] for lab in labs),
@@ -357,8 +369,8 @@ def _priced(lab: Lab, prices: Mapping[str, Tuple[float, bool]]) -> Lab:
     new = scoring.scored(lab, tests)
     factor = lab["max_score"] / new["max_score"] \
         if new["max_score"] > 1e-9 and any(stays for _, stays in mine) else 1
-    return {**new, "other_tests": [], "score": round(new["score"] * factor, 2),
-            "max_score": round(new["max_score"] * factor, 2),
-            "tests": [{**test, "score": test["score"] * factor,
-                       "max_score": test["max_score"] * factor}
-                      for test in new["tests"]]}
+    new = scoring.scored(lab, ({**test, "score": test["score"] * factor,
+                                "max_score": test["max_score"] * factor}
+                               for test in tests), new["counted"])
+    return {**new, "score": round(new["score"], 2),
+            "max_score": round(new["max_score"], 2)}

@@ -14,6 +14,7 @@ import shlex
 from typing import List
 
 from adapters.shown import NOT_BUILT, NOT_RUN, PASSED
+from conclave.course.scoring import deduction_of
 from . import store
 from .store import Graded
 
@@ -40,9 +41,13 @@ def text(one: Graded) -> str:
     there = str(one.result.get("submission", ""))
     lines: List[str] = []
     points = 0.0
+    violating = {name for lab in one.labs
+                 for names in deduction_of(lab).violated.values()
+                 for name in names}
     for _, test in one.tests():
         less = float(test["max_score"]) - float(test["score"])
-        if test["status"] == PASSED or less <= 0:
+        if test["status"] == PASSED or \
+                less <= 0 and test["name"] not in violating:
             continue
         points += less
         line = str(test.get("replay", ""))
@@ -53,6 +58,10 @@ def text(one: Graded) -> str:
             line = f"({said.splitlines()[0]})"
         lines += ["", f"{less:g} points: {test['name']}, {test['title']}",
                   f"  {guard(line, str(one.meta.get('sandbox', '')))}"]
+    for safety in map(deduction_of, one.labs):
+        if safety.withheld:
+            points += safety.withheld
+            lines += ["", f"{safety.withheld:g} points: {safety.line()}"]
     if not lines:
         return ""
     return "\n".join([

@@ -4,22 +4,30 @@ from __future__ import annotations
 
 from typing import Dict, Optional, Sequence
 
-from . import own_tests, raft_rules
+from . import raft_rules
 from .discover import Course
-from .spec import SAFETY_SINCE, Lab, kit_order
+from .spec import SAFETY_SINCE, Lab, Test, kit_order
 
 
 def is_in_kit(version: Optional[str]) -> bool:
     """Whether a kit has the deduction. None is this kit."""
-    return not version or kit_order(version.partition("+")[0]) >= kit_order(SAFETY_SINCE)
+    return not version or kit_order(version)[:2] >= kit_order(SAFETY_SINCE)
 
 
-def percents(courses: Sequence[Course], chosen: Sequence[Course]) -> Dict[str, int]:
-    """The percentage of each lab of which all graded tests are chosen."""
-    names = {course.lab.name: {test.name for test in course.tests} for course in chosen}
+def percents(courses: Sequence[Course], chosen: Sequence[Course]
+             ) -> Dict[str, int]:
+    """The percentage of each lab of which all tests with points are chosen."""
+    names = {course.lab.name: {test.name for test in course.tests}
+             for course in chosen}
     return {course.lab.name: course.lab.safety_percent for course in courses
-            if all(test.name in names.get(course.lab.name, ()) for test in course.tests
-                   if test.points and test.part != own_tests.PART)}
+            if all(test.name in names.get(course.lab.name, ())
+                   for test in course.tests if test.points)}
+
+
+def tests_of(course: Course) -> Sequence[Test]:
+    """The safety tests that count."""
+    return [test for test in course.tests
+            if course.lab.safety_percent and test.safety and test.points]
 
 
 def rules_of(lab: Lab) -> Sequence[str]:

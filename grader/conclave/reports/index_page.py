@@ -9,7 +9,7 @@ from html import escape
 from typing import Any, Container, Mapping, Sequence
 
 from ..common.failure import PASSED
-from ..course import causes
+from ..course import causes, scoring
 from ..course.results import OWN, UNCOUNTED, Grade, replace_file
 from .timeline import names_of
 
@@ -72,13 +72,23 @@ def _adjustments(grade: Json) -> str:
 def _lab(lab: Json, pages: Container[str]) -> str:
     others = lab.get("other_tests", ())
     return (f"<section><h2>{escape(lab['title'])} <span>{lab['score']:g}/"
-            f"{lab['max_score']:g}</span></h2>{_table(lab['tests'], pages)}"
+            f"{lab['max_score']:g}</span></h2>"
+            + _table(lab["tests"], pages, _safety_row(lab))
             + ("<details><summary>The other run, which does not count"
                f"</summary>{_table(others, pages)}</details>") * bool(others)
             + "</section>\n")
 
 
-def _table(tests: Sequence[Json], pages: Container[str]) -> str:
+def _safety_row(lab: Json) -> str:
+    safety = scoring.deduction_of(lab)
+    if not safety.withheld:
+        return ""
+    return (f'<tr><td><b class="other">withheld</b><td>{-safety.withheld:g}'
+            f'<td colspan="4" class="kept">{escape(safety.line())}\n')
+
+
+def _table(tests: Sequence[Json], pages: Container[str], last_row: str = ""
+           ) -> str:
     rows = "".join(_row(test, pages) for test in tests
                    if not causes.is_kept(test))
     kept = list(filter(causes.is_kept, tests))
@@ -88,6 +98,7 @@ def _table(tests: Sequence[Json], pages: Container[str]) -> str:
                  f'<td colspan="4" class="kept">'
                  f"{escape(causes.kept_sentence(kept))}: "
                  f"{', '.join(_link(test, pages) for test in kept)}.\n")
+    rows += last_row
     head = "".join(f"<th>{column}" for column in _COLUMNS)
     return f"<table><thead><tr>{head}</thead><tbody>{rows}</tbody></table>"
 

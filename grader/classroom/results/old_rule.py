@@ -1,0 +1,59 @@
+"""Results directories and students' packages from before the deduction for
+safety. Nobody should lose points to a rule that they were not told."""
+
+from __future__ import annotations
+
+import pathlib
+from typing import List, Sequence
+
+from conclave.course import safety, scoring
+from conclave.submissions import older
+
+from ..common.notice import notice
+from . import store
+
+_MARKER = "no-safety-deduction"
+_REASON = ("was first graded by a kit without the safety deduction, so its "
+           "grades have none. To apply it, grade into a new directory")
+_MAX_NAMES = 5
+
+
+def applies(results: pathlib.Path) -> bool:
+    return (results / _MARKER).exists()
+
+
+def record(results: pathlib.Path) -> None:
+    """Marks an older kit's directory, before a regrade replaces its
+    results."""
+    metas = map(store.read_json,
+                results.glob(f"{store.STUDENTS}/*/{store.META}"))
+    if any(meta and not safety.is_in_kit(meta.get("kit")) for meta in metas):
+        store.write_text(results / _MARKER, f"This directory {_REASON}.\n")
+
+
+def remarks(results: pathlib.Path, graded: Sequence[store.Graded]
+            ) -> List[str]:
+    if applies(results) and any(test.get("safety") for student in graded
+                                for _, test in student.tests()):
+        return [f"{results.name} {_REASON}"]
+    return []
+
+
+def warnings(graded: Sequence[store.Graded]) -> List[str]:
+    """Names the students who are graded by a rule that their package lacks."""
+    names = [student.student for student in graded if _was_not_told(student)]
+    if not names:
+        return []
+    more = len(names) - _MAX_NAMES
+    return [notice(
+        "package-before-safety", "these grades use the safety deduction, but "
+        "{} submitted from a package that predates it. Announce the rule, or "
+        "set safety_percent = off in the course file and grade again",
+        ", ".join(names[:_MAX_NAMES])
+        + (f" and {more} more" if more > 0 else ""))]
+
+
+def _was_not_told(student: store.Graded) -> bool:
+    top = student.folder / store.SUBMISSION / student.meta.get("top", "")
+    return any(scoring.deduction_of(lab).percent for lab in student.labs) \
+        and not safety.is_in_kit(older.package_kit(top))
