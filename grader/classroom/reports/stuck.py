@@ -76,8 +76,10 @@ def places(found: Mapping[str, Position]) -> Dict[str, Place]:
 
 
 def _seen(one: Position) -> str:
-    return str(one.failure["observed"] or one.failure["status"]).split("\n")[0] \
-        if one.failure else ""
+    if not one.failure:
+        return ""
+    observed = one.failure.get("for_staff", one.failure["observed"])
+    return str(observed or one.failure["status"]).split("\n")[0]
 
 
 def table(rows: Sequence[Tuple[Graded, str]], found: Mapping[str, Position]

@@ -185,8 +185,7 @@ def _take_pages(folder: pathlib.Path, place: pathlib.Path, view: View,
     pages = set(os.listdir(folder / store.PAGES))
     for lab in result["labs"]:
         for test in (*lab["tests"], *lab.get("other_tests", ())):
-            if test["name"] in view.names or \
-                    test.get("stack") == shown.ON_REFERENCE:
+            if test["name"] in view.names or shown.ran_on_unreleased(lab, test):
                 continue
             for name in timeline.names_of(test):
                 if name in pages:

@@ -30,7 +30,7 @@ class Position(NamedTuple):
     route: Route
     state: str
     step: str = ""  # its id, if the state is FAILING or UNTOUCHED
-    failure: Optional[summary.Test] = None  # without secret seeds
+    failure: Optional[summary.Test] = None  # see summary.as_shown()
 
 
 def directory_of(lab: str) -> pathlib.Path:
@@ -87,6 +87,10 @@ def locate(result: Result, route: Route,
 def position_of(one: Graded) -> Position:
     stored = store.read_json((one.source or one.folder) / NAME)
     if stored:
+        failure = stored["failure"]
+        if failure and "for_staff" not in failure and any(  # from kit 1.8
+                test["name"] == failure["name"] for _, test in one.tests()):
+            stored["failure"] = summary.as_shown(one.full(), failure["name"])
         return Position(**stored)
     result = one.full()
     return locate(

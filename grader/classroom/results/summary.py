@@ -68,11 +68,19 @@ def first_failure(one: Graded) -> Optional[Test]:
 
 
 def as_shown(result: Dict[str, Any], name: str) -> Test:
-    labs = [{"name": lab["name"], **{
+    """A test as the student may see it. "for_staff" has what was observed
+    even on an unreleased solution."""
+    labs = [{"name": lab["name"], "supplied": lab.get("supplied"), **{
         runs: [test for test in lab.get(runs, ()) if test["name"] == name]
         for runs in ("tests", "other_tests")}} for lab in result["labs"]]
-    view = shown.look(for_student.at_home({
+    short = for_student.at_home({
         "labs": labs, "submission": result.get("submission"),
-        "first_seeds": result.get("first_seeds")}))
-    test = next(test for lab in view.result["labs"] for test in lab["tests"])
-    return {key: test.get(key, "") for key in _OF_A_FAILURE}
+        "first_seeds": result.get("first_seeds")})
+
+    def seen(by: shown.Shown) -> Test:
+        return next(test for lab in shown.look(short, by).result["labs"]
+                    for test in lab["tests"])
+
+    test = seen(shown.Shown())
+    return {**{key: test.get(key, "") for key in _OF_A_FAILURE},
+            "for_staff": seen(shown.Shown(hidden=True)).get("observed", "")}
