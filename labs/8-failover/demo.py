@@ -59,5 +59,6 @@ DEMO = LabDemo(
              Column("update", field="applied", width=7),
              Column("held", field="commit", needs=44)],
     leader="primary", term="view", probe=["GET", "who leads?"],
+    needs="the monitor and a member of its view are running and connected",
     stories=[_EMPTY, _WRONG],
     config={"detect_ms": 1000})   # a busy machine makes nobody look dead

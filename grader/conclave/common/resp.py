@@ -138,6 +138,20 @@ class Connection:
         """The next reply."""
         return await read_reply(self.reader)
 
+    def _unread(self) -> List[Any]:
+        """The whole replies in the buffer, which stay there."""
+        copy = asyncio.StreamReader(MAX_LINE_BYTES)
+        copy.feed_data(getattr(self.reader, "_buffer", b""))
+        copy.feed_eof()  # so reading never suspends
+        replies = []
+        while True:
+            try:
+                read_reply(copy).send(None)
+            except StopIteration as done:
+                replies.append(done.value)
+            except (BadReply, EOFError):
+                return replies
+
     async def cmd(self, *words: Word) -> Any:
         """One command and its reply."""
         await self.send(encode_command(*words))

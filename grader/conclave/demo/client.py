@@ -164,8 +164,8 @@ class Follower:
                 else:
                     return node, reply
             await asyncio.sleep(_PAUSE_S)
-        raise NoAnswer(f"no answer within {self.limit_s:g} s ({last}); check "
-                       "that a majority of the nodes is running and connected")
+        raise NoAnswer(f"no answer within {self.limit_s:g} s ({last}); "
+                       + self._lab.advice)
 
     def close(self) -> None:
         for line in self._lines.values():

@@ -19,7 +19,8 @@ _ABOUT_CRASHES = re.compile(r"persist|surviv|restart|crash|recover")
 
 
 def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
-              binary_of: Callable[[int], pathlib.Path]) -> None:
+              binary_of: Callable[[int], pathlib.Path],
+              has_raft: bool = True) -> None:
     """Shows injected failures, and crashes if they can explain the failure.
 
     `demand` is the text of what the test expected.
@@ -30,10 +31,13 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
     starts = {node: time_us for time_us, node, text
               in scene.record.notes[:moment.notes]
               if text.startswith("start ")}
+    writers = {change.node for change in history.changes.values()}
 
     def can_explain(crash: Crash) -> bool:
-        """A loss matters only after a restart."""
-        return bool(wants_crashes) and \
+        """A loss matters only after a restart, and on a node that keeps
+        its state on disk."""
+        has_disk = has_raft or is_demanded or crash.node in writers
+        return bool(wants_crashes) and has_disk and \
             crash.time_us <= starts.get(str(crash.node), -1)
 
     def stack_text(change: Change) -> str:

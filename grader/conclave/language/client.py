@@ -15,7 +15,6 @@ from ..common.resp import (BadReply, Connection, RespError, Word,
                            encode_command)
 from ..observed.commands import pipelined, words_of
 from .calls import result_text
-from .node import GAVE_UP
 
 if TYPE_CHECKING:
     from .node import Asked, Life, Node
@@ -113,6 +112,13 @@ class Client:
                 reply.split(" ")[0] if isinstance(reply, RespError) else "")
         return reply
 
+    def _note_unread(self) -> None:
+        """For a report: marks the commands whose replies have arrived, but
+        have not been read by the test."""
+        if self._asked and not self.speaks_text:
+            for asked, reply in zip(self._asked, self._connection._unread()):
+                asked.unread = describe_reply(reply)
+
     async def closed(self, timeout_s: Optional[float] = None) -> None:
         """Waits until the node has closed the connection."""
         try:
@@ -193,12 +199,12 @@ async def _lost(node: "Node", process: "Life", what: str) -> Failure:
     patience = Patience(_OBITUARY_LIMIT_S)
     while process.alive and not patience.over():
         await asyncio.sleep(POLL_S)
-    if not process.alive and process.ending:
+    if not process.alive and process.ending and not node.last_words:
         what += ", because the test had stopped it"
-    elif not process.alive and node.last_words:
-        what += f": it {GAVE_UP}: {node.last_words}"
-    return Failure(f"node {node.id} serves its clients",
-                   f"node {node.id} {what}", rule=_RULE, node=node.id)
+    failure = Failure(f"node {node.id} serves its clients",
+                      f"node {node.id} {what}", rule=_RULE, node=node.id)
+    failure.disconnected = True
+    return failure
 
 
 async def _silent(node: "Node", process: "Life", command: str, limit_s: float,

@@ -10,8 +10,7 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import dataclass, replace
-from typing import (Any, Awaitable, Callable, Dict, List, Optional, Sequence,
-                    Tuple)
+from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence
 
 from ..common.failure import Failure
 from ..common.tolerance import TOLERANCE_MS
@@ -91,7 +90,6 @@ class Cases:
         self.c = c
         self.two, self.three, self.four = seats
         self.state = State(10)
-        self._message: Tuple[str, int] = ("", 0)  # of the current case
 
     async def _request_to(self, seat: Seat, method: int) -> Frame:
         """Waits for a request of the current term. The peer's log is empty."""
@@ -162,12 +160,12 @@ class Cases:
             state = replace(state, leader=NO_NODE)  # a vote may clear it
         cause = f"node 1, {before}, receives {what}"
         c.check(seen == state, node=1, observed=f"it is {seen}",
-                subject=self._message, rule=_rule(before, state, seen),
+                rule=_rule(before, state, seen),
                 hint=TERM_HINT if seen.term < state.term else None,
                 expected=f"after {cause}, it is {state}")
         reply = await self.four.ask_vote(state.term, state.term, state.term)
         is_free = state.vote == NO_NODE
-        c.check(reply["granted"] == is_free, node=1, subject=self._message,
+        c.check(reply["granted"] == is_free, node=1,
                 rule="Raft paper, Figure 2, State, votedFor",
                 expected=f"after {cause}, its vote in term {state.term} "
                 + ("is free" if is_free else f"belongs to node {state.vote}"),
@@ -196,7 +194,6 @@ class Cases:
             if step >= 0:
                 self.state = replace(self.state, role="follower",
                                      leader=seat.id)
-        self._message = "request", kind.method
         receiver = f"Raft paper, Figure 2, {method_name(kind.method)} RPC" \
             if kind.method != Method.INSTALL_SNAPSHOT \
             else "Raft paper, Figure 13"
@@ -208,7 +205,7 @@ class Cases:
         if role == "leader" and step > 0 and reply["term"] == term + 1:
             return  # it started an election before it replied
         seen = {name: reply[name] for name in wanted}
-        self.c.check(seen == wanted, node=1, subject=self._message,
+        self.c.check(seen == wanted, node=1,
                      rule=None if seen["term"] < term else receiver,
                      hint=TERM_HINT if seen["term"] < term else None,
                      expected=f"node 1, {before}, answers {what} with "
@@ -217,7 +214,7 @@ class Cases:
         if kind.is_stored:
             is_stored = await kind.is_stored(self.two, term + 5, term)
             self.c.check(is_stored == (step >= 0), node=1,
-                         subject=self._message, rule=receiver,
+                         rule=receiver,
                          expected=f"node 1, {before}, "
                          f"{'stores' if step >= 0 else 'ignores'} {what}",
                          observed=f"its log {'has' if is_stored else 'lacks'} "
@@ -237,7 +234,6 @@ class Cases:
             await self.three.append(self.state.term)
         before, term = self.state, self.state.term + step
         request = frame.msg or {}
-        self._message = "reply", kind.method
         what = f"a reply (term {term}) to its {method_name(kind.method)}"
         await self.c.sleep(SETTLE_MS)
         if any((one.type, one.to, one.call_id) == ("CANCEL", 2, frame.call_id)

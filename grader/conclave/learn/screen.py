@@ -145,10 +145,14 @@ def result(session: Session) -> List[Line]:
     for outcome in session.failures():
         # A warning may explain the failure, and must not scroll out of sight.
         warnings = outcome.warnings if outcome is session.outcome else ()
+        changes = _changes(session) if outcome.test else []
+        if changes and _is_regression(session, outcome):
+            lines += [Line(), Line("A step that passed before now fails.",
+                                   BOLD), *changes]
+            changes = []
         lines += _problem(outcome, [
             *map(Line, outcome.hint if session.shows_hint(outcome) else ()),
-            *_context(session, outcome),
-            *(Line(text, YELLOW) for text in warnings)])
+            *changes, *(Line(text, YELLOW) for text in warnings)])
     return [Line(one.text, DIM) for one in lines] if session.is_outdated \
         else lines
 
@@ -167,29 +171,25 @@ def _problem(outcome: Outcome, remarks: List[Line]) -> List[Line]:
     return [Line(), *lines] if lines else []
 
 
-def _context(session: Session, outcome: Outcome) -> List[Line]:
-    """Two facts about a failed test, neither of which names a cause: the
-    steps that it uses, and the code that is new since the last "Done"."""
-    if not outcome.test:
-        return []
-    progress, step = session.progress, session.step
-    # An earlier step's test is in that step's check.
-    checks = {check for one in progress.of_lab(step)
-              for name, check in one.task.tests
-              if f"{step.lab}/{name}" == outcome.test}
-    number = progress.position(next(
-        (one for one in progress.of_lab(step) if one.task.label in checks),
-        step))
-    lines = _field("test uses", f"your code for steps 1 to {number}") \
-        if number > 1 else []
+def _is_regression(session: Session, outcome: Outcome) -> bool:
+    """Whether the failed test is in the check of a step that has passed."""
+    progress = session.progress
+    failed = [step for step in progress.of_lab(session.step)
+              if outcome.passed.get(step.id) is False]
+    return bool(failed) and progress.verdict(failed[0]).has_ever_passed
+
+
+def _changes(session: Session) -> List[Line]:
+    """The code that is new since the last "Done"."""
+    step = session.step
     with contextlib.suppress(OSError):
         for last in session.history.checkpoints(step)[:1]:
             changed = [name for one in session.history.changes(last, step)
                        for name in one.functions or [one.name]]
             if changed and last.is_done:
-                lines += _field("changed", f"since {last.step} was done: "
-                                + _some(changed, _MAX_CHANGED))
-    return lines
+                return _field("changed", f"since {last.step} was done: "
+                              + _some(changed, _MAX_CHANGED))
+    return []
 
 
 def _field(label: str, text: str) -> List[Line]:

@@ -1,8 +1,9 @@
 """The few messages that a failure's first screen shows.
 
-These are the frames that the failure cites, and the last exchanges that the
-test's steps do not already describe. Raft's traffic between real nodes is left
-to the table of the state, and everything else to the replay.
+These are the frames that the failure cites, the last exchanges that the test's
+steps do not already describe, and the first copy of a repeated request. Idle
+heartbeats are left out. Raft's traffic between real nodes is left to the table
+of the state, and everything else to the replay.
 """
 
 from __future__ import annotations
@@ -67,6 +68,67 @@ def _exchanges(frames: Sequence[Frame]) -> List[Exchange]:
     return found
 
 
+def _is_background(frame: Frame, background: Collection[int]) -> bool:
+    if frame.method == Method.APPEND_ENTRIES:
+        return (frame.msg or {}).get("entries") == []
+    return frame.method in background
+
+
+def without_idle(frames: Sequence[Frame], background: Collection[int]
+                 ) -> List[Frame]:
+    """The last frames, without the heartbeats and polls that only repeat an
+    earlier exchange between the same nodes."""
+    last = frames[-_MAX_FRAMES:]
+    idle, seen = set(), set()
+    for exchange in _exchanges(frames[-2 * _MAX_FRAMES:]):
+        first, answer = exchange.first, exchange.answer
+        if first.type == "REQUEST" and _is_background(first, background):
+            request = first.frm, first.to, first.method, fields_text(first)
+            # A reply that is still on its way is no news.
+            if (request, answer and answer.payload) in seen:
+                idle.update(exchange.numbers)
+            seen.add((request, answer and answer.payload))
+            if first.method in background:
+                seen.add((request, None))
+    return [frame for frame in last if frame.n not in idle]
+
+
+def _first_copy(exchanges: Sequence[Exchange], cited: Collection[int]
+                ) -> Optional[Exchange]:
+    """The first copy of a session's request, if the cited or else the last
+    such request repeats it."""
+    copies: Dict[Tuple[int, int], Exchange] = {}
+    found = None
+    for exchange in exchanges:
+        msg = exchange.first.msg or {}
+        if msg.get("client") and "sequence" in msg:
+            first = copies.setdefault((msg["client"], msg["sequence"]),
+                                      exchange)
+            found = None if first is exchange else first
+            if any(number in cited for number in exchange.numbers):
+                break
+    return found
+
+
+def _most_telling(groups: Sequence[List[Exchange]], scripted: Collection[int],
+                  background: Collection[int]) -> List[List[Exchange]]:
+    """The latest first, except that each kind of request of the student's
+    nodes comes before all others, and heartbeats and polls come last."""
+    own, others, heartbeats = [], [], []
+    methods = set()
+    for same in sorted(groups, key=lambda same: -max(same[-1].numbers)):
+        first = same[-1].first
+        if first.method in background or first.frm not in scripted and \
+                _is_background(first, background):
+            heartbeats.append(same)
+        elif first.frm in scripted or first.method in methods:
+            others.append(same)
+        else:
+            methods.add(first.method)
+            own.append(same)
+    return own + others + heartbeats[:1]
+
+
 def _is_step(one: Exchange, scripted: Collection[int],
              steps_us: Sequence[int]) -> bool:
     """Whether the test noted a step as soon as its request was answered."""
@@ -102,28 +164,35 @@ def _line(same: Sequence[Exchange]) -> str:
 
 def lines(frames: Sequence[Frame], cited: Collection[int],
           scripted: Collection[int], steps_us: Sequence[int],
-          shown: Collection[int] = (), count: int = MAX_LAST) -> List[str]:
+          shown: Collection[int] = (), count: int = MAX_LAST,
+          background: Collection[int] = ()) -> List[str]:
     """Describes the cited exchanges and the last `count` others, in order.
-    `shown` has the frames that another part of the report describes."""
+    `shown` has the frames that another part of the report describes.
+    `background` has the methods that an idle cluster calls too."""
     labs = {one for one in known_messages() if one not in _KITS
             and one.request != [("body", "rest")]}
-    start = frames[-_MAX_FRAMES:][0].n if frames else 0
+    news = {frame.n for frame in without_idle(frames, background)}
     start_us = steps_us[-_RECENT_STEPS] if len(steps_us) > _RECENT_STEPS else 0
     proof: List[List[Exchange]] = []
     groups: Dict[Tuple[int, str, str], List[Exchange]] = {}
-    for one in _exchanges(frames):
+    every = _exchanges(frames)
+    for one in every:
         if any(number in shown for number in one.numbers) or \
                 _is_step(one, scripted, steps_us):
             continue
         if any(number in cited for number in one.numbers):
             proof.append([one])
-        elif count and one.first.n >= start \
+        elif count and one.first.n in news \
                 and (one.answer or one.first).time_us >= start_us \
                 and _matters(one, scripted, labs):
             groups.setdefault((one.first.frm, *one.content()), []).append(one)
     for one, in proof:  # The same request to another node adds nothing.
         groups.pop((one.first.frm, *one.content()), None)
-    last = sorted(groups.values(), key=lambda same: max(same[-1].numbers))
-    chosen = proof[-MAX_CITED:] + last[max(0, len(last) - count):]
+    chosen = proof[-MAX_CITED:] + _most_telling(
+        list(groups.values()), scripted, background)[:count]
+    original = _first_copy(every, cited)
+    if count and original and original.first.n not in shown and \
+            all(same[-1] is not original for same in chosen):
+        chosen.append([original])
     return [_line(same) for same in
             sorted(chosen, key=lambda same: same[-1].first.n)]

@@ -167,3 +167,7 @@ class LabReport:
     columns: Callable[[FailedRun], Mapping[str, Mapping[int, str]]] = \
         lambda run: {}
     entry: Optional[EntryText] = None  # describes a log entry
+    # Methods that an idle cluster calls too. A report shows only their news.
+    background: Collection[int] = ()
+    # Whether a coroutine of a healthy cluster waits like this too.
+    is_idle_wait: Callable[[str], bool] = lambda line: False

@@ -7,11 +7,14 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, replace
-from typing import Iterable, List, Optional, Tuple
+from typing import Iterable, List, Optional, Sequence, Tuple
 
 MAX_EVENTS = 24  # of a history: the last ones
 _MAX_FRAMES = 3  # that one line cites
+# A request in a step or an event, without its number, time, node and reply.
+_REQUEST = re.compile(r" *(?:\d+\. |[\d.]+ s +)?(?:node \d+: )?(.*) -> ")
 
 
 @dataclass(frozen=True)
@@ -31,11 +34,13 @@ class Event:
     frames: Tuple[int, ...] = ()  # numbers of the frames that show it
     count: int = 1                # how often it happened; this is the last
     is_command: bool = False      # a client's, which is also a test's step
+    first_us: int = 0             # when it first happened, if `count` > 1
 
     def __str__(self) -> str:
         frames = ", ".join(map(str, self.frames[:_MAX_FRAMES]))
         return (f"{self.time_us / 1e6:.3f} s  {self.text}"
-                + f" (last of {self.count})" * (self.count > 1)
+                + (f" (last of {self.count} since {self.first_us / 1e6:.3f} s)"
+                   if self.count > 1 else "")
                 + f" [{frames}]" * bool(frames))
 
 
@@ -62,6 +67,14 @@ class History:
                 *map(str, self.events)]
 
 
+def first_copy(lines: Sequence[str]) -> Optional[int]:
+    """If the last line repeats a request, the index of its first line."""
+    requests = [found and found[1] for found in map(_REQUEST.match, lines)]
+    if requests and requests[-1] and requests[-1] in requests[:-1]:
+        return requests.index(requests[-1])
+    return None
+
+
 def history_of(subject: Subject, events: Iterable[Event],
                context: Iterable[Event] = ()) -> Optional[History]:
     """Orders the events and merges repeats. `context`, such as crashes, is
@@ -77,11 +90,17 @@ def history_of(subject: Subject, events: Iterable[Event],
             event.time_us, not event.is_command)):
         is_focus = event is own[-1]
         if merged and merged[-1].text == event.text:
-            event = replace(event, count=event.count + merged.pop().count)
+            before = merged.pop()
+            event = replace(event, count=event.count + before.count,
+                            first_us=before.first_us or before.time_us)
         merged.append(event)
         focus = event if is_focus else focus
-    return History(subject, tuple(merged[-MAX_EVENTS:]), focus,
-                   max(0, len(merged) - MAX_EVENTS))
+    kept = merged[-MAX_EVENTS:]
+    omitted = len(merged) - len(kept)
+    original = first_copy([event.text for event in merged])
+    if original is not None and original < omitted:
+        kept[0] = merged[original]
+    return History(subject, tuple(kept), focus, omitted)
 
 
 def listed(noun: str, names: Iterable[object]) -> str:

@@ -1,5 +1,5 @@
-"""Corrects a failure's hint with what the simulated disks have recorded, and
-removes it at the guidance level `open`."""
+"""Decides which hint a failure shows. It corrects the hint with what the
+simulated disks have recorded, and removes it at the guidance level `open`."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from ..course import guidance
 from ..course.results import TestResult
 from .telling import ROOT
 
+_GENERAL = "General advice for this test, not a finding of this run: "
 _UNWRITTEN = "Check that the node wrote this data before the crash."
 NOTHING_LOST = ("No crash undid a write, so any missing data was never "
                 "written or not read back.")
@@ -45,9 +46,12 @@ def withhold(result: TestResult) -> None:
         result.amend(check=replace(result.verdict.check, hint=""))
 
 
-def is_corrected(result: TestResult) -> bool:
-    """Whether the disks' record has replaced the hint of a violated rule."""
-    return result.broken in _WITHOUT_LOSS and result.evidence.lost_nothing
+def shown(result: TestResult) -> str:
+    """The hint, as the terminal, the page and `make debug` print it."""
+    hint = result.evidence.line_hint or result.hint
+    if hint and result.evidence.hint_is_general:
+        return _GENERAL + hint
+    return hint
 
 
 def consistent(hint: str, result: TestResult, is_own_rule: bool = True) -> str:

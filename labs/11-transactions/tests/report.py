@@ -66,8 +66,10 @@ def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
         if step.stamp in stamps and (
                 step[:3] not in known or one.call and step.act != PREPARE):
             event = sharding.event_of(one, step_text(step, names[step.stamp]))
-            count = latest[event.text].count if event.text in latest else 0
-            latest[event.text] = replace(event, count=count + 1)
+            if before := latest.get(event.text):
+                event = replace(event, count=before.count + 1,
+                                first_us=before.first_us or before.time_us)
+            latest[event.text] = event
     return [*(replace(event, text=f"the test, at {event.text}")
               for event in command_events(run, by_hand.__contains__)),
             *latest.values()]

@@ -86,4 +86,10 @@ def _role(node: int, view: View) -> str:
         "backup" if node in ids else "not a member"
 
 
-REPORT = LabReport(history, state)
+def _is_subscription(wait: str) -> bool:
+    """The monitor holds each node's View call until there is a newer view."""
+    return "(await_view_beyond" in wait and "(await_serve)" in wait
+
+
+REPORT = LabReport(history, state, background=(Method.HEARTBEAT, Method.VIEW),
+                   is_idle_wait=_is_subscription)

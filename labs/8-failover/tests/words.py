@@ -309,6 +309,8 @@ class Monitor(Place):
         now = changed(self.view, msg["expected"], Member(self.node, msg["by"]),
                       msg["adds"], Member(msg["id"], msg["life"]))
         if now != self.view:
+            self.c.note(f"node {self.node} asks the monitor to "
+                        f"{'add' if msg['adds'] else 'remove'} {msg['id']}/{msg['life']}")
             await self.set(*now.members)
 
     async def set(self, *members: Member) -> View:

@@ -1,0 +1,118 @@
+"""Runs that a local grade adds, only to explain the failure that it reports.
+
+They look for a shorter run with the same failure, and for a failing check of
+an earlier step. They are limited by counts, so every machine shows the same.
+No status and no score depends on them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Callable, List, Optional, Sequence, Tuple, TypeVar
+
+from ..course import causes, tasks
+from ..course.results import LabResult, TestResult
+from ..course.spec import EXPLORATION, SIM, Test
+from ..reports import hints
+from ..reports.telling import assignment
+from ..worlds import sim_process
+from . import workers
+from .trial import Trial
+
+MAX_SEEDS = 20  # including the one that failed
+FEW_STEPS = 12  # fit on the screen, so the search ends
+_TICK_S = 0.2
+
+_Value = TypeVar("_Value")
+
+
+def shorten(failure: TestResult, trial: Trial) -> None:
+    """Makes a generated test's result describe the seed that fails in the
+    same way after the fewest steps. A randomized test is already shrunk."""
+    if trial.spec.seeds == 1 or trial.spec.kind == EXPLORATION \
+            or failure.world != SIM or failure.verdict.ran_away \
+            or failure.evidence.step_count <= FEW_STEPS:
+        return
+    shorter = _in_worker(lambda: _shortest(failure, trial))
+    if shorter is not None:
+        failure.amend(expected=shorter.expected, check=shorter.verdict.check,
+                      observed=shorter.verdict.observed)
+        failure.evidence = replace(shorter.evidence, advice=failure.advice)
+        failure.seed, failure.replay = shorter.seed, shorter.replay
+        hints.withhold(failure)
+
+
+def _shortest(failure: TestResult, trial: Trial) -> Optional[TestResult]:
+    """A seed that does not fail runs to the end, which is expensive. The
+    search allows as many of those as a passing test runs."""
+    best, whole_runs = failure, 0
+    stride = len(trial.spec.clusters) or 1  # keeps the failure's cluster
+    for number in range(1, MAX_SEEDS):
+        other = _with_seed(trial, failure.seed + number * stride)
+        result = workers.run(replace(other, brief=True, html=None))
+        if _kind(result) == _kind(failure) and \
+                result.evidence.step_count < best.evidence.step_count:
+            best = result
+        if result.passed or result.held:
+            whole_runs += 1
+        if whole_runs == trial.spec.seeds or result.verdict.ran_away \
+                or best.evidence.step_count <= FEW_STEPS:
+            break
+    if best is failure:
+        return None
+    best = workers.run(_with_seed(trial, best.seed))
+    return best if _kind(best) == _kind(failure) else None
+
+
+def _with_seed(trial: Trial, seed: int) -> Trial:
+    return replace(trial, seed=seed, seeds=1, replay=trial.replay.replace(
+        f"{trial.name}:{trial.seed}", f"{trial.name}:{seed}"))
+
+
+def _kind(result: TestResult) -> Tuple[object, ...]:
+    """The rule or check that failed, and all that a score can depend on."""
+    return (causes.key_of(result.as_json()), result.status, result.held,
+            result.own, result.verdict.violated, result.verdict.defect)
+
+
+def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
+                   ) -> List[Test]:
+    """Those checks that come before the step of a failed test, in order."""
+    directory = assignment(lab).parent
+    own = tasks.checked_by(directory, failure.name, failure.part)
+    steps = tasks.of_lab(directory)
+    found = []
+    for step in steps[:steps.index(own)] if own else ():
+        found += tasks.tests_of(directory, step, checks)
+    return found
+
+
+def first_failing(trials: Sequence[Trial]) -> str:
+    """The name of the first of these tests that fails, or ""."""
+    def search() -> str:
+        for trial in trials:
+            result = workers.run(replace(trial, brief=True, html=None))
+            if result.counts and not result.passed:
+                return result.name
+        return ""
+
+    return (_in_worker(search) or "") if trials else ""
+
+
+def _in_worker(function: Callable[[], _Value]) -> Optional[_Value]:
+    """Tests never run in the grade's own process. None if the worker died."""
+    def run() -> _Value:
+        try:
+            return function()
+        finally:
+            sim_process.end_idle()
+
+    found: List[_Value] = []
+    pool = workers.Workers(())
+    try:
+        pool.start_task(workers.Task("extra runs", run, found.append))
+        while len(pool):
+            pool.wait(_TICK_S)
+    finally:
+        pool.stop_all()
+    return found[0] if found else None
