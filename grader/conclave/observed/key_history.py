@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Callable, Collection, Iterable, List, Optional, Tuple
+from typing import (Callable, Collection, Iterable, List, Optional, Sequence,
+                    Tuple)
 
 from ..common.patience import POLL_S
-from .commands import Command, Words, short
+from ..common.resp import Word, encode_command
+from .commands import Command, Words, keys_of, short, words_of
 from .failed_run import END, FailedRun
 from .history import Event, History, Subject, history_of
 
 # A check follows the reply that it is about this soon, even if it polls.
 _JUST_NOW_US = round(2 * POLL_S * 1e6)
+_KEYS = "keys:"      # starts a subject that a check has named
 _MAX_KEYS = 3        # of a subject
 _MAX_TEXT = 60       # characters of a command; half as many of its reply
 
@@ -39,7 +42,17 @@ def failed_command(run: FailedRun) -> Optional[Command]:
                  and one.began_us >= ends.get(one.node, 0)), None)
 
 
+def subject_of(words: Sequence[Word]) -> Tuple[str, int]:
+    """The `subject` of a check of an earlier command's reply. Without it, a
+    report shows the keys of the last command."""
+    keys = dict.fromkeys(keys_of(words_of(encode_command(*words))))
+    return " ".join([_KEYS, *(key.hex() for key in keys)]), 0
+
+
 def failed_keys(run: FailedRun) -> Words:
+    kind, *named = run.subject[0].split(" ")
+    if kind == _KEYS:
+        return tuple(map(bytes.fromhex, named[:_MAX_KEYS]))
     command = failed_command(run)
     keys = command.keys if command else _pipelined_keys(run)
     if command and command.ended_us is None:  # Any part of a batch can block.

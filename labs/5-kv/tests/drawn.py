@@ -8,6 +8,7 @@ from conclave import Cluster, RespError, test
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe, describe_reply
+from conclave.observed.key_history import subject_of
 
 from .store_model import (READS, SESSIONS_MAX, Model, Words, draw, in_words,
                           is_so)
@@ -17,6 +18,11 @@ from .words import (ALONE, BOUND, COMMANDS, EXPIRY, ONCE, STATE,
 KEYS = ("a", "b", "c")
 WRITES = ("SET", "SET", "DEL", "INCRBY", "INCRBY", "APPEND", "CAS", "PEXPIRE")
 Why = Tuple[str, Optional[str]]    # a rule, and a hint
+
+
+def _version(reply: Any) -> Any:
+    """Of a reply to GETM."""
+    return reply[-1] if isinstance(reply, list) and reply else None
 
 
 class Drawn:
@@ -29,7 +35,7 @@ class Drawn:
         self.given: List[int] = []                       # sessions
         self.asked: Dict[Tuple[int, int], Words] = {}    # their requests
         self.is_restored = False      # and nobody has looked since
-        self.was_left_out = False     # the last transaction's commands
+        self._skipped_keys: List[Any] = []  # of a transaction that was refused
 
     async def pass_expiries(self) -> None:
         """Waits until keys that are about to go have gone."""
@@ -55,7 +61,6 @@ class Drawn:
         for words, reply in zip(commands, replies):
             self.c.note(f"pipelined: {describe(words)} -> "
                         f"{describe_reply(reply)}")
-        for words, reply in zip(commands, replies):
             self.judge(words, reply)
 
     def versions(self, keys: Sequence[str]) -> List[int]:
@@ -93,9 +98,11 @@ class Drawn:
             observed=describe_reply(replies), node=self.node, rule=COMMANDS)
         for words, reply in zip(commands, replies or ()):
             self.judge(words, reply)
-        self.was_left_out = not is_done
+        if not is_done:
+            self._skipped_keys = [key for key in KEYS if any(
+                key in words for words in commands if words[0] not in READS)]
         await self.send([("GETM", key) for key in KEYS])
-        self.was_left_out = False
+        self._skipped_keys = []
 
     def judge(self, words: Words, reply: Any) -> None:
         """A command's answer is the model's."""
@@ -113,6 +120,7 @@ class Drawn:
                 "that returns KV_OLD_SEQUENCE does not count as a write.")
         self.c.check(
             is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
+            subject=subject_of(words),
             expected=f"{describe(words)} returns {in_words(wanted)}",
             observed=f"node {self.node} returned {describe_reply(reply)}")
 
@@ -121,7 +129,8 @@ class Drawn:
         if words[0] == "SESSION":
             return VERSIONS, ("The number of a new session is the next "
                               "unused version number.")
-        if self.was_left_out:
+        if words[-1] in self._skipped_keys and \
+                _version(reply) != _version(wanted):
             return COMMANDS, ("EXEC was refused, so all commands that depend "
                               "on the KV_CHECK of that transaction must be "
                               "skipped. If one of those commands is another "
