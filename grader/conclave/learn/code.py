@@ -59,6 +59,12 @@ def skeletons(root: pathlib.Path, folder: str) -> Mapping[str, bytes]:
             if name.startswith(f"{folder}/") and name.endswith(".c")}
 
 
+def forget_skeletons() -> None:
+    """Must be called after an update has replaced them."""
+    for cached in skeletons, kit.originals, starters.files, begun.record:
+        cached.cache_clear()
+
+
 def stub_lines(root: pathlib.Path) -> List[str]:
     """A release's list of stubs, as "1-rpc/frame.c FUNCTION DIGEST"."""
     return [f"{file} {name} {digest(code)}"

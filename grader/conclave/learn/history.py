@@ -1,45 +1,30 @@
 """A way back: the code at each "Done", and the code before each restore.
 
-The history is in .history/, which `make clean` keeps and git ignores. Each
-version of a file is stored once, and index.json lists the checkpoints, oldest
-first.
+The history only grows (checkpoints.py stores it). A restore gives a started
+lab exactly the files that it had. A lab that was not started gets today's
+starting files, because an update may have replaced those of that time.
 """
 
 from __future__ import annotations
 
 import contextlib
 import difflib
-import functools
-import itertools
-import json
 import os
-import pathlib
 import time
-from typing import (Dict, Iterator, List, Mapping, NamedTuple, Optional,
-                    Sequence, Set)
+from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Tuple
 
-from ..course import kit
-from ..course.results import replace_file
-from ..submissions.stage_files import is_source
-from .code import definitions, digest
+from basics import atomic, lab_names, sources
+
+from ..course import kit, starters
+from ..submissions import begun
+from . import code, history_1_8
+from .checkpoints import (DONE, PASSED_AGAIN, REPLACED, Checkpoint, Labs,
+                          SavedLab, Store, pack)
+from .code import definitions
 from .progress import Progress
 from .route import Step
 
 DIRECTORY = ".history"
-
-
-class Checkpoint(NamedTuple):
-    step: str       # "election/3"
-    is_done: bool   # False for code that a restore has replaced
-    time: float
-    labs: Mapping[str, Mapping[str, str]]  # directory -> file -> stored name
-
-    @property
-    def title(self) -> str:
-        when = time.strftime("%b %d, %H:%M", time.localtime(self.time))
-        return (f"{self.step} was done" if self.is_done else
-                f"your code for {self.step} was saved by a restore") + \
-            f" ({when})"
 
 
 class Change(NamedTuple):
@@ -61,132 +46,218 @@ class Change(NamedTuple):
         return (line for at, line in enumerate(lines) if at >= 2)
 
 
+class Unfinished(Exception):
+    """A restore has saved the current code, but has not replaced all of it.
+    The cause is an OSError or a KeyboardInterrupt."""
+
+    def __init__(self, saved: int):
+        super().__init__(saved)
+        self.saved = saved
+
+
 class History:
-    """Every method that touches a stored file may raise OSError."""
+    """remember(), changes() and restore() may raise OSError."""
 
     def __init__(self, progress: Progress):
-        self._progress = progress
+        self._progress, self._root = progress, progress.root
         is_default = progress.submission == progress.root / "labs"
         self.directory = (progress.root if is_default
                           else progress.submission) / DIRECTORY
-        self._index = self.directory / "index.json"
+        self.store = Store(self.directory)
+        self._kit = self._kit_stamp()
+        self.conversion_error: Optional[OSError] = None
+        if history_1_8.is_pending(self.store):
+            try:
+                with self._writing():
+                    pass
+            except OSError as error:
+                self.conversion_error = error
 
-    def _load(self) -> Sequence[Checkpoint]:
-        """Another `make learn` may have added to the index."""
-        try:
-            return _parse(self._index.read_bytes())
-        except OSError:
-            return ()
-
-    def _files(self, folder: str) -> Dict[str, bytes]:
-        """The student's files. An update may change the kit's headers."""
-        progress = self._progress
-        headers = kit.headers(progress.root, folder)
-        return {name: content
-                for name, content in progress.code(folder).files.items()
-                if name not in headers
-                for path in [progress.submission / folder / name]
-                if path.is_file() and not path.is_symlink()}
+    # The checkpoints
 
     def has_reached(self, step: Step) -> bool:
         """Whether this step or a later one of its lab has a checkpoint."""
-        done = {one.step for one in self._load() if one.is_done}
+        done = {saved.step for saved in self.store.intact() if saved.is_done}
         steps = self._progress.of_lab(step)
-        return step in steps and any(one.id in done
-                                     for one in steps[steps.index(step):])
+        return step in steps and any(later.id in done
+                                     for later in steps[steps.index(step):])
+
+    def last_done(self, step: Step) -> Optional[Checkpoint]:
+        """The last "Done" in a step's lab or in a lab below it."""
+        for checkpoint in reversed(self.store.intact()):
+            folder, _ = lab_names.split(checkpoint.step, step.stack)
+            if checkpoint.is_done and folder:
+                return checkpoint
+        return None
 
     def checkpoints(self, step: Step) -> List[Checkpoint]:
-        """Those of a step's lab and of the labs below it: the last "Done",
-        and then the others from the newest to the oldest."""
-        labs = {folder.partition("-")[2] for folder in step.stack}
-        found = [one for one in reversed(self._load())
-                 if one.step.partition("/")[0] in labs]
-        last = [one for one in found if one.is_done][:1]
-        return last + [one for one in found if one not in last]
+        """The last "Done", and then all others from the newest on."""
+        last = self.last_done(step)
+        return sorted(reversed(self.store.intact()),
+                      key=lambda checkpoint: checkpoint != last)
 
-    def remember(self, step: Step, is_done: bool = True) -> None:
-        """Stores all labs. A step keeps only its last "Done"."""
-        labs: Dict[str, Dict[str, str]] = {}
-        self.directory.mkdir(exist_ok=True)
-        (self.directory / ".gitignore").write_text("*\n")
-        for folder in {folder for one in self._progress.steps
-                       for folder in one.stack}:
-            labs[folder] = {}
-            for name, content in self._files(folder).items():
-                labs[folder][name] = stored = f"{name}.{digest(content)}"
-                if not (self.directory / stored).is_file():
-                    _write(self.directory / stored, content)
-        before = self._load()
-        replaced = [one for one in before
-                    if is_done and one.is_done and one.step == step.id]
-        if replaced and replaced[0] is before[-1] and replaced[0].labs == labs:
-            return
-        kept = [*(one for one in before if one not in replaced),
-                Checkpoint(step.id, is_done, time.time(), labs)]
-        replace_file(self._index, json.dumps(kept))
-        for stored in _stored(replaced) - _stored(kept):
-            (self.directory / stored).unlink(missing_ok=True)
+    def remember(self, step: Step, kind: str = DONE) -> None:
+        """Stores the code with which a step passes. A step is done for a
+        second time only after a restore."""
+        with self._writing():
+            labs = self._snapshot(lab_names.folders_in(self._root / "labs"))
+            every = self.store.intact()
+            passes = [saved for saved in every
+                      if saved.step == step.id and saved.kind != REPLACED]
+            restored = max((saved.number for saved in every
+                            if saved.kind == REPLACED), default=0)
+            if any(saved.is_done and saved.number > restored
+                   for saved in passes):
+                kind = PASSED_AGAIN
+            if kind == DONE:  # An equal copy must be the last "Done" already.
+                last = self.last_done(step)
+                passes = [saved for saved in passes if saved == last]
+            if not passes or self._changes(self.store.read(passes[-1].number),
+                                           step.stack):
+                self._add(Checkpoint(step.id, kind, time.time(), step.stack),
+                          labs)
+
+    @contextlib.contextmanager
+    def _writing(self) -> Iterator[None]:
+        """Keeps other terminals, `make update` and `make adopt` waiting."""
+        with atomic.locked(self.directory.parent):
+            self._notice_update()
+            if history_1_8.is_pending(self.store):
+                history_1_8.convert(self._root, self.store)
+            self.conversion_error = None
+            yield
+
+    def _add(self, checkpoint: Checkpoint, labs: Labs) -> int:
+        number = self.store.add(pack(checkpoint, labs))
+        with contextlib.suppress(OSError):  # The index is only a cache.
+            self.store.write_index()
+        return number
+
+    # The student's files
+
+    def _kit_stamp(self) -> Optional[Tuple[int, int]]:
+        try:
+            status = (self._root / kit.ORIGINALS).stat()
+        except OSError:
+            return None
+        return status.st_ino, status.st_ctime_ns
+
+    def _notice_update(self) -> None:
+        """`make learn` may stay open during an update."""
+        if self._kit != self._kit_stamp():
+            self._kit = self._kit_stamp()
+            code.forget_skeletons()
+
+    def _is_fixed(self, folder: str, name: str) -> bool:
+        """Whether a file is a public header, which only an update changes."""
+        return name.endswith(".h") and \
+            f"{folder}/{name}" in kit.originals(self._root) and \
+            name not in starters.private_headers(folder)
+
+    def _files(self, folder: str) -> Dict[str, bytes]:
+        return {name: content for name, content
+                in self._progress.code(folder).sources.items()
+                if content is not None and not self._is_fixed(folder, name)}
+
+    def _is_given(self, folder: str, name: str, content: bytes) -> bool:
+        path = f"{folder}/{name}"
+        if name.endswith(".h"):
+            given = kit.originals(self._root).get(path)
+            return sources.normalized(content) == given
+        return begun.is_skeleton(self._root, path, content)
+
+    def _snapshot(self, folders: Iterable[str]) -> Labs:
+        labs = {}
+        for folder in folders:
+            files = self._files(folder)
+            given = [name for name in files
+                     if self._is_given(folder, name, files[name])]
+            is_started = begun.is_started(self._root, folder, files)
+            labs[folder] = SavedLab(
+                is_started, {name: files[name] for name in files
+                             if is_started or name not in given},
+                [name for name in given if name.endswith(".h")])
+        return labs
+
+    def _restored(self, folder: str, saved: SavedLab) -> Dict[str, bytes]:
+        """The files that a restore would leave in a lab."""
+        now, headers = self._files(folder), kit.headers(self._root, folder)
+        given = {name: headers[name] for name in saved.given_headers
+                 if name in headers}
+        if not saved.is_started:
+            given.update(code.skeletons(self._root, folder))
+        for name in given.keys() & now.keys():
+            if self._is_given(folder, name, now[name]):
+                given[name] = now[name]  # It may have other line ends.
+        kept = {name: now[name] for name in now if name in headers}
+        return {name: content for name, content
+                in {**kept, **saved.files, **given}.items()
+                if not self._is_fixed(folder, name)}
+
+    # Going back
+
+    def scope(self, checkpoint: Checkpoint, step: Step) -> List[str]:
+        """The labs that a restore changes. The last "Done" is also where the
+        work on the current step began, so it includes that step's lab."""
+        is_last = checkpoint == self.last_done(step)
+        return list(step.stack if is_last else checkpoint.scope)
 
     def changes(self, checkpoint: Checkpoint, step: Step) -> List[Change]:
-        """What differs today in a step's lab and in the labs below it."""
+        """What a restore would undo."""
+        self._notice_update()
+        return self._changes(self.store.read(checkpoint.number),
+                             self.scope(checkpoint, step))
+
+    def _changes(self, labs: Labs, folders: Iterable[str]) -> List[Change]:
         found = []
-        for folder in step.stack:
-            if folder not in checkpoint.labs:
-                continue
-            old, new = checkpoint.labs[folder], self._files(folder)
-            for name in sorted({*old, *new}):
-                if name not in new or \
-                        old.get(name) != f"{name}.{digest(new[name])}":
-                    found.append(Change(
-                        f"{folder}/{name}",
-                        (self.directory / old[name]).read_bytes()
-                        if name in old else None, new.get(name)))
+        for folder in folders:
+            if folder in labs:
+                old = self._restored(folder, labs[folder])
+                new = self._files(folder)
+                found += [
+                    Change(f"{folder}/{name}", old.get(name), new.get(name))
+                    for name in sorted({*old, *new})
+                    if old.get(name) != new.get(name)]
         return found
 
-    def restore(self, checkpoint: Checkpoint, step: Step) -> List[Change]:
-        """Undoes the changes, after it has stored the current files."""
-        self._progress.reread()
-        changes = self.changes(checkpoint, step)
-        paths = [self._progress.submission / one.name for one in changes]
-        for path, change in zip(paths, changes):
-            if change.new is None and os.path.lexists(path):
-                raise OSError(0, "it cannot be saved first", str(path))
-        if changes:
-            self.remember(step, is_done=False)
-        for path, change in zip(paths, changes):
-            if change.old is None:
-                path.unlink()
-            else:
-                path.parent.mkdir(exist_ok=True)
-                _write(path, change.old)
-        self._progress.reread()
-        return changes
+    def restore(self, checkpoint: Checkpoint, step: Step
+                ) -> Tuple[List[Change], int]:
+        """Undoes the changes. Returns them, and the number of the checkpoint
+        that has the replaced code. Raises Unfinished."""
+        progress = self._progress
+        with self._writing():
+            progress.reread()
+            changes = self.changes(checkpoint, step)
+            if not changes:
+                return [], 0
+            for change in changes:
+                path = progress.submission / change.name
+                if change.new is None and os.path.lexists(path):
+                    raise OSError(0, "it cannot be saved first", str(path))
+            folders = list(dict.fromkeys(
+                os.path.dirname(change.name) for change in changes))
+            saved = self._saved_before(checkpoint, folders) or self._add(
+                Checkpoint(step.id, REPLACED, time.time(), folders,
+                           checkpoint.number), self._snapshot(folders))
+            try:
+                atomic.replace_files({
+                    progress.submission / change.name: change.old
+                    for change in changes})
+            except (OSError, KeyboardInterrupt) as error:
+                raise Unfinished(saved) from error
+            finally:
+                progress.reread()
+        return changes, saved
 
-
-@functools.lru_cache(maxsize=1)
-def _parse(index: bytes) -> Sequence[Checkpoint]:
-    """A damaged index has no checkpoints."""
-    try:
-        return [one for one in itertools.starmap(Checkpoint, json.loads(index))
-                if one.step.partition("/")[2] and one.title and all(
-                    is_source(name) and "/" not in name + stored
-                    for files in one.labs.values()
-                    for name, stored in files.items())]
-    except (ValueError, TypeError, AttributeError, OverflowError):
-        return ()
-
-
-def _stored(checkpoints: List[Checkpoint]) -> Set[str]:
-    return {stored for one in checkpoints for files in one.labs.values()
-            for stored in files.values()}
-
-
-def _write(path: pathlib.Path, content: bytes) -> None:
-    """A full disk must not leave half of a file."""
-    partial = path.with_name(f".{path.name}.{os.getpid()}")
-    try:
-        partial.write_bytes(content)
-        partial.replace(path)
-    finally:
-        with contextlib.suppress(OSError):
-            partial.unlink()
+    def _saved_before(self, checkpoint: Checkpoint, folders: List[str]) -> int:
+        """If this restore continues one that failed, returns the checkpoint
+        that the first attempt saved, which has the whole code. Otherwise 0."""
+        for last in self.store.intact()[-1:]:
+            if last.replaced_by == checkpoint.number and \
+                    set(folders) <= set(last.scope):
+                replaced, pending = ({change.name for change in self._changes(
+                    self.store.read(number), last.scope)}
+                    for number in (last.number, checkpoint.number))
+                if replaced.isdisjoint(pending):
+                    return last.number
+        return 0

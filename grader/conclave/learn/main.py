@@ -10,14 +10,17 @@ import signal
 import sys
 from typing import List, Optional, Sequence
 
-from ..command import names, upload, watch
+from basics import lab_names
+
+from ..command import upload, watch
 from ..command.options import UsageError
 from ..common import archive
 from ..common.failure import GraderError
 from ..course import course_file, guidance
 from ..course.official import BadOfficial
 from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
-from ..reports.explanation import printable
+from ..reports.explanation import printable, short_path
+from ..submissions import hunts
 from ..submissions.older import BadKit
 from . import (changes_page, hint_page, puzzles, route, screen, task_page,
                terminal)
@@ -28,6 +31,7 @@ from .screen import Line
 from .session import EXPLAIN, VERIFY, Job, Session
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
+_LAST_DONE = object()  # stands for an omitted N
 
 
 def parser() -> argparse.ArgumentParser:
@@ -52,10 +56,12 @@ def parser() -> argparse.ArgumentParser:
              "(goals)")
     add("--check", action="store_true",
         help="show the task's failure even if you have not started the task")
-    add("--changes", metavar="N", type=int, nargs="?", const=1,
+    add("--checkpoints", action="store_true",
+        help="print the checkpoints of all labs with their numbers, and exit")
+    add("--changes", metavar="N", type=int, nargs="?", const=_LAST_DONE,
         help='print what has changed since the last "Done", or since '
              "checkpoint N, and exit")
-    add("--restore", metavar="N", type=int, nargs="?", const=1,
+    add("--restore", metavar="N", type=int, nargs="?", const=_LAST_DONE,
         help="save your current code as a checkpoint, undo those changes, "
              "and exit")
     add("--list", action="store_true", help="print all tasks and exit")
@@ -69,15 +75,23 @@ def main() -> int:
     options = parser().parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
+        assignment = _without_steps(options.name)
+        if assignment:
+            _print(assignment)
+            return 0
         session = start(options.submission, options.name,
                         is_staff=(ROOT / "solution").is_dir())
         if options.guidance:
             _print([Line(hint_page.switch(session, options.guidance)), Line()])
+        if options.checkpoints:
+            _print(changes_page.listing(session))
+            return 0
         if options.changes is not None:
             _print_changes(session, options)
             return 0
         if options.restore is not None:
-            _print([Line(changes_page.restore(session, options.restore))])
+            number = None if options.restore is _LAST_DONE else options.restore
+            _print([Line(changes_page.restore(session, number))])
             return 0
         if options.puzzles:
             return _print_puzzles(session.progress)
@@ -101,6 +115,24 @@ def main() -> int:
         return EXIT_INTERRUPTED
 
 
+def _without_steps(name: str) -> List[Line]:
+    """Leads to the hunt's assignment, if `name` names that lab. Raises
+    UsageError if the package lacks it."""
+    folders = [*lab_names.folders_in(ROOT / "labs"), hunts.FOLDER]
+    if lab_names.split(name, folders)[0] != hunts.FOLDER:
+        return []
+    assignment = ROOT / "labs" / hunts.FOLDER / "README.md"
+    if not assignment.is_file():
+        raise UsageError(
+            "this package does not include lab 12, the hunt. Ask your "
+            "instructor for it, or run `make workspace HUNT=1 DIR=PATH` in "
+            "your copy of the repository")
+    return [Line("Lab 12, the hunt, has no steps: you write tests that find "
+                 "bugs in given nodes."),
+            Line(f"Read its assignment: {short_path(assignment)}"),
+            Line("To run your tests of a part: make hunt PART=election")]
+
+
 def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
           ) -> Session:
     """A session in the named lab or at the named task. Raises UsageError."""
@@ -112,14 +144,14 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
         raise UsageError(f"{submission} contains no lab, such as 1-rpc/")
     if submission.resolve() == ROOT / "labs":
         submission = ROOT / "labs"
-    folder, label = names.split(name, folders)
+    folder, label = lab_names.split(name, folders)
     if name and folder is None:
         raise UsageError(f"to open an archive, use --submission {name}"
                          if archive.is_named(name) else
                          f"'{name}' is neither a lab nor a task like rpc/1; "
                          f"the labs are {', '.join(folders)}")
     progress = Progress(ROOT, submission, course_file.find(ROOT),
-                        (folder or "").partition("-")[2])
+                        lab_names.name_of(folder or ""))
     in_lab = [one for one in progress.steps if folder in (None, one.folder)]
     scope = [one for one in in_lab
              if label.lower() in ("", one.task.label, str(one.task.number))]
@@ -206,12 +238,17 @@ def _help(session: Session, options: argparse.Namespace, was_found: bool,
 
 
 def _print_changes(session: Session, options: argparse.Namespace) -> None:
-    lines = changes_page.lines(session, options.changes)
-    if 1 <= options.changes <= changes_page.count(session):
-        command = session.progress.command + \
-            f" TASK={session.step.id}" * bool(options.name)
-        lines += [Line(), Line(f'To restore this checkpoint, run: {command} '
-                               f'ARGS="--restore {options.changes}"')]
+    number = changes_page.following(session) \
+        if options.changes is _LAST_DONE else options.changes
+    lines = changes_page.lines(session, number)
+    if session.history.store.find(number):
+        command = session.progress.command
+        if options.name:
+            command += f" TASK={session.step.id}"
+        lines += [Line(), Line(f"For all checkpoints, run: {command} "
+                               "ARGS=--checkpoints"),
+                  Line(f"To restore this checkpoint, run: {command} "
+                       f'ARGS="--restore {number}"')]
     _print(lines)
 
 
@@ -266,7 +303,7 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
                 progress.verdict(step).passed is False:
             lines.append(Line("If you have already written it, see why it "
                               f"fails: {command} ARGS=--check"))
-        if session.shows_failure and changes_page.count(session):
+        if session.shows_failure and session.history.last_done(step):
             lines.append(Line(f'For your changes since the last "Done", run: '
                               f'{command} ARGS=--changes'))
     elif following:

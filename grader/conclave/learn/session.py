@@ -14,6 +14,7 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Set
 
 from ..course import guidance, own_tests
 from .check import PREPARE, Outcome
+from .checkpoints import DONE, PASSED_AGAIN
 from .history import History
 from .progress import Progress
 from .route import Step
@@ -64,9 +65,9 @@ class Session:
         self.wants_failure = False
         self.step = progress.first_open(scope) or scope[-1]
         # The task whose next "Done" makes a checkpoint, if there is one.
-        self._worked_on = [self.step] * (
-            progress.verdict(self.step).passed is False
-            or not self.history.has_reached(self.step))
+        self._worked_on: List[Step] = []
+        self._note_work()
+        self._was_edited = False  # since the task was shown
         progress.open(self.step)
 
     @property
@@ -130,7 +131,8 @@ class Session:
         self.progress.reread()
         self._scope, self.score, self.is_outdated = (), None, True
         self.earlier = self.own_tests = None
-        self._worked_on = [self.step]
+        self._note_work()
+        self._was_edited = True
 
     def explain(self) -> None:
         """Checks again, and shows a failure even if the task is untouched."""
@@ -138,6 +140,8 @@ class Session:
         self.wants_failure = True
 
     def go_to(self, step: Step) -> None:
+        if self._was_edited and self.is_done:
+            self._store(self.step, PASSED_AGAIN)
         self._scope = ()
         self._show(step)
 
@@ -147,7 +151,7 @@ class Session:
                 self.own_tests = None
             self.step = step
             self.outcome = self.earlier = self.score = None
-            self.wants_failure = False
+            self.wants_failure = self._was_edited = False
             self.progress.open(step)
 
     # Checks
@@ -223,9 +227,14 @@ class Session:
                 break
         return []
 
+    def _note_work(self) -> None:
+        """A save on a finished step is no new "Done", because it may be
+        unfinished work on a later step."""
+        if self.progress.verdict(self.step).passed is False or \
+                not self.history.has_reached(self.step):
+            self._worked_on = [self.step]
+
     def _remember(self) -> None:
-        """Looking at a finished step must not replace its checkpoint, because
-        the code may have later, unfinished work."""
         progress = self.progress
         due = list(filter(progress.is_done, self._worked_on))
         if due:
@@ -234,10 +243,13 @@ class Session:
             due = [one for one in progress.earlier(self.step)[-1:]
                    if progress.is_done(one)
                    and not self.history.has_reached(one)]
+        for step in due:
+            self._store(step, DONE)
+
+    def _store(self, step: Step, kind: str) -> None:
         try:
-            for step in due:
-                self.history.remember(step)
-                self.history_error = ""
+            self.history.remember(step, kind)
+            self.history_error = ""
         except OSError as error:
             self.history_error = error.strerror or str(error)
 

@@ -8,40 +8,51 @@ that was supplied as source and has not been started.
 from __future__ import annotations
 
 import argparse
-import itertools
 import pathlib
 import sys
-from typing import List, Optional
+from typing import Callable, Dict, Iterator, List, Mapping, Optional
 
-from update import TODAY
+from basics import atomic, lab_names, sources
+from basics.manifest import TODAY
 
 from ..course import course_file, kit
 from . import begun
 from .reference import HANDED_OUT, is_supplied
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
+_BLOCK_BYTES = 512
 
 
 class CannotAdopt(Exception):
-    """The message says why. Nothing was changed."""
+    """The message says why."""
 
 
-def adopt(root: pathlib.Path, wanted: str = "", replace: bool = False
-          ) -> List[str]:
-    """Returns what to print. With `replace`, the lab `wanted` is copied even
-    if it has work in it. Raises CannotAdopt."""
-    folders = sorted((path.name for path in root.glob("labs/[0-9]*-*")),
-                     key=lambda name: int(name.partition("-")[0]))
-    supplied = [one for one in folders if is_supplied(root, one)]
-    sources = [one for one in supplied
-               if any((root / HANDED_OUT / one).glob("*.c"))]
+def adopt(root: pathlib.Path, wanted: str = "", replace: bool = False,
+          say: Callable[[str], None] = lambda line: None) -> List[str]:
+    """Returns the lines to print. `say` gets each at once, because a later
+    write may fail. With `replace`, the lab `wanted` is copied even if it has
+    work in it. Raises CannotAdopt and OSError."""
+    lines = []
+    with atomic.locked(root):
+        for line in _adopt(root, wanted, replace):
+            say(line)
+            lines.append(line)
+    return lines
+
+
+def _adopt(root: pathlib.Path, wanted: str, replace: bool) -> Iterator[str]:
+    folders = lab_names.folders_in(root / "labs")
+    supplied = [folder for folder in folders if is_supplied(root, folder)]
+    editable = [folder for folder in supplied if any(
+        map(sources.is_c_file, sources.read(root / HANDED_OUT / folder)))]
+    compiled = [folder for folder in supplied if folder not in editable]
     named = _named(wanted, folders)
     if replace and not named:
         raise CannotAdopt("name the lab to replace, such as LAB=3")
-    if named in supplied and named not in sources or supplied and not sources:
+    if named in compiled or compiled and not editable:
         raise CannotAdopt(_only_objects(
-            [named] if named in supplied else supplied))
-    if not sources or replace and named not in sources:
+            [named] if named in compiled else compiled))
+    if not editable or replace and named not in editable:
         raise CannotAdopt(
             f"{HANDED_OUT}/ has no source of {named or 'any lab'}; ask your "
             "instructor for it, or run `make reference LAB=N` in your clone "
@@ -50,31 +61,28 @@ def adopt(root: pathlib.Path, wanted: str = "", replace: bool = False
         raise CannotAdopt(
             f"labs/{named} has the headers of an older kit; move its C files "
             "elsewhere, run your last `make update` again, and try again")
-    lines = []
-    for folder in sources:
-        if _has_work(root, folder) and not (replace and folder == named):
-            lines.append(
-                f"labs/{folder} is already yours to edit, and was not changed."
-                + f" To replace it, run: make adopt LAB={wanted} "
-                "ARGS=--replace" * (folder == named))
-        else:
-            lines += _copy(root, folder)
-    compiled = [one for one in supplied
-                if one not in sources and not _has_work(root, one)]
+    for folder in editable:
+        new = _supplied_files(root, folder)
+        if replace and folder == named or _needs_copy(root, folder, new):
+            yield from _copy(root, folder, new)
+            continue
+        yield f"labs/{folder} is already yours to edit, and was not changed."
+        if folder == named:
+            yield f"To replace it, run: make adopt LAB={wanted} ARGS=--replace"
+    compiled = [folder for folder in compiled if not begun.is_started(
+        root, folder, sources.read(root / "labs" / folder))]
     if compiled:
-        lines.append(f"Warning: {_only_objects(compiled)}. Until then, later "
-                     "labs are graded without your changes to earlier ones.")
-    return [*lines, "Edit the files in labs/. `make submission` packs them."]
+        yield (f"Warning: {_only_objects(compiled)}. Until then, later labs "
+               "are graded without your changes to earlier ones.")
+    yield "Edit the files in labs/. `make submission` packs them."
 
 
 def _named(wanted: str, folders: List[str]) -> str:
-    for folder in folders:
-        if wanted in (folder, *folder.split("-", 1)):
-            return folder
-    if wanted:
+    folder = lab_names.find(wanted, folders)
+    if wanted and not folder:
         raise CannotAdopt(f"unknown lab '{wanted}'; " + course_file.suggest(
-            wanted, [one.partition("-")[2] for one in folders]))
-    return ""
+            wanted, map(lab_names.name_of, folders)))
+    return folder or ""
 
 
 def _only_objects(folders: List[str]) -> str:
@@ -82,37 +90,59 @@ def _only_objects(folders: List[str]) -> str:
             " which cannot be edited; ask your instructor for the source")
 
 
-def _has_work(root: pathlib.Path, folder: str) -> bool:
-    return not all(
-        begun.is_skeleton(root, f"{folder}/{path.name}", path.read_bytes())
-        for path in (root / "labs" / folder).glob("*.c"))
+def _supplied_files(root: pathlib.Path, folder: str) -> Dict[str, bytes]:
+    directory = root / HANDED_OUT / folder
+    files = {name: (directory / name).read_bytes()
+             for name in sources.read(directory)}
+    for name, content in files.items():
+        if not content:
+            raise CannotAdopt(f"{HANDED_OUT}/{folder}/{name} is empty; unpack "
+                              "the supplied lab again")
+    return files
 
 
-def _copy(root: pathlib.Path, folder: str) -> List[str]:
+def _needs_copy(root: pathlib.Path, folder: str, new: Mapping[str, bytes]
+                ) -> bool:
+    """Whether a lab is not started, or has only part of a copy. Kit 1.8 left
+    empty files after a failed write, and files cut at the end of a block."""
+    def is_no_work(path: str, content: bytes) -> bool:
+        whole = new.get(path.partition("/")[2], b"")
+        return _is_given(root, path, content, whole) or \
+            len(content) % _BLOCK_BYTES == 0 and whole.startswith(content)
+
+    files = sources.read(root / "labs" / folder)
+    is_copied = all(
+        sources.normalized(files.get(name) or b"")
+        == sources.normalized(new.get(name, b""))
+        for name in filter(sources.is_c_file, {*files, *new}))
+    if is_copied and all(map(files.get, new)):
+        return False
+    return not sources.is_started(folder, files, is_no_work)
+
+
+def _is_given(root: pathlib.Path, path: str, content: bytes, supplied: bytes
+              ) -> bool:
+    return begun.is_skeleton(root, path, content) or sources.normalized(
+        content) in (b"", supplied, kit.originals(root).get(path))
+
+
+def _copy(root: pathlib.Path, folder: str, new: Mapping[str, bytes]
+          ) -> Iterator[str]:
     """Other C files must go, because they may define the same functions."""
-    lab, lines = root / "labs" / folder, []
-    new = {path.name: path.read_bytes()
-           for path in (root / HANDED_OUT / folder).glob("*.[ch]")}
-    for path in sorted(lab.glob("*.[ch]")):
-        if path.suffix == ".h" and path.name not in new:
-            continue
-        if path.read_bytes() in (new.get(path.name), kit.originals(root).get(
-                f"{folder}/{path.name}")):
-            path.unlink()
-        else:
-            saved = path.rename(_unused(path))
-            lines.append(f"Your {path.name} was saved as "
-                         f"labs/{folder}/{saved.name}.")
-    for name, content in new.items():
-        (lab / name).write_bytes(content)
-    return [f"Copied {HANDED_OUT}/{folder} to labs/{folder}.", *lines]
-
-
-def _unused(path: pathlib.Path) -> pathlib.Path:
-    """NAME.mine, NAME.mine.2 and so on, as `make update` names its copies."""
-    names = (path.with_name(f"{path.name}.mine" + f".{count}" * (count > 1))
-             for count in itertools.count(1))
-    return next(one for one in names if not one.exists())
+    lab = root / "labs" / folder
+    old = [name for name in sources.read(lab)
+           if name in new or sources.is_c_file(name)]
+    for name in old:
+        path = lab / name
+        if path.is_file() and not _is_given(
+                root, f"{folder}/{name}", path.read_bytes(),
+                new.get(name, b"")):
+            yield (f"Your {name} was saved as "
+                   f"labs/{folder}/{atomic.keep_copy(path).name}.")
+    # The C files come last, because they show whether the copy is complete.
+    atomic.replace_files({lab / name: new.get(name) for name
+                          in sorted([*old, *new], key=sources.is_c_file)})
+    yield f"Copied {HANDED_OUT}/{folder} to labs/{folder}."
 
 
 def main(args: Optional[List[str]] = None) -> int:
@@ -125,10 +155,18 @@ def main(args: Optional[List[str]] = None) -> int:
         if (ROOT / "solution").is_dir():
             raise CannotAdopt("run this in a workspace, such as the one that "
                               "`make workspace FROM=6` creates")
-        print(*adopt(ROOT, options.lab, options.replace), sep="\n")
-    except (CannotAdopt, OSError) as error:
+        adopt(ROOT, options.lab, options.replace, print)
+    except CannotAdopt as error:
         print(f"make adopt: {error}", file=sys.stderr)
         return 2
+    except OSError as error:
+        print(f"make adopt: {error}. Your work is safe; fix this and run the "
+              "command again", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        print("make adopt: interrupted. Your work is safe; run the command "
+              "again", file=sys.stderr)
+        return 130
     return 0
 
 

@@ -18,7 +18,7 @@ from ..course import starters
 from ..course.spec import Lab
 from .submission import BadSubmission, Submission
 
-_record = functools.lru_cache(maxsize=None)(sources.skeleton_record)
+record = functools.lru_cache(maxsize=None)(sources.skeleton_record)
 
 
 def is_begun(root: pathlib.Path, submission: Submission, lab: Lab) -> bool:
@@ -53,7 +53,7 @@ def untouched(root: pathlib.Path, submission: Submission, lab: Lab
 
 def is_skeleton(root: pathlib.Path, name: str, content: bytes) -> bool:
     """Whether a file, such as "1-rpc/frame.c", is as it was handed out."""
-    return sources.record_line(name, content) in _record(root) or (
+    return sources.record_line(name, content) in record(root) or (
         sources.normalized(content)
         == starters.files(root, name.partition("/")[0]).get(name))
 

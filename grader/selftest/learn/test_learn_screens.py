@@ -237,6 +237,9 @@ class WayBack(WithLabs):
         return session
 
     def test_a_restore_loses_nothing(self):
+        for path in self.labs.glob("1-rpc/*.c"):
+            self.edit(path)
+        self.edit(self.file.with_name("more.c"))
         session, rng = self.done(2), random.Random(1)
         good = self.files()
         for _ in range(10):
@@ -248,12 +251,12 @@ class WayBack(WithLabs):
                     path.unlink()
             session.saved()
             changed = self.files()
-            self.assertIn(first.name, text(changes_page.lines(session, 1)))
-            self.assertIn("checkpoint 2", changes_page.restore(session, 1))
+            self.assertIn(first.name, text(changes_page.lines(session, 2)))
+            undo = re.search(r"--restore (\d+)", changes_page.restore(session))
             self.assertEqual(self.files(), good)
-            changes_page.restore(session, 2)
+            changes_page.restore(session, int(undo[1]))
             self.assertEqual(self.files(), changed)
-            changes_page.restore(session, 1)
+            changes_page.restore(session)
 
     def test_unfinished_work_replaces_no_checkpoint(self):
         session = self.done(3)
@@ -268,7 +271,7 @@ class WayBack(WithLabs):
                 shutil.rmtree(self.top / "build")
             session = self.start()
         settle(session, ids(ELECTION)[:2])
-        self.assertIn("election/3 was done", changes_page.restore(session, 1))
+        self.assertIn("election/3 was done", changes_page.restore(session))
         self.assertEqual(self.files(), good)
 
     def test_a_failure_names_the_functions_that_have_changed(self):
@@ -287,12 +290,12 @@ class WayBack(WithLabs):
             changes_page.restore(session, 1)
         self.assertTrue(self.file.is_symlink())
 
-    def test_a_damaged_index_has_no_checkpoint(self):
+    def test_a_damaged_index_costs_no_checkpoint(self):
         session = self.done(1)
-        for damage in "", "7", "[[1]]", '[["a/1", true, 0, {"x": 1}]]':
+        for damage in "", "7", "[[1]]", '{"1": 1}', '{"1": ["", []]}':
             (session.history.directory / "index.json").write_text(damage)
-            self.assertEqual(text(changes_page.lines(session, 1)),
-                             changes_page.NO_CHECKPOINT)
+            self.assertIn("election/1 was done",
+                          text(changes_page.lines(self.start(), 1)))
 
     def test_progress_stays_while_an_earlier_lab_is_checked(self):
         passing = [*ids("1-rpc"), "election/1"]

@@ -100,7 +100,7 @@ class Learn(unittest.TestCase):
         screen.press("r")
         screen.wait_for("since election/3 was done", "\n+{ return;", "r again")
         screen.press("r")
-        screen.wait_for("saved as checkpoint 2")
+        screen.wait_for("Restored", "--restore")
         self.assertNotEqual((self.work.home / FILE).read_text(), broken)
         screen.press("vpr")
         screen.wait_for("Step 1 of", "Not yet", "Restored")
