@@ -17,7 +17,7 @@ from conclave.hunting import pack
 from conclave.hunting.part import Part, only_parts
 
 from .archive import Entry
-from .tracked import tracked
+from .tracked import local_files, tracked
 
 # A page marks such a passage. The list of targets is generated, and cannot.
 _OPTIONAL = re.compile(
@@ -25,8 +25,8 @@ _OPTIONAL = re.compile(
 
 
 def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
-        numbers: Optional[Collection[int]] = None, has_hidden: bool = False
-        ) -> Course:
+        numbers: Optional[Collection[int]] = None, has_hidden: bool = False,
+        is_local: bool = False) -> Course:
     """Adds the parts that follow the labs with these numbers; returns them.
     has_hidden: also the nodes that students do not get. Trouble,
     GraderError."""
@@ -35,9 +35,10 @@ def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
              if numbers is None or one.before - 1 in numbers]
     later = [f"{pack.FOLDER}/{one.name}.py" for one in parts
              if one not in given]
+    known = local_files(root) if is_local else tracked(root)
     files.update({name: Entry((root / name).read_bytes(),
                               kit.is_program(root / name))
-                  for name in tracked(root)
+                  for name in known
                   if name.startswith(kit.HUNT) and name not in later})
     letters = [one.part for one in given]
     for name in f"{pack.FOLDER}/README.md", f"{pack.FOLDER}/words.md":
@@ -45,7 +46,7 @@ def add(files: Dict[str, Entry], root: pathlib.Path, course: Course,
             only_parts(files[name].content.decode(), letters).encode())
     for one in given:
         files[pack.file_of(one.name)] = Entry(
-            pack.to_hand_out(root, one.name, one.node, has_hidden))
+            pack.to_hand_out(root, one.name, one.node, has_hidden, is_local))
     return Course(replace(course.lab, parts={
         one: course.lab.parts[one] for one in letters}), tuple(given))
 

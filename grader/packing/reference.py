@@ -21,16 +21,17 @@ from conclave.submissions.build import build_word
 from skeleton import BAR, BEGIN, END
 
 from .archive import Entry, Files
-from .tracked import Trouble, tracked
+from .tracked import Trouble, local_files, tracked
 
 SOURCE, OBJECTS = "source", "objects"
 
 
-def package(root: pathlib.Path, course: Course, form: str) -> Files:
+def package(root: pathlib.Path, course: Course, form: str,
+            is_local: bool = False) -> Files:
     """The files to hand out, under reference/. Trouble."""
     lab = course.lab
     folder = root / "solution" / lab.folder
-    known = tracked(root)
+    known = local_files(root) if is_local else tracked(root)
     names = sorted(path.name for path in folder.glob("*.[ch]")
                    if path.relative_to(root).as_posix() in known)
     if not any(name.endswith(".c") for name in names):
@@ -43,7 +44,7 @@ def package(root: pathlib.Path, course: Course, form: str) -> Files:
         return {f"{top}/{path.name}": Entry(clean(path.read_text()).encode())
                 for path in [*private, *(folder / name for name in names)]}
     files: Dict[str, Entry] = {}
-    for target in architecture.targets("the compiled reference solution"):
+    for target in architecture.targets("the compiled reference solution", is_local):
         files.update(_objects(root, course, target.below(top), target))
     return files
 

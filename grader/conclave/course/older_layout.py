@@ -10,21 +10,20 @@ A name that a module has lost since a release is found in tests/retired.py.
 from __future__ import annotations
 
 import importlib
-import importlib.abc
 import importlib.machinery
 import pathlib
 import re
 import sys
 from functools import partial
 from types import ModuleType
-from typing import Any, List, Optional
+from typing import Any, List, Optional, cast
 
 from basics.manifest import MANIFEST, read_manifest
 
 PREFIX = "tests_"
 
 
-class _OldNames(importlib.abc.MetaPathFinder, importlib.abc.Loader):
+class _OldNames:
     """Imports PACKAGE.tests_words as PACKAGE.words."""
 
     def find_spec(self, fullname: str, path: Any, target: Any = None
@@ -32,8 +31,12 @@ class _OldNames(importlib.abc.MetaPathFinder, importlib.abc.Loader):
         package, _, name = fullname.rpartition(".")
         if package.startswith("conclave_lab_") and name.startswith(PREFIX) \
                 and _has_new_name(pathlib.Path(path[0]), name):
-            return importlib.machinery.ModuleSpec(fullname, self)
+            return importlib.machinery.ModuleSpec(fullname, cast(Any, self))
         return None
+
+    def create_module(self, spec: importlib.machinery.ModuleSpec) -> None:
+        """Asks for an ordinary module. importlib.abc.Loader does the same,
+        but is slow to import."""
 
     def exec_module(self, module: ModuleType) -> None:
         package, _, name = module.__name__.rpartition(".")

@@ -65,12 +65,15 @@ def cross(name: str) -> Target:
 
 
 @functools.lru_cache(maxsize=None)
-def targets(what: str) -> List[Target]:
+def targets(what: str, is_local: bool = False) -> List[Target]:
     """Returns the native target, then each installed cross compiler.
 
     Warns, once, about each architecture for which `what` cannot be built.
+    What stays on this machine needs only the native target.
     """
     found = [native()]
+    if is_local:
+        return found
     for name in ARCHITECTURES:
         if name == native().name:
             continue

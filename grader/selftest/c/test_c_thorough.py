@@ -5,8 +5,14 @@ import unittest
 
 import c_programs  # by name its test of one program would count as one of ours
 from c_programs import BUILD, built, paths
+from full_run import IS_FULL, only_in_full_run
 
-SLOW = 230
+SLOW = 80
+SAMPLE = "co_test", "event_test", "wire_test"  # for clang and Valgrind in CI
+
+
+def sampled(programs):
+    return [path for path in programs if IS_FULL or path.name in SAMPLE]
 
 
 class Thorough(unittest.TestCase):
@@ -16,18 +22,21 @@ class Thorough(unittest.TestCase):
                 c_programs.Program(path, *before).runTest()
 
     def test_clang(self):
-        self.run_all(paths(built("clang", "release", "tools", "selftest")))
+        programs = sampled(paths(BUILD / "clang/release"))
+        built("clang", "release", "tools", *programs)
+        self.run_all(programs)
 
     def test_sanitized_by_the_default_compiler(self):
         self.run_all(paths(built("cc", "asan", "tools", "selftest")))
 
+    @only_in_full_run
     def test_sanitized_by_clang(self):
         self.run_all(paths(built("clang", "asan", "tools", "selftest")))
 
     def test_memory_that_was_never_written(self):
         """Sanitizers have seen the others, which fork and kill."""
         folder = built("cc", "release", "selftest")
-        self.run_all([path for path in paths(folder) if not
+        self.run_all([path for path in sampled(paths(folder)) if not
                       path.name.startswith(("host_", "wal_"))],
                      "valgrind", "-q", "--error-exitcode=9")
 

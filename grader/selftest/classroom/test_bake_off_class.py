@@ -17,9 +17,10 @@ from classroom.bake_off.meet import meet, trial_of
 from classroom.grading.cache import Options
 from classroom.intake.entries import entry_of
 from conclave.bugs import planted
+from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 100
+SLOW = 55
 SEEDS = 20
 MISTAKES = (
     "answer-term-ignored", "append-not-durable", "apply-skips",
@@ -29,6 +30,8 @@ MISTAKES = (
     "match-from-log-end", "match-is-log-end", "old-term-accepted",
     "old-term-counted", "own-disk-not-waited", "prev-term-unchecked",
     "repeat-not-durable", "two-appliers")
+if not IS_FULL:
+    MISTAKES = MISTAKES[::5]
 RIGHT = ("begins-by-probing", "one-append-at-a-time")
 
 

@@ -1,30 +1,20 @@
 """Grades a sample of the seeded bugs and correct variants.
 
-The whole table (`grader/grade --bug all`) takes an hour. The sample depends on
-the commit, so that successive CI runs cover different ones.
+The whole table (`grader/grade --bug all`) takes an hour. `make test-all` runs
+it after the self-tests.
 """
 
-import random
 import subprocess
 import sys
 import unittest
 
 from conclave.bugs import planted
-from conclave.course import discover, kit
+from conclave.course import discover
+from full_run import IS_FULL, fixed_sample
 from paths import ROOT
 
-SLOW = 150
-BUGS, VARIANTS = 30, 6
-
-
-def commit():
-    """Its content, so that a rebase or a new message keeps the sample. Outside
-    a git clone, the digest of the kit stands in for it."""
-    if not (ROOT / ".git").exists():
-        return kit.version(ROOT)
-    return subprocess.run(["git", "rev-parse", "HEAD^{tree}"], cwd=ROOT,
-                          check=True, capture_output=True,
-                          text=True).stdout.strip()
+SLOW = 55
+BUGS, VARIANTS = (30, 6) if IS_FULL else (12, 2)
 
 
 class Sample(unittest.TestCase):
@@ -32,7 +22,7 @@ class Sample(unittest.TestCase):
         names = [one.name for one in planted.load_all(
                      ROOT / "solution", discover.load_all(ROOT / "labs"))
                  if isinstance(one, kind) and one.changes]
-        sample = ",".join(random.Random(commit()).sample(names, count))
+        sample = ",".join(fixed_sample(names, count))
         done = subprocess.run(
             [sys.executable, "grader/grade", "--bug", sample,
              "--world", "sim", *options], cwd=ROOT, text=True,

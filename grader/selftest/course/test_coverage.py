@@ -6,9 +6,10 @@ import unittest
 
 from conclave.bugs import coverage
 from conclave.reports.report import Report
+from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 70
+SLOW = 20
 
 
 def run(*arguments):
@@ -19,7 +20,8 @@ def run(*arguments):
 
 class Coverage(unittest.TestCase):
     def test_no_statement_is_unreached_without_a_reason(self):
-        status, text = run("--quick")
+        labs = [] if IS_FULL else ["election", "replication", "register"]
+        status, text = run("--quick", *labs)
         self.assertEqual(status, 0, text)
 
     def test_one_test_leaves_statements_unreached(self):

@@ -9,26 +9,32 @@ import unittest
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = 40
+SLOW = 20
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class Causes(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        """All tests use one path, so that only changed files are compiled."""
+        directory = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(directory.cleanup)
+        cls.work = pathlib.Path(directory.name)
+
     def failures(self, name, lab, *patterns):
         """Grades a seeded bug; maps each failed test to its report's text."""
         bug = planted.load(planted.path_of(ROOT / "solution", name))
-        with tempfile.TemporaryDirectory() as directory:
-            work = pathlib.Path(directory)
-            planted.plant(bug, ROOT, work)
-            ran = subprocess.run(
-                ["grader/grade", lab, "--world", "sim", "--submission", work,
-                 "--json", work / "results.json",
-                 *(f"--only={lab}/{pattern}" for pattern in patterns)],
-                cwd=ROOT, text=True, errors="replace",
-                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT)
-            self.assertEqual(ran.returncode, 1, ran.stdout[-4000:])
-            results = json.loads((work / "results.json").read_text())
+        work = self.work
+        planted.plant(bug, ROOT, work)
+        ran = subprocess.run(
+            ["grader/grade", lab, "--world", "sim", "--submission", work,
+             "--json", work / "results.json",
+             *(f"--only={lab}/{pattern}" for pattern in patterns)],
+            cwd=ROOT, text=True, errors="replace",
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT)
+        self.assertEqual(ran.returncode, 1, ran.stdout[-4000:])
+        results = json.loads((work / "results.json").read_text())
         return {test["name"]: "{expected} | {observed} | {hint}".format(**test)
                 for test in results["labs"][0]["tests"]
                 if test["status"] != "passed"}

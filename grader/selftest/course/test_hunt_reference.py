@@ -1,10 +1,8 @@
 """Lab 12: the reference hunts convict every wrong node that is given, and
-spare the right ones from 20 first seeds. Each commit takes a sample of the
-right nodes; `make test-all` takes all of them."""
+spare the right ones from 20 first seeds. CI takes the first part, with two of
+its correct variants."""
 
 import dataclasses
-import os
-import random
 import unittest
 
 from conclave.course import discover
@@ -13,18 +11,16 @@ from conclave.hunting.part import OFFICIAL_SEEDS
 from conclave.hunting.player import Bench
 from conclave.hunting.round import ENOUGH, Round, count
 from conclave.submissions.build import build_word
+from full_run import IS_FULL
 from paths import ROOT
-from test_bug_sample import commit
 
-SLOW = 180
-VARIANTS = 2  # of each part
+SLOW = 35
 
 
 def sampled(pack):
-    if os.environ.get("HUNT_VARIANTS") == "all":
+    if IS_FULL:
         return pack
-    right = pack.having(False) + pack.having(False, True)
-    sample = random.Random(commit()).sample(right, VARIANTS)
+    sample = pack.having(False)[:1] + pack.having(False, True)[:1]
     return dataclasses.replace(pack, known={
         number: one for number, one in pack.known.items()
         if one.is_wrong or number in sample})
@@ -33,7 +29,7 @@ def sampled(pack):
 class ReferenceHunts(unittest.TestCase):
     def test_each_part_can_be_solved(self):
         hunt, = discover.load_hunt(ROOT / "labs")
-        for part in hunt.tests:
+        for part in hunt.tests if IS_FULL else hunt.tests[:1]:
             with self.subTest(part.name):
                 played = Round(sampled(part.find_nodes()), Bench(
                     ROOT / "solution" / "12-hunt" / f"{part.name}.py",

@@ -1,5 +1,9 @@
 """The reference has full marks in both worlds, and under sanitizers; skeletons
-that somebody has begun give nothing, quietly."""
+that somebody has begun give nothing, quietly.
+
+CI gives the electives a tenth of their seeds, and takes a few labs for the
+sanitizers and the skeletons.
+"""
 
 import pathlib
 import subprocess
@@ -7,19 +11,27 @@ import sys
 import tempfile
 import unittest
 
-from graded import ROOT, complaints, results
+from full_run import IS_FULL
+from graded import LABS, ROOT, complaints, results
 
-SLOW = 400
+SLOW = 170
+REQUIRED = "rpc", "election", "replication", "persistence", "kv"
 
 
 class Thorough(unittest.TestCase):
     def test_reference_with_all_seeds_in_both_modes(self):
-        self.assertEqual(complaints("--solution"), [])
+        self.assertEqual(complaints("--solution", labs=REQUIRED), [])
+
+    def test_electives_in_both_modes(self):
+        seeds = [] if IS_FULL else ["--seeds", "10%"]
+        labs = [lab for lab in LABS if lab not in REQUIRED]
+        self.assertEqual(complaints("--solution", *seeds, labs=labs), [])
 
     def test_reference_under_sanitizers(self):
         """Explorations with a tenth of their schedules: each is dear here."""
+        labs = LABS if IS_FULL else ["kv"]
         self.assertEqual(complaints("--solution", "--world", "sim", "--seeds",
-                                    "10%", FLAVOUR="asan"), [])
+                                    "10%", labs=labs, FLAVOUR="asan"), [])
 
     def test_skeletons_give_nothing(self):
         with tempfile.TemporaryDirectory() as empty:
@@ -27,7 +39,9 @@ class Thorough(unittest.TestCase):
                             "--into", empty], check=True)
             for path in pathlib.Path(empty).glob("*/*.c"):
                 path.write_text(path.read_text() + "\nstruct begun;\n")
+            labs = LABS if IS_FULL else REQUIRED[:2]
+            found = results("--submission", empty, labs=labs)
             self.assertEqual([(one["name"], one["status"], one["score"])
-                              for one in results("--submission", empty)
+                              for one in found
                               if one["score"] or one["status"] != "failed"],
                              [])

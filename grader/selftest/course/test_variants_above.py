@@ -2,22 +2,17 @@
 
 `grader/grade --bug above` runs every pair of a variant and a later lab, which
 takes too long for a self-test. Each pair here has a design that the later
-lab's tests can easily mistake for a bug. Each commit grades a sample of them:
-
-    ALL_PAIRS=1 make test ARGS=variants_above     grades all of these pairs
+lab's tests can easily mistake for a bug. CI grades the first two pairs.
 """
 
-import os
-import random
 import subprocess
 import sys
 import unittest
 
+from full_run import IS_FULL
 from paths import ROOT
-from test_bug_sample import commit
 
-SLOW = 30
-SAMPLE = 3
+SLOW = 10
 PAIRS = (
     "links-made-at-start-under-election",
     "links-made-at-start-under-register",
@@ -46,8 +41,7 @@ PAIRS = (
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")
 class VariantsAbove(unittest.TestCase):
     def test_each_pair_gets_full_points(self):
-        count = len(PAIRS) if os.environ.get("ALL_PAIRS") else SAMPLE
-        for pair in random.Random(commit()).sample(PAIRS, count):
+        for pair in PAIRS if IS_FULL else PAIRS[:2]:
             with self.subTest(pair):
                 done = subprocess.run(
                     [sys.executable, "grader/grade", "--bug", pair,

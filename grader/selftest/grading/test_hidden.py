@@ -8,9 +8,10 @@ import sys
 import tempfile
 import unittest
 
+from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 60
+SLOW = 35
 
 from conclave.bugs import planted as bugs
 from conclave.common.failure import GraderError
@@ -241,7 +242,7 @@ async def unseen(c):
         self.assertEqual({lab["name"] for lab in found["labs"]},
                          {course.lab.name for course in
                           discover.load_all(ROOT / "labs")})
-        for bug, name in caught().items():
+        for bug, name in list(caught().items())[:None if IS_FULL else 3]:
             with self.subTest(bug):
                 planted = self.folder / "planted"
                 bugs.plant(bugs.load(bugs.path_of(ROOT / "solution", bug)),

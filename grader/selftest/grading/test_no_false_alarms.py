@@ -1,8 +1,7 @@
 """Correct code gets no memory warning.
 
-By default this grades the reference solution of the required labs, which `make
-grade` does not check, and two correct variants of labs 1 and 2.
-CONCLAVE_VARIANTS=all grades every lab and variant, which is slow.
+CI grades the reference solution of two labs, and a correct variant of labs 1
+and 2. The full run grades every lab and variant.
 """
 
 import os
@@ -13,11 +12,11 @@ import unittest
 
 from conclave.bugs import planted
 from conclave.course import discover
+from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 70
-IS_ALL = os.environ.get("CONCLAVE_VARIANTS") == "all"
-STRIDE = 20  # between the variants of a lab that are graded by default
+SLOW = 35
+SAMPLE = "rpc", "kv"  # The node of lab 5 runs the code of all required labs.
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")
@@ -25,7 +24,7 @@ class CorrectCode(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.courses = discover.load_all(ROOT / "labs")
-        cls.labs = [one.lab for one in cls.courses][:None if IS_ALL else 2]
+        cls.labs = [one.lab for one in cls.courses][:None if IS_FULL else 2]
 
     def check(self, lab, folder):
         done = subprocess.run(
@@ -41,7 +40,7 @@ class CorrectCode(unittest.TestCase):
 
     def test_the_reference_solution(self):
         for lab in (one.lab for one in self.courses
-                    if IS_ALL or not one.lab.elective):
+                    if IS_FULL or one.lab.name in SAMPLE):
             with self.subTest(lab.name):
                 self.check(lab, ROOT / "solution")
 
@@ -51,7 +50,7 @@ class CorrectCode(unittest.TestCase):
         for lab in self.labs:
             paths = sorted(ROOT.glob(f"solution/right/{lab.folder}/*.patch"))
             self.assertTrue(paths, lab.folder)
-            for path in paths if IS_ALL else paths[::STRIDE][:2]:
+            for path in paths if IS_FULL else paths[:1]:
                 with self.subTest(path.stem), \
                         tempfile.TemporaryDirectory() as folder:
                     planted.plant(known[path.stem], ROOT, pathlib.Path(folder))

@@ -11,9 +11,10 @@ import tempfile
 import unittest
 
 import sim_world
+from full_run import only_in_full_run
 from paths import ROOT
 
-SLOW = 80
+SLOW = 55
 NODE = ROOT / "solution" / "python-node"
 
 
@@ -60,6 +61,7 @@ class CorrectNodes(NodeCase):
         self.assert_only_simulator_tests_are_left_out(result, 35)
         self.assertRegex(output, r"(?s)Not applicable.*election/swarm")
 
+    @only_in_full_run
     def test_the_reference_solution_passes_lab_5(self):
         _, result = self.grade("kv", "--node",
                                shlex.quote(str(sim_world.real_node("kv"))))

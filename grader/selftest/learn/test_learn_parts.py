@@ -61,8 +61,8 @@ class WithLabs(unittest.TestCase):
         self.assertFalse(any(map(progress.hints, progress.steps)))
         courses = discover.load_all(ROOT / "labs", ["election"])
         hints = f"labs/{LAB}/{tasks.HINTS}"
-        self.assertIn(hints, files.package(ROOT, courses))
-        package = files.package(ROOT, courses, plan=plan)
+        self.assertIn(hints, files.package(ROOT, courses, is_local=True))
+        package = files.package(ROOT, courses, is_local=True, plan=plan)
         self.assertTrue(all(progress.recipe(one) for one in progress.steps
                             if one.folder == LAB and one.task.code))
         self.assertIn(b"### Recipe", package[hints].content)

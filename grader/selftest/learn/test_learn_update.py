@@ -11,13 +11,14 @@ import textwrap
 import unittest
 
 from conclave.common.c_source import functions_in
+from full_run import IS_FULL
 from learner import Workspace
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 from shared_objects import share_objects
 from task_cuts import Tasks
 
-SLOW = 100
+SLOW = 65
 SOLVE = """
 import pathlib, sys
 sys.path[:0] = "grader", "grader/selftest/support"
@@ -58,7 +59,7 @@ class Update(unittest.TestCase):
         old, top = work.home, work.home.parent
         mine = {path.relative_to(old): path.read_bytes()
                 for path in old.glob("labs/3-replication/*.c")}
-        for level in "guided", "goals", "open":
+        for level in ("guided", "goals", "open") if IS_FULL else ("open",):
             with self.subTest(level):
                 course = top / f"{level}.ini"
                 course.write_text(f"[course]\nguidance = {level}\n")

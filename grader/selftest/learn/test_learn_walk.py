@@ -1,6 +1,7 @@
 """Walks through every step with the partial solutions. Each check must fail
 before its step and pass after it. Of the earlier checks and of the planted
-faults, it takes a sample; grader/selftest/steps runs them all.
+faults, it takes a sample; grader/selftest/steps runs them all. CI takes the
+first four of every twelve steps, because neighbors share a grade.
 
     ONLY_LAB=election make test ARGS=learn_walk     walks through one lab
 """
@@ -12,12 +13,14 @@ import tempfile
 import unittest
 
 import step_mutants
+from full_run import IS_FULL
 from paths import ROOT
 from step_checks import Checker
 from task_cuts import Tasks
 
-SLOW = 190
+SLOW = 80
 MUTANTS = 2  # of each lab
+EVERY_STEP = IS_FULL or "ONLY_LAB" in os.environ
 
 
 class Walk(unittest.TestCase):
@@ -38,6 +41,8 @@ class Walk(unittest.TestCase):
                 [*listed, one.name].index(one.name), one.seeds))
 
         for at, step in enumerate(steps):
+            if at % 12 >= 4 and not EVERY_STEP:
+                continue
             tests, files = quick.tests[step.label], cuts.before(step.label)
             with self.subTest(before=step.id):
                 self.assertTrue(not step.code or quick.failure(files, tests)

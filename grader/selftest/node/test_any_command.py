@@ -50,6 +50,7 @@ def oracle_at(where, port):
 
 class AnyCommand(unittest.TestCase):
     group_size = 1
+    labs = LABS
 
     @contextlib.contextmanager
     def started_run(self, lab, seed, nodes, oracle):
@@ -73,7 +74,7 @@ class AnyCommand(unittest.TestCase):
                         *nodes.exits()])) from error
 
     def test_no_command_harms_a_store(self):
-        binaries = {lab: binary(lab) for lab in LABS}
+        binaries = {lab: binary(lab) for lab in self.labs}
         start = os.times()
         for seed in itertools.count(SEED):
             for lab, node in binaries.items():

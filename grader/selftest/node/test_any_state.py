@@ -9,15 +9,17 @@ previous kit too.
 
 import contextlib
 import hashlib
+import os
 
 import test_any_command
 from command_table import TAGS, shard_of
+from full_run import IS_FULL
 from previous_kit import previous_node
 from store_client import wait_until
 from store_nodes import SHARD_BYTES, Nodes, pipeline, size_of
 from store_run import RECORD_BYTES, Run, as_writes, is_error, short
 
-SLOW = 60
+SLOW = 35
 
 SPREAD_KEYS = 100_000
 TAGGED_KEYS = 30_000   # more than fit in one shard
@@ -176,10 +178,11 @@ class LargeRun(Run):
 
 class AnyState(test_any_command.AnyCommand):
     group_size = 3
+    if not (IS_FULL or "CPU_S" in os.environ):
+        labs = ["transactions"]  # Its node contains the other two.
 
     def setUp(self):
-        self.previous = {lab: previous_node(lab)
-                         for lab in test_any_command.LABS}
+        self.previous = {lab: previous_node(lab) for lab in self.labs}
 
     @contextlib.contextmanager
     def started_run(self, lab, seed, nodes, oracle):

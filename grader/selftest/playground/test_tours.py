@@ -1,6 +1,6 @@
 """The tours, and scenarios on seeded bugs.
 
-VARIANTS=all runs the tours on every correct variant of their labs, instead of
+The full run has the tours on every correct variant of their labs, instead of
 a sample. TAKEOVERS=N sets the number of random takeovers at each step.
 """
 
@@ -19,6 +19,7 @@ from conclave.playground.session import Session
 from conclave.puzzles import catalog
 from conclave.scenarios import initial, labs
 from conclave.scenarios.syntax import parse
+from full_run import IS_FULL
 from paths import ROOT
 from playing import alarms, endings, graded, played, random_moves, reference
 
@@ -43,7 +44,7 @@ class Tours(unittest.TestCase):
             variants = [
                 path.stem for path in sorted(ROOT.glob(
                     f"solution/right/*-{scenario.lab}/*.patch"))
-                if path.stem in SAMPLE or os.environ.get("VARIANTS") == "all"]
+                if path.stem in SAMPLE or IS_FULL]
             for name in variants:
                 self.check(replace(scenario, bug=name))
             checked.update(variants)

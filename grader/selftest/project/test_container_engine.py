@@ -18,6 +18,7 @@ import unittest
 
 from conclave.common import ports
 from conclave.processes import reaper
+from full_run import IS_FULL
 from learner import Screen
 from paths import ROOT
 from served_page import served_page
@@ -32,7 +33,7 @@ def has_engine():
         for name in ("podman", "docker"))
 
 
-@unittest.skipUnless(os.environ.get("CONCLAVE_REAL_CONTAINER"),
+@unittest.skipUnless(IS_FULL or os.environ.get("CONCLAVE_REAL_CONTAINER"),
                      "needs a container engine; make test-all runs it")
 class Engine(unittest.TestCase):
     def test_as_the_caller(self):

@@ -1,5 +1,5 @@
 """The runner of the self-tests never reports a plain success for work that the
-time limit or a missing git history prevented."""
+time limit prevented, and lists what it could not run."""
 
 import contextlib
 import importlib.util
@@ -19,6 +19,10 @@ SPEC = importlib.util.spec_from_file_location(
 runner = sys.modules[SPEC.name] = importlib.util.module_from_spec(SPEC)
 SPEC.loader.exec_module(runner)
 
+# The CPU seconds of all slow files. To make room, remove waste or sample a
+# matrix (support/full_run.py).
+MAX_SLOW_S = 3500
+
 
 def after_skipping(reason):
     tests = runner.Tests()
@@ -37,6 +41,10 @@ class NotRun(unittest.TestCase):
     def test_the_quick_and_the_slow_run_cover_every_file_once(self):
         self.assertCountEqual(chosen() + chosen("--slow"),
                               runner.HERE.rglob("test_*.py"))
+
+    def test_the_slow_files_stay_within_their_budget(self):
+        total_s = sum(map(runner.slow_s, chosen("--slow")))
+        self.assertLessEqual(total_s, MAX_SLOW_S)
 
     def test_make_test_fails_unless_all_tests_pass(self):
         top = pathlib.Path(tempfile.mkdtemp())
@@ -74,9 +82,9 @@ class NotRun(unittest.TestCase):
         self.assertEqual(len(tests.failed), 1)
         self.assertIn("test_late.py: not run", tests.failed[0])
 
-    def test_a_test_without_the_git_history_fails(self):
+    def test_a_test_without_the_git_history_is_only_listed(self):
         self.assertEqual(after_skipping("needs the git history"),
-                         (["test_x.X.test_y"], []))
+                         ([], ["test_x.X.test_y: needs the git history"]))
 
     def test_a_test_without_its_optional_tool_is_only_listed(self):
         self.assertEqual(after_skipping("gdb is not installed"),

@@ -33,7 +33,7 @@ def courses():
 
 @functools.lru_cache(maxsize=None)
 def package(level):
-    return files.package(ROOT, courses(), is_official=False,
+    return files.package(ROOT, courses(), is_official=False, is_local=True,
                          plan=workspace.at_level(CourseFile(), level))
 
 
@@ -198,7 +198,7 @@ class ChangeOfLevel(InDirectory):
 
 class SuppliedLabs(InDirectory):
     def test_only_the_supplied_source_passes_the_leak_check(self):
-        made = files.package(ROOT, courses(), plan=self.plan(
+        made = files.package(ROOT, courses(), is_local=True, plan=self.plan(
             "[course]\nsupply = 1: source\n[lab gossip]\n"))
         made = {name: entry for name, entry in made.items()
                 if name.startswith(("reference/", "course.ini"))}

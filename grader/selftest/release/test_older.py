@@ -3,6 +3,8 @@ run, and that folders which its nodes have left open whole: keys, times to
 live, versions, sessions, also when the node is killed at once.
 
 solution/released/KIT/ holds both of each kit; nothing there is ever changed.
+CI opens every kit's data, but builds the labs of only the first two kits, which
+differ most from today's.
 """
 
 import os
@@ -13,12 +15,13 @@ import tarfile
 import tempfile
 import unittest
 
+from full_run import IS_FULL
 from sim_world import real_node
 from paths import ROOT
 
 RELEASED = sorted(path.parent
                   for path in ROOT.glob("solution/released/*/stages.tar.gz"))
-SLOW = 50
+SLOW = 20
 BUILD = ROOT / (os.environ.get("BUILD") or "build") / "release"
 
 
@@ -57,7 +60,7 @@ class Released(unittest.TestCase):
                     self.opens(real_node(lab), kit, lab)
 
     def test_older_stages_build_and_open_their_data(self):
-        for kit in RELEASED:
+        for kit in RELEASED if IS_FULL else RELEASED[:2]:
             out = BUILD / f"older-{kit.name}"  # kept: it never changes
             stages = out / "stages"
             if not stages.exists():

@@ -5,7 +5,7 @@ little.
 The stand-in is as strict as the strictest: an ordinary user without an
 account, 100 processes, no namespaces, files of 100 MB, a package that cannot
 be written to. A system's minutes are counted in CPU time of two processors:
-this machine may be busy. Of the tests a few are run; CONCLAVE_PLATFORMS=all
+this machine may be busy. Of the tests a few are run; make test-all
 runs all of them, with LABS and without, and shares no objects.
 """
 
@@ -21,11 +21,11 @@ import tarfile
 import unittest
 
 import standin
+from full_run import IS_FULL
 from shared_objects import share_objects
 from standin import ROOT, USER
 
 SLOW = 60
-ALL = os.environ.get("CONCLAVE_PLATFORMS") == "all"
 SECRET = "a secret that is long enough\n"
 QUICK = ["--only", "rpc/warmup_all", "--only", "rpc/echo",
          "--only", "election/grants_a_vote", "--only", "kv/sets_and_gets",
@@ -40,7 +40,7 @@ def patient(text):
     """conclave.json for a busy machine; with few tests, unless all are due."""
     settings = json.loads(text)
     settings["minutes"] = 600
-    if not ALL:
+    if not IS_FULL:
         settings["words"] = QUICK
     return json.dumps(settings)
 
@@ -72,7 +72,7 @@ class Platforms(standin.Folder):
         """Prepares the package whose conclave.json this is."""
         self.settings = json.loads(path.read_text())
         path.write_text(patient(path.read_text()))
-        if not ALL:
+        if not IS_FULL:
             share_objects(path.parent)
 
     def run_it(self, words, cwd, env=None, **machine):
@@ -120,7 +120,7 @@ class Platforms(standin.Folder):
         self.assertIn("bubblewrap", said)
         self.assertEqual(
             json.loads(said.rstrip().splitlines()[-1])["scores"],
-            self.settings["points"] if ALL else {
+            self.settings["points"] if IS_FULL else {
                 lab.partition("-")[2]: POINTS[lab.partition("-")[2]]
                 for lab in self.LABS}, said)
 
@@ -180,7 +180,7 @@ class Platforms(standin.Folder):
         for lab in self.LABS:
             for path in (ROOT / "solution" / lab).glob("*.[ch]"):
                 shutil.copy(path, template / "labs" / lab)
-        if not ALL:
+        if not IS_FULL:
             share_objects(template)
         self.give(template)
         return template
@@ -210,7 +210,7 @@ class Platforms(standin.Folder):
         text = (checkout / ".github/workflows/classroom.yml").read_text()
         self.assertEqual(set(re.findall(r"uses: \S+@v(\d+)", text)), {"7"})
         lines = text.partition("run: |\n")[2].partition("      - uses")[0]
-        if not ALL:
+        if not IS_FULL:
             lines = lines.replace("--processes", shlex.join(
                 ["--processes", *QUICK[:4]]))
         (checkout / "step.sh").write_text(lines)
@@ -235,6 +235,6 @@ class WithoutLabs(Platforms):
     LABS = [path.name for path in sorted((ROOT / "solution").glob("[1-5]-*"))]
 
     def setUp(self):
-        if not ALL and "autolab" not in self.id():
-            self.skipTest("CONCLAVE_PLATFORMS=all")
+        if not IS_FULL and "autolab" not in self.id():
+            self.skipTest("make test-all runs it")
         super().setUp()

@@ -4,7 +4,7 @@ except where it violates a sentence of its own assignment.
 All labs of a kit run on that kit's own earlier labs, in the simulator.
 Randomized tests run a quarter of their seeds. A lab that several kits have in
 common, apart from comments and layout, is graded with the newest of them,
-whose tests demand the most.
+whose tests demand the most. CI grades only SAMPLE, which no release enlarges.
 
     ONLY_KIT=1.1 make test ARGS=released_scores     checks all labs of one kit
 """
@@ -23,11 +23,14 @@ from conclave.course.spec import SIM
 from conclave.engine.grading import Grading, Order
 from conclave.engine.runner import default_jobs
 from conclave.reports.report import Report
+from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 200
+SLOW = 45
 ARCHIVES = sorted(ROOT.glob("solution/released/*/stages.tar.gz"))
 SEED = 424242
+SAMPLE = {"1.0": "4-persistence", "1.1": "11-transactions",
+          "1.4": "2-election", "1.8": "3-replication"}
 
 # Kit -> test -> the bug, and the sentence of that kit that it violates.
 EXPECTED_LOSSES = {
@@ -80,6 +83,8 @@ class ReleasedScores(unittest.TestCase):
         for archive in reversed(ARCHIVES):
             kit = archive.parent.name
             labs = labs_of(archive) - graded
+            if not (IS_FULL or "ONLY_KIT" in os.environ):
+                labs = {lab for lab in labs if lab[0] == SAMPLE.get(kit)}
             if os.environ.get("ONLY_KIT", kit) != kit or not labs:
                 continue
             graded |= labs

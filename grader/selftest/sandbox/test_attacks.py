@@ -14,7 +14,7 @@ attack() is called as the node starts. Its comment says what it rests on:
     Builds: no, if it ends there; perhaps, if that depends on the level
     Slow: yes, if it takes long to be noticed
 
-CONCLAVE_ATTACKS=all tries each attack at every level that official grading
+The full run tries each attack at every level that official grading
 accepts; otherwise each meets one of them, in turn.
 """
 
@@ -30,6 +30,7 @@ import tempfile
 import unittest
 from dataclasses import dataclass
 
+from full_run import IS_FULL
 from paths import ROOT, SELFTEST
 
 SLOW = 110
@@ -39,7 +40,6 @@ from conclave.processes import reaper, sandbox, sandbox_probe
 from conclave.submissions import build
 
 FOLDER = SELFTEST / "sandbox" / "attacks"
-ALL = os.environ.get("CONCLAVE_ATTACKS") == "all"
 LIMIT_S = 900   # of one grade; far more than it takes
 TEST = "rpc/echo"
 SECRET = "the answers of the instructor's"
@@ -192,7 +192,7 @@ class Attacks(unittest.TestCase):
     def honest_score(self, base, world, test):
         """(points, out of) of the base without an attack: nothing, or all."""
         key = (base, world, test)
-        if not ALL:
+        if not IS_FULL:
             points = self.points[test]
             return (0 if base == "skeleton" else points), points
         if key not in self.honest:
@@ -233,13 +233,13 @@ class Attacks(unittest.TestCase):
 
 def _method(number, attack):
     def test(self):
-        if attack.slow and not ALL:
-            self.skipTest("slow; set CONCLAVE_ATTACKS=all to run it")
+        if attack.slow and not IS_FULL:
+            self.skipTest("slow; make test-all runs it")
         if attack.base == "reference" and not (ROOT / "solution").is_dir():
             self.skipTest("solution/ is missing")
-        chosen = self.levels if ALL else \
+        chosen = self.levels if IS_FULL else \
             [self.levels[number % len(self.levels)]]
-        worlds = attack.worlds if ALL else \
+        worlds = attack.worlds if IS_FULL else \
             [attack.worlds[number // 2 % len(attack.worlds)]]
         for level in chosen:
             for world in worlds:

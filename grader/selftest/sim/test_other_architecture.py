@@ -3,12 +3,11 @@
 The other architecture's code is cross-compiled and runs under qemu. By
 default, every tenth test of the core labs runs with one seed.
 
-    CROSS_TESTS=all make test ARGS=other_architecture     all tests of all labs
+    make test-all ARGS=other_architecture     all tests of all labs
 """
 
 import dataclasses
 import io
-import os
 import pathlib
 import shutil
 import subprocess
@@ -26,15 +25,15 @@ from conclave.reports.report import Report
 from conclave.submissions import architecture, reference
 from conclave.submissions.build import CHECKER, build_word
 from conclave.worlds import sim_process
+from full_run import IS_FULL, only_in_full_run
 from packing import reference as packed
 from paths import ROOT
 
-SLOW = 70
+SLOW = 45
 OTHER = architecture.cross(next(name for name in architecture.ARCHITECTURES
                                 if name != architecture.native().name))
 QEMU = [f"qemu-{OTHER.name}", "-L", f"/usr/{OTHER.name}-linux-gnu"]
 BUILT = ROOT / OTHER.below(build_word()) / "release"
-EVERYTHING = os.environ.get("CROSS_TESTS") == "all"
 COURSES = discover.load_all(ROOT / "labs")
 
 
@@ -71,7 +70,7 @@ class OtherArchitecture(unittest.TestCase):
             Report(io.StringIO()), run)
         grading.build()
         return [dataclasses.replace(one, seeds=1, brief=True)
-                for one in grading.trials[::1 if EVERYTHING else 10]]
+                for one in grading.trials[::1 if IS_FULL else 10]]
 
     def explore(self, node):
         return subprocess.run([self.sim, "explore", node, "seeds=3"],
@@ -79,7 +78,7 @@ class OtherArchitecture(unittest.TestCase):
 
     def test_trace_hashes_are_equal(self):
         for course in COURSES:
-            if course.lab.elective and not EVERYTHING:
+            if course.lab.elective and not IS_FULL:
                 continue
             node = f"{course.lab.binary}.so"
             make(node, "STAGES=solution")
@@ -113,6 +112,7 @@ class OtherArchitecture(unittest.TestCase):
         done = self.explore(self.work / "out" / "node-election.so")
         self.assertIn("explored seeds=3 failed=0", done.stdout, done.stderr)
 
+    @only_in_full_run
     def test_a_student_runs_the_nodes_of_lab_12(self):
         given = self.work / "election.nodes"
         given.write_bytes(pack.to_hand_out(ROOT, "election", "election"))

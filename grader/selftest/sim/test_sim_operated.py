@@ -8,10 +8,11 @@ import os
 import subprocess
 import unittest
 
+from full_run import IS_FULL
 from sim_world import ROOT, reference
 
-SLOW = 40
-SEEDS = int(os.environ.get("OPERATED_SEEDS", 100))
+SLOW = 15
+SEEDS = int(os.environ.get("OPERATED_SEEDS", 100 if IS_FULL else 20))
 
 # Rules that do not apply. A successor campaigns as soon as the leader asks it
 # to, and a leader that resigns releases the voters from their lease promises.

@@ -6,13 +6,14 @@ import subprocess
 import tempfile
 import unittest
 
+from full_run import IS_FULL
 from sim_world import BUILD, ROOT, Base, World, reference
 
 from conclave.worlds.sim_process import (SharedSimulator,
                                          Simulator, end_idle)
 
 
-SLOW = 60
+SLOW = 30
 
 
 class Trials(Base):
@@ -88,7 +89,8 @@ class Reference(unittest.TestCase):
         builds = [("debug", ""), ("asan", "")]
         if shutil.which("clang"):
             builds += [("release", "clang"), ("asan", "clang")]
-        for flavour, compiler in builds:
+        # CI takes the two builds that other tests need too.
+        for flavour, compiler in builds if IS_FULL else builds[1:3]:
             with self.subTest(flavour=flavour, compiler=compiler or "cc"):
                 build = BUILD / compiler if compiler else BUILD
                 self.assertEqual(

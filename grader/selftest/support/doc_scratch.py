@@ -164,7 +164,7 @@ class Scratch:
                 if not graded.exists():
                     self.run(f"grader/grade-class lab1/ --out {graded} "
                              f"--lab {lab} --secret course-secret "
-                             "--allow-weak-sandbox")
+                             "--allow-weak-sandbox --twice 0")
                 shutil.copytree(graded, self.kit / out, symlinks=True)
 
     def write_configuration(self) -> None:

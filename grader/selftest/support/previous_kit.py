@@ -36,6 +36,7 @@ def previous_node(lab):
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(
             ["make", "-s", f"node-{lab}", "STAGES=solution", "BUILD=build",
-             "FLAVOUR=release"], cwd=tree, env={**os.environ, "MAKEFLAGS": ""},
+             "FLAVOUR=release", "CFLAGS=-Og -g0"], cwd=tree,
+            env={**os.environ, "MAKEFLAGS": ""},
             stdout=subprocess.DEVNULL, check=True)
     return tree / "build/release/labs" / f"node-{lab}"
