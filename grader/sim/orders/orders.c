@@ -161,6 +161,7 @@ static bool obey_clock(const struct order *order)
         return false;
     if (sscanf(order->words[2], "%lf%c", &value, &rest) != 1 ||
         (order->words[0][0] == 'r' && !(value >= 0.1 && value <= 10)) ||
+        (order->words[0][0] == 's' && !(value >= 0 && value <= UINT32_MAX)) ||
         (order->words[0][0] == 'u' && !(value >= 0 && value <= MAX_UPTIME_US)))
         return order_refuse(order, "'%.40s' is not a valid clock setting",
                             order->words[2]);
@@ -171,6 +172,8 @@ static bool obey_clock(const struct order *order)
             world_set_rate(order->world, ids[i], value);
         else if (order->words[0][0] == 'w')
             world_jump_wall(order->world, ids[i], (int64_t)(value * 1000));
+        else if (order->words[0][0] == 's')
+            world_suspend(order->world, ids[i], (uint64_t)value);
         else if (order->words[0][0] == 'u')
             world_set_uptime(order->world, ids[i], (uint64_t)value);
         else
@@ -203,6 +206,7 @@ static const struct {
     {"rate", 3, 3, obey_clock},
     {"wall", 3, 3, obey_clock},
     {"jitter", 3, 3, obey_clock},
+    {"suspend", 3, 3, obey_clock},
     {"uptime", 3, 3, obey_clock},
     {"disk", 3, ORDER_MAX_WORDS, order_disk},
 };

@@ -15,6 +15,7 @@
  *     crash ID send|write|sync|synced|apply N     it dies at the N-th from now
  *                                   on; 0: it does not
  *     rate ID R    wall ID MS    jitter ID US        its clocks
+ *     suspend ID MS                 its clocks advance by this much at once
  *     uptime ID US                  its clock at time 0, from its next start on
  *     disk ID key=value ...         its disk (disk_set in disk.h); also
  *          flip=FILE,OFFSET,BIT     of what is durable, while ID is down

@@ -2,15 +2,15 @@
  * rpc_pace.c - lab 1's node: runs the warm-up's ticker and its retry, and
  * writes down, step by step, what they made of the time.
  *
- *     WARMUP.TICKS period_ms count slow_tick cancel_at [STRICT]
- *     WARMUP.RETRY max_attempts base_ms cap_ms outcomes cancel_at [STRICT]
+ *     WARMUP.TICKS period_ms count slow_tick cancel_at [STRICT | WITHIN ms]
+ *     WARMUP.RETRY max_attempts base_ms cap_ms outcomes cancel_at [the same]
  *
  * outcomes is a list ("-6,-6,0"), one for each attempt. cancel_at: the caller's
  * token fires in that tick, or in that attempt; -1: never. See rpc_steps.h for
  * the answer.
  *
  * STRICT also records a negative sleep, and a pause after the last attempt. It
- * needs the simulator's clock.
+ * needs the simulator's clock. WITHIN gives the caller's token a deadline.
  *
  * Nothing else asks how long something took, for a slow machine could not be
  * told from a slow program. Who waits too long is overtaken by a watch that
@@ -66,6 +66,18 @@ static void pace_release(struct pace *pace)
 {
     if (--pace->users == 0)
         free(pace);
+}
+
+/* Opens the caller's scope. The command's option starts at argv[option]. */
+static void pace_open(struct pace *pace, const struct client_request *request,
+                      int option)
+{
+    int64_t within_ms;
+
+    cancel_open(&pace->scope);
+    if (request->argc == option + 2 &&
+        word_to_int(request->argv[option + 1], &within_ms) == OK)
+        cancel_after(&pace->scope, (uint32_t)within_ms);
 }
 
 static void pace_over(struct pace *pace)
@@ -129,15 +141,15 @@ static void await_ticks_command(struct client_request *request)
     struct pace *pace = pace_new();
     uint64_t count;
 
-    if (app_number(request, 1, 60000, &pace->base_ms) &&
+    if (app_number(request, 1, INT32_MAX, &pace->base_ms) &&
         app_number(request, 2, MAX_STEPS / 2, &count) &&
         word_to_int(request->argv[3], &pace->slow) == OK &&
         word_to_int(request->argv[4], &pace->cancel_at) == OK) {
-        cancel_open(&pace->scope);
+        pace_open(pace, request, 5);
         pace->start_us = node_now_us();
         int outcome = await_ticks((uint32_t)pace->base_ms, (int)count,
                                   await_tick, pace);
-        if (request->argc > 5 && conclave_sleep_wrapped())
+        if (request->argc == 6 && conclave_sleep_wrapped())
             step(&pace->steps, "negative sleep");
         pace_over(pace);
         steps_answer(&pace->steps, request, outcome_name(outcome));
@@ -199,10 +211,10 @@ static void await_retry_command(struct client_request *request)
         app_number(request, 2, 60000, &pace->base_ms) &&
         app_number(request, 3, 60000, &pace->cap_ms) &&
         read_outcomes(request, pace)) {
-        cancel_open(&pace->scope);
+        pace_open(pace, request, 6);
         int outcome = await_retry((int)attempts, (uint32_t)pace->base_ms,
                                   (uint32_t)pace->cap_ms, await_attempt, pace);
-        if (request->argc > 6 && pace->steps.count > 0 &&
+        if (request->argc == 7 && pace->steps.count > 0 &&
             node_now_us() > pace->last_us + EARLY_US)
             step(&pace->steps, "final pause");
         pace_over(pace);
@@ -213,6 +225,6 @@ static void await_retry_command(struct client_request *request)
 
 void rpc_pace_start(void)
 {
-    client_command("WARMUP.TICKS", 5, 6, await_ticks_command);
-    client_command("WARMUP.RETRY", 6, 7, await_retry_command);
+    client_command("WARMUP.TICKS", 5, 7, await_ticks_command);
+    client_command("WARMUP.RETRY", 6, 8, await_retry_command);
 }

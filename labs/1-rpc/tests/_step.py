@@ -6,7 +6,8 @@ from typing import Any, Awaitable, Callable
 
 from conclave import Cluster
 
-from .endings import BEGINNINGS, ENDINGS, KINDS, end_call, start_too_late
+from .endings import (BEGINNINGS, ENDINGS, KINDS, _check_prompt_ends, end_call,
+                      start_too_late)
 from .resources import REPEATS, REST_MS
 from .words import Seat, peer_test
 
@@ -45,3 +46,4 @@ async def check_endings(c: Cluster, seat: Seat, kind: str) -> None:
             await end_call(c, seat, kind, ending, retries)
     for state in BEGINNINGS:
         await start_too_late(c, kind, state)
+    await _check_prompt_ends(c, seat, kind)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Awaitable, Callable
 
 from conclave import Cluster
+from conclave.language._durations import check_prompt
 
 from ._step import check_freed, step_check
 from .endings import BEGINNINGS, SLACK_MS, fill_stream, start_too_late
@@ -59,9 +60,11 @@ async def calls_wait(c: Cluster) -> None:
     for name in "abc":
         check_answer(c, await c.cmd(1, "RPC.PENDING"), len(orders),
                      "rpc_pending")
+        fired_ms = c.now_ms()
         await c.cmd(1, "RPC.CANCEL", name)
         check_answer(c, await orders.pop(name).answer(), "RPC_CANCELLED",
                      "outcome of a call whose wait is cancelled")
+        check_prompt(c, fired_ms, "a call")
 
 
 @step_check("3c", "A", "A call returns the outcome and text of its own reply",

@@ -9,6 +9,7 @@ from typing import Any, Tuple
 
 from conclave import Cluster
 from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .words import (CALM, LONG_MS, SERVICE, begin_all, check_answer,
                     cluster_test, failed, linked, short)
@@ -155,6 +156,20 @@ class Load:
                      observed=f"it refused method {min(refused, default=0)}")
 
 
+async def _check_full_after(c: Cluster, duration_ms: int) -> None:
+    """The bucket is emptied, and then no request arrives for a long time."""
+    rate = c.config["serve_rate"]
+    burst = "RPC.MANY", 1, "echo", "", rate, "WINDOW", 1
+    await c.cmd(1, *burst)
+    emptied_ms = c.now_ms()
+    await c.sleep(1100)
+    await suspend(c, 1, duration_ms, emptied_ms)
+    reply = await c.cmd(1, *burst)
+    c.check(b"RPC_REFUSED" not in reply, node=1, hint=WIDTH_HINT,
+            expected=f"node 1 admits {rate} requests, because its bucket has "
+                     "long been full", observed=short(reply))
+
+
 @cluster_test("A node admits neither more nor fewer requests than its limits "
               "allow", part="C", points=1, nodes=2, worlds=("sim",),
               needs="health", behind=("rate", "overload"),
@@ -165,7 +180,8 @@ async def any_load(c: Cluster) -> None:
     """Requests arrive in bursts after long pauses, and then steadily, a little
     faster than serve_rate. Next, slow requests occupy all slots but one, then
     all, and then none. A model of the token bucket and the slots gives the
-    fewest and the most requests that the node may admit."""
+    fewest and the most requests that the node may admit. Finally, bursts are
+    about an hour apart."""
     await linked(c, 2, 1)
     load = Load(c)
     await load.fill_and_empty()
@@ -180,3 +196,6 @@ async def any_load(c: Cluster) -> None:
     await load.check_busy(0)
     await load.fill_and_empty()
     await load.check_busy(0)
+    if load.rate == 7:  # Once is enough: a ticker may make up for each tick.
+        for duration_ms in long_durations_ms(c):
+            await _check_full_after(c, duration_ms)

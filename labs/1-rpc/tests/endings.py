@@ -14,6 +14,7 @@ from typing import Any, List, Optional
 from conclave import Cluster, Failure, Frame, RespError
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language._durations import check_prompt
 
 from .retry import operation
 from .words import (CALLS, FAILED, GROUPS, LONG_MS, MAX_BODY, NO_METHOD,
@@ -183,6 +184,7 @@ async def end_call(c: Cluster, seat: Seat, kind: str, ending: str,
     c.note(f"next case: {kind} {ending}, while a second call of the same kind "
            "is in flight")
     twin = await start_call(c, seat, kind) if c.rng.random() < 0.5 else None
+    deadline_ms = c.now_ms() + SHORT_MS
     call = await start_call(c, seat, kind, options)
     twin = twin or await start_call(c, seat, kind)
     if is_retried:
@@ -213,6 +215,8 @@ async def end_call(c: Cluster, seat: Seat, kind: str, ending: str,
                                   one is call and "WITHIN" in options),
                 rule=GROUPS if "call to" in kind else
                 RETRIES if KINDS[kind][1] else CALLS)
+        if one is call and "WITHIN" in options:
+            check_prompt(c, deadline_ms, kind)
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
                  f"number of pending calls after {kind} {ending}")
     if "session" in kind:
@@ -233,6 +237,30 @@ async def cancel(c: Cluster, call: Call, kind: str) -> None:
                      f"{told}" if told else "no CANCEL frame was sent",
             hint="Send CANCEL for every call whose token fires. The server "
                  "decides whether to stop the work.")
+
+
+async def _cancel_promptly(c: Cluster, call: Call, kind: str) -> None:
+    fired_ms = c.now_ms()
+    await c.cmd(1, "RPC.CANCEL", call.name)
+    seen = await outcome_of(call, kind)
+    c.check(seen == "RPC_CANCELLED", observed=seen,
+            expected=f"{kind} that is cancelled returns RPC_CANCELLED")
+    check_prompt(c, fired_ms, kind)
+
+
+async def _check_prompt_ends(c: Cluster, seat: Seat, kind: str) -> None:
+    """Cancels a call while it waits for a reply, and during its pauses."""
+    await _cancel_promptly(c, await start_call(c, seat, kind), kind)
+    if not KINDS[kind][1]:
+        return
+    for _ in range(4):  # A random pause can be shorter than the tolerance.
+        call = await start_call(c, seat, kind, ("TIMEOUT", LONG_MS))
+        for _ in range(3):
+            await refuse_twice(c, seat, call)
+        await seat.answer(call.request, outcome=REFUSED, text="busy")
+        c.note("node 2 refuses seven attempts, so the call pauses")
+        await c.sleep(2)
+        await _cancel_promptly(c, call, kind)
 
 
 async def answer_retries(c: Cluster, seat: Seat, calls: List[Call]) -> None:
@@ -272,6 +300,7 @@ async def start_too_late(c: Cluster, kind: str, state: str) -> None:
     """Starts a call that has no time left. Node 2 does not reply."""
     when, wanted = BEGINNINGS[state]
     before, behind = KINDS[kind]
+    fired_ms = c.now_ms()
     order = await begin(c, 1, *before, "late", *behind,
                         *["late"] * ("SESSION" in behind), "BEGIN", state)
     seen = await outcome_of(Call("late", order, None), kind)
@@ -279,6 +308,7 @@ async def start_too_late(c: Cluster, kind: str, state: str) -> None:
             expected=f"{kind} that starts {when} returns {wanted}",
             hint="A token can fire before a call starts. Every wait under "
                  "that token then ends at once, with the token's reason.")
+    check_prompt(c, fired_ms, kind)
     check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
                  "number of pending calls")
 
@@ -326,6 +356,9 @@ async def every_ending(c):
         check_answer(c, await c.cmd(1, "RPC.PING", 9, SHORT_MS),
                      "RPC_UNREACHABLE",
                      "outcome of a PING to node 9, to which no stream is up")
+    if c.kit_at_least("1.9"):
+        for kind in KINDS:
+            await _check_prompt_ends(c, seat, kind)
     [reply] = await all_at_once(c, 1, [(
         "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS,
         "TIMEOUT", SHORT_MS)])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, List
 
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from .messages import Service
 from .retry import operation
 from .words import (CALM, FAILED, LONG_MS, MANY, MAX_BODY, NO_METHOD, ONCE,
@@ -222,7 +223,8 @@ async def makes_room(c):
     served. The table must never hold more than two clients. Then client 3's
     requests end in every possible way. After that, the new clients 4 and 5
     must get the two table entries. Client 4 stays active, so client 5 must be
-    evicted to admit later clients."""
+    evicted to admit later clients. In the simulator, a client is also silent
+    for about an hour."""
     [seat] = await around(c, 1, 2)
     for client in 1, 2:
         await seat.call(Service.ADD, client=client, sequence=1, amount=1)
@@ -265,6 +267,15 @@ async def makes_room(c):
                       f"{client - 1} is evicted", limit_s=10,
                       hint="Client 4 is the oldest client but is still active. "
                            "Skip it and evict a newer client that is silent.")
+    for client, duration_ms in enumerate(long_durations_ms(c), 8):
+        await is_served(client - 1, True)
+        silent_ms = c.now_ms()
+        await c.sleep(1000)
+        await suspend(c, 1, duration_ms, silent_ms)
+        c.check(await is_served(client, False), hint=WIDTH_HINT,
+                expected=f"client {client} is served, because client "
+                         f"{client - 1} has long been silent",
+                observed="it was refused")
 
 
 async def end_in_every_way(c: Any, seat: Seat, client: int) -> None:

@@ -8,11 +8,14 @@ from __future__ import annotations
 
 from typing import Any, List, Sequence, Set
 
-from conclave import test
+from conclave import Cluster, test
 from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language._durations import (WIDTH_HINT, check_prompt,
+                                          checks_durations, long_durations_ms,
+                                          suspend)
 
 from .events import check_events
-from .words import WARMUP, steps_of
+from .words import WARMUP, begin, steps_of
 
 MAX_FAN_OUT = 64
 # The node reports a pause that is too long by half, and a tick that is late by a
@@ -48,6 +51,29 @@ def starts(count: int) -> Set[str]:
 def strict(c: Any) -> List[str]:
     """The option for checks that need an exact clock and kit 1.6's text."""
     return ["STRICT"] if c.proxy.name == "sim" and c.kit_at_least("1.6") else []
+
+
+async def _cancel_in_pause(c: Cluster, function: str, command: Sequence[Any],
+                           events: Sequence[str]) -> None:
+    """The caller's deadline passes during the command's first pause."""
+    if not checks_durations(c):
+        return
+    fired_ms = c.now_ms() + 1000 / _FAST_CLOCK[1]
+    check_events(c, await c.cmd(1, *command, "WITHIN", 1000), function,
+                 "RPC_TIMEOUT", [*events, "returned"],
+                 "the caller's deadline passes during a pause")
+    check_prompt(c, fired_ms, function)
+
+
+async def _tick_after(c: Cluster, period_ms: int, duration_ms: int) -> None:
+    """The only tick becomes due while the node does not run."""
+    order = await begin(c, 1, "WARMUP.TICKS", period_ms, 1, -1, -1)
+    await c.sleep(20)
+    await suspend(c, 1, duration_ms)
+    with c.hint(WIDTH_HINT):
+        check_events(c, await order.answer(), "await_ticks", "OK",
+                     ["tick 1", "returned"],
+                     f"the tick runs once {period_ms} ms have passed")
 
 
 @test("future_start runs the job in a new coroutine", part="warmup", points=0,
@@ -100,7 +126,8 @@ async def warmup_retry(c):
     """The test calls await_retry four times. In the first call, the job fails
     a few times and then succeeds. In the second, the job always fails, and
     base_ms is above cap_ms. In the third, the caller is cancelled. In the
-    fourth, the job succeeds on the last of 40 attempts."""
+    fourth, the job succeeds on the last of 40 attempts. In the simulator, a
+    deadline also passes during a pause."""
     fails = c.rng.randint(3, 6)
     outcomes = [some_failure(c) for _ in range(fails)]
     reply = await c.cmd(1, "WARMUP.RETRY", 9, 300, 700, words([*outcomes, 0]),
@@ -140,6 +167,9 @@ async def warmup_retry(c):
         [*(f"attempt {k}" for k in range(40)), "returned"],
         "OK from the last of 40 attempts, with pauses of 128, 256, 256, ... ms "
         "throughout (39 doublings would overflow 32 bits)")
+    await _cancel_in_pause(
+        c, "await_retry", ["WARMUP.RETRY", 2, 60_000, 60_000, "-6,0", -1],
+        ["attempt 0"])
 
 
 @test("await_ticks stays on schedule after a slow tick", part="warmup",
@@ -151,7 +181,9 @@ async def warmup_retry(c):
 async def warmup_ticks(c):
     """One tick takes two and a half periods. The next two ticks are then
     overdue and must run immediately, and the tick after those two must be on
-    time. In a second call, the caller is cancelled during a tick."""
+    time. In a second call, the caller is cancelled during a tick. In the
+    simulator, a deadline passes between ticks, and a tick is an hour away or
+    an hour late."""
     count = c.rng.randint(5, 9)
     slow = c.rng.randint(2, count - 3)
     reply = await c.cmd(1, "WARMUP.TICKS", 400, count, slow, -1)
@@ -168,6 +200,11 @@ async def warmup_ticks(c):
         [*(f"tick {k}" for k in range(1, last + 1)), "returned"],
         f"the caller is cancelled during tick {last}, so tick {last + 1} does "
         "not run and await_ticks returns RPC_CANCELLED")
+    await _cancel_in_pause(c, "await_ticks",
+                           ["WARMUP.TICKS", 60_000, 1, -1, -1], [])
+    for duration_ms in long_durations_ms(c):
+        for period_ms in 1000, duration_ms:
+            await _tick_after(c, period_ms, duration_ms)
 
 
 @test("await_all starts all jobs at once and waits for all of them",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Iterator
 
 from conclave import Cluster, test
+from conclave.language._durations import check_prompt
 
 from .controller import FIVE, all_is_done
 from .words import (ALONE, MOVES, all_have_left, ask, key_in, map_of, move,
@@ -36,8 +37,10 @@ async def cancelled_anywhere(c: Cluster) -> str:
     await c.link("*", "*", delay_ms=DELAY_MS)
     for count, within_ms in enumerate(deadlines()):
         group = 2 + count % 2
+        fired_ms = c.now_ms() + within_ms
         reply = await ask(c, 4, "SHARD", "MOVE", group, *keys,
                           "WITHIN", within_ms)
+        check_prompt(c, fired_ms, "await_shards_move")
         told = await map_of(c, 5)
         is_done = all(told[1 + 2 * one:3 + 2 * one] == [group, group]
                       for one in keys)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from conclave import Cluster, test
+from conclave.language._durations import check_prompt
 from conclave_lab_10_sharding.cancelled import DELAY_MS, deadlines
 from conclave_lab_10_sharding.words import ALONE, ask, key_in, word_of
 
@@ -24,6 +25,7 @@ async def cancelled_anywhere(c: Cluster) -> str:
         # This also raises the node's IDs above those of the other node.
         await transact(c, 4, ["SET", payer, 5], ["SET", payee, 5])
         await c.sleep(10 * DELAY_MS)
+        fired_ms = c.now_ms() + within_ms
         reply = await ask(c, 4, "TXN", "TRANSFER", 1, payer, payee,
                           "WITHIN", within_ms)
         is_lost = word_of(reply) == "LOST"
@@ -31,6 +33,8 @@ async def cancelled_anywhere(c: Cluster) -> str:
                 expected="the transfer returns LOST, or the balances 4 and 6",
                 hint="After a wait that returns CANCELLED, there is no vote "
                      "and no decision to read. Return TRANSACTED_LOST.")
+        if is_lost:
+            check_prompt(c, fired_ms, "a transaction that returns LOST")
         await c.sleep(c.rng.choice((0, 500)))
         seen = await transact(c, c.rng.choice((4, 5)), ["GET", payer],
                               ["GET", payee])

@@ -1,6 +1,9 @@
 """Part A: the set."""
 
-from conclave import test
+from collections import Counter
+
+from conclave import Cluster, test
+from conclave.observed.history import listed
 
 from ._model import AVAILABLE, CONVERGES, LIMIT_S, Model, slow_chain
 
@@ -70,7 +73,7 @@ async def partition_heals(c):
     await model.converged()
 
 
-@test("Nodes pass on the elements of other nodes", part="A", points=3, nodes=5,
+@test("Nodes pass on the elements of other nodes", part="A", points=2, nodes=5,
       needs="set_spreads", rule=CONVERGES)
 async def relays(c):
     """Five nodes form a chain, and each reaches only its neighbors. In the
@@ -80,6 +83,36 @@ async def relays(c):
     for node in chain:
         await model.add(node)
     await model.converged()
+
+
+# Sixteen real processes would be expensive.
+@test("Any three links are enough for a node", part="A", points=1,
+      ids=range(16), worlds=("sim",), needs="set_spreads", behind="relays",
+      rule=CONVERGES)
+async def unused_links(c: Cluster) -> None:
+    """The test counts the messages on each link while elements spread. One
+    node then keeps only the three links that it has used least."""
+    model = Model(c)
+    with c.story.quiet():
+        for node in c.ids:
+            await model.add(node)
+    await model.sleep(3000)
+    await model.converged()
+    sent = Counter((frame.frm, frame.to) for frame in c.frames if frame.size)
+    node = min(c.ids, key=lambda node: sum(node in link for link in sent))
+    peers = sorted(set(c.ids) - {node},
+                   key=lambda peer: sent[node, peer] + sent[peer, node])
+    with c.story.quiet():
+        for peer in peers[3:]:
+            await c.cut(node, peer)
+    c.note(f"node {node} loses all links except those to "
+           f"{listed('node', sorted(peers[:3]))}", "link")
+    await model.add(node)
+    await model.add(peers[-1])
+    with c.hint("A fixed set of neighbors can be cut off while other links "
+                "work. Check that each node tries every peer from time to "
+                "time."):
+        await model.converged()
 
 
 # With real processes, it would mostly wait.

@@ -5,6 +5,7 @@ import asyncio
 
 from conclave import test
 from conclave.common import wraps
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from ._lists import LISTS, lists_become, lists_stay
 from ._model import LIMIT_S, Model, keep_links, slow_chain
@@ -27,7 +28,8 @@ async def crash_noticed(c):
 @test("Nodes that gave each other up meet again", points=2, nodes=4,
       needs="crash_noticed", **_PART)
 async def long_partition(c):
-    """A partition lasts until each side has dropped the other."""
+    """A partition lasts until each side has dropped the other. Later, all
+    nodes but one stay down for about an hour."""
     model, sides = Model(c), ([1, 2], [3, 4])
     await lists_become(c, c.ids)
     await c.sleep(2000)
@@ -39,6 +41,17 @@ async def long_partition(c):
     await c.heal()
     await lists_become(c, c.ids)
     await model.converged()
+    for duration_ms in long_durations_ms(c):
+        await c.start()
+        await lists_become(c, c.ids)
+        await c.sleep(2000)
+        await c.power_cut(2, 3, 4)
+        died_ms = c.now_ms()
+        await c.sleep(LIMIT_S * 1000)
+        await lists_become(c, [1])
+        await suspend(c, 1, duration_ms, died_ms)
+        with c.hint(WIDTH_HINT):
+            await lists_stay(c, [1], 1)
 
 
 @test("A node that only some peers can reach stays on every list", points=2,

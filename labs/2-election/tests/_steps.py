@@ -14,6 +14,7 @@ from conclave.common.tolerance import TOLERANCE_MS
 
 from . import compacted
 from .causes import HINT, test
+from .timer import _check_long_overdue
 from .voter import LOG, SLOW_STORE, _check_term_of_vote, ask_during_syncs
 from .words import (ALL, CALM, CANDIDATES, DURABLE, FOLLOWERS, LOG_CHECK,
                     PATIENT, SAFETY, SPLIT, VOTE_1, VOTE_2, campaigns,
@@ -122,7 +123,8 @@ async def voter_without_entries(c: Cluster) -> None:
             config=dict(_STEADY, election_max_ms=2000), rule=SPLIT)
 async def times_out(c: Cluster) -> None:
     """No peer leads or votes, and the wall clock jumps back. The test watches
-    the node's term for twelve timeouts."""
+    the node's term for twelve timeouts. Then the node is paused for about an
+    hour."""
     two, _ = await sit(c, 2, 3)
     await _assume(c, "follower")
     await c.jump_wall(1, -3_600_000)
@@ -152,6 +154,7 @@ async def times_out(c: Cluster) -> None:
             expected=f"timeouts vary between {low} and {high} ms",
             observed=f"they all took about {lengths[-1]} ms",
             hint="Choose a new random timeout in every restart_timer.")
+    await _check_long_overdue(c)
 
 
 @_candidate("A candidate syncs its term and its vote", config=_STEADY,

@@ -5,12 +5,30 @@ from __future__ import annotations
 from collections import Counter
 from typing import Dict, List
 
-from conclave import Method
+from conclave import Cluster, Method
+from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .causes import HINT, test
 from .words import (BRISK, FOLLOWERS, LOG_CHECK, OF_FIVE, RESTLESS, SPLIT,
                     TIMING, campaigns, check_campaigns_justified, requests,
                     rounds_of_campaigns, sit, term_of)
+
+
+async def _check_long_overdue(c: Cluster) -> None:
+    """Node 1, which no peer leads or elects, is paused for about an hour."""
+    timeout_ms = c.config["election_max_ms"] / c.spec.clocks.get(1, 1)
+    for duration_ms in long_durations_ms(c):
+        term = (await c.status(1))["term"]
+        await c.pause(1)
+        await c.sleep(timeout_ms)
+        await suspend(c, 1, duration_ms)
+        await c.resume(1)
+        await c.sleep(timeout_ms + TOLERANCE_MS)
+        c.check((await c.status(1))["term"] > term, hint=WIDTH_HINT,
+                expected="node 1 starts an election, because its timeout "
+                         "expired long ago",
+                observed=f"it is still in term {term}")
 
 
 @test("A candidate starts new elections after random timeouts",
@@ -60,12 +78,14 @@ async def campaigns_again(c):
 async def not_on_the_wall_clock(c):
     """The node's monotonic clock runs ten times as fast as the wall clock, so
     its 20 s timeout expires after 2 s. A timer that uses the wall clock would
-    wait for 20 s."""
+    wait for 20 s. In the simulator, the node is then paused for about an
+    hour."""
     await sit(c, 2, 3)
     await c.until(lambda: campaigns(c, 1), limit_s=12, rule=TIMING,
                   what="node 1 starts an election after 20 s on its monotonic "
                        "clock (2 s on the wall clock)",
                   hint="Compute deadlines from node_now_us.")
+    await _check_long_overdue(c)
 
 
 @test("Refusing a vote does not restart the election timer", part="B", points=3,

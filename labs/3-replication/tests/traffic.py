@@ -10,6 +10,7 @@ import asyncio
 from typing import Any, List
 
 from conclave import Follower, follow
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._load import check_ends_under_load
 
 from .causes import test
@@ -278,7 +279,8 @@ async def _catch_up_on_tiny_commands(c: Any, two: Follower, three: Follower
       needs="commits", worlds=("sim",), rule=BUDGET)
 async def nothing_sent_twice(c):
     """Forty commands of 1000 bytes are proposed, some sequentially and some
-    concurrently. Then the cluster is idle for ten heartbeat intervals."""
+    concurrently. Then the cluster is idle for ten heartbeat intervals.
+    Finally, the leader is paused for about an hour."""
     two, three = await follow(c, 2, 3)
     await until_led(c, two, three)
     for number in range(20):
@@ -302,6 +304,14 @@ async def nothing_sent_twice(c):
                                       "heartbeat intervals",
             observed=f"{idle} AppendEntries to node 2",
             rule=LEADERS + " 1")
+    for duration_ms in long_durations_ms(c):
+        await c.pause(1)
+        await c.sleep(c.config["election_min_ms"])
+        await suspend(c, 1, duration_ms)
+        start = len(two.appends)
+        await c.resume(1)
+        await c.until(lambda: len(two.appends) > start, rule=LEADERS + " 1",
+                      what="node 1 sends heartbeats again", hint=WIDTH_HINT)
 
 
 @test("Each sequential command costs at most two requests per peer",

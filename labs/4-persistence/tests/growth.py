@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from conclave import SNAPSHOT, Cluster, test
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._load import check_ends_under_load
 
 from .words import (ALONE, COMPACT, SOON_S, back, beginning, commands, leads,
@@ -68,7 +69,7 @@ async def seldom_if_large(c):
     counts the snapshots taken during that time: there must be at least 3 and
     at most 20. Before that, the log exceeds its limit once with many tiny
     commands, once with a single large one, and once while commands keep
-    arriving."""
+    arriving. Finally, two snapshots are about an hour apart."""
     await leads(c)
     if c.kit_at_least("1.7"):
         await _limit_counts_bytes(c)
@@ -90,6 +91,14 @@ async def seldom_if_large(c):
                                  "the log reaches a quarter of the last "
                                  "snapshot's size (at most 600 KB)",
             observed=f"{count} snapshots")
+    for duration_ms in long_durations_ms(c):
+        await c.sleep(1000)
+        await suspend(c, 1, duration_ms)
+        first = c.log.reached(1)
+        await write(c, commands(f"after {first}.", 4, size=64_000))
+        await c.until(lambda: _covered(c) > first, limit_s=SOON_S,
+                      what="a snapshot is taken of a log that exceeds its "
+                           "limit", hint=WIDTH_HINT)
     return f"{count} snapshots"
 
 

@@ -12,6 +12,7 @@ from conclave.language.client import describe_reply
 
 from . import pool
 from .drawn import Drawn, drawn
+from .expiry import _check_long_lives
 from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, SILENT, STALLED, Ask, stalled
 from .state import _check_one_moment
@@ -119,7 +120,8 @@ async def deletes_take_versions(c: Cluster) -> None:
             "take the timestamps from kv_now_ms().")
 async def time_in_the_log(c: Cluster) -> None:
     """A key expires while the wall clock jumps. The node then restarts and
-    replays its log. Finally, the kit adds a KV_TICK to a large transaction."""
+    replays its log. Finally, the kit adds a KV_TICK to a large transaction. An
+    idle hour follows."""
     store = await drawn(c)
     await store.send([("SET", "brief", b"1", "PX", 1000),
                       ("SET", "stays", b"1"),
@@ -144,6 +146,7 @@ async def time_in_the_log(c: Cluster) -> None:
     c.check(reply == [value] * 3, observed=describe_reply(reply),
             expected="three GETs and a KV_TICK return the three values",
             hint="KV_TICK appends exactly one reply.")
+    await _check_long_lives(c)
 
 
 @_step("4b", "A",

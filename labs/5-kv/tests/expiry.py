@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from conclave import test
+from conclave import Cluster, test
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .words import (ALONE, COMMANDS, EXPIRY, HOUR_MS, STATE, leader,
                     number, says, version_of)
@@ -35,12 +36,25 @@ async def readers_at_once(c: Any, node: int) -> None:
                            for key, life_ms in keys.items() for _ in range(2)))
 
 
+async def _check_long_lives(c: Cluster) -> None:
+    """One key expires during an idle hour, and another outlives that hour."""
+    for duration_ms in long_durations_ms(c):
+        await says(c, 1, b"OK", "SET", "minute", "1", "EX", 60)
+        await says(c, 1, b"OK", "SET", "hour", "1", "PX", duration_ms + 9000)
+        await suspend(c, 1, duration_ms)
+        with c.hint(WIDTH_HINT):
+            await says(c, 1, None, "GET", "minute", rule=EXPIRY)
+            left_ms = await number(c, 1, "PTTL", "hour")
+            c.check(0 < left_ms <= 9000, observed=f"PTTL returned {left_ms}",
+                    expected="the key 'hour' has at most 9000 ms left")
+
+
 @test("A key disappears when it expires", part="A", points=3,
       nodes=1, config=ALONE, needs="sets_and_gets", rule=EXPIRY)
 async def expires(c):
     """The client uses SET with EX and PX, and TTL, and then lets time pass
     without writing anything. Finally, in the simulator only, many clients read
-    at once."""
+    at once. An idle hour follows."""
     one = await leader(c)
     await says(c, one, b"OK", "SET", "long", "1", "EX", 1000)
     await c.sleep(200)
@@ -71,6 +85,7 @@ async def expires(c):
     await says(c, one, -1, "TTL", "short", rule=EXPIRY)
     if c.proxy.name == "sim":   # a machine that stalls lets keys live longer
         await readers_at_once(c, one)
+    await _check_long_lives(c)
 
 
 @test("The state's time never goes backward, even across a snapshot", part="A",

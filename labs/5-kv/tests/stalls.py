@@ -15,6 +15,7 @@ from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 
 from conclave import Cluster, Follower, RespError, follow, leads, power_cut
 from conclave.common.resp import encode_command
+from conclave.language._durations import check_prompt
 from conclave.language.client import describe, describe_reply
 
 from .store_model import READS, Words, in_words, is_so
@@ -196,7 +197,15 @@ class Stalls:
         """The kit ends the waits of a stalled leader (kv_store.c)."""
         hint = ("Check the result of every await_ call. After a token has "
                 "fired, each wait under it returns at once.")
+        fired_ms = None
+        writes = [task for ask, task in zip(self.asks, self.tasks)
+                  if not ask.is_read()]
+        if writes:  # A write is cancelled together with the reads.
+            await asyncio.wait(writes, timeout=_LIMIT_S)
+            fired_ms = self.c.now_ms()
         replies = await self._replies("once its wait is cancelled", hint)
+        if fired_ms is not None:
+            check_prompt(self.c, fired_ms, "a read")
         for one, reply in zip(self.asks, replies):
             self.c.check(
                 isinstance(reply, RespError), node=1, hint=hint,

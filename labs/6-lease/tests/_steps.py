@@ -26,7 +26,7 @@ _leader = functools.partial(_voter, part="B", needs="no_round", rule=LEASE,
 @_voter("A promise lasts election_min_ms, and a vote starts none", rule=ENDS)
 async def promise_expires(c: Cluster) -> None:
     """The leader sends one heartbeat. The voter's wall clock jumps forward,
-    and later backward."""
+    and later backward. Then leaders are silent for about an hour."""
     two, three = await sit(c, 2, 3)
     heard_ms = c.now_ms()
     await two.append(3)
@@ -41,6 +41,7 @@ async def promise_expires(c: Cluster) -> None:
     await granted(c, three, 9, "the leader has been silent for longer than "
                   "election_min_ms")
     await granted(c, two, 10, "granting a vote does not start a promise")
+    await voter._check_stays_expired(c, two, three)
 
 
 @_voter("Every kind of request from the leader starts or renews the promise")

@@ -6,7 +6,8 @@ import asyncio
 import itertools
 from typing import Any
 
-from conclave import Method, sit, test
+from conclave import Cluster, Method, Seat, sit, test
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .words import (CALM, ENDS, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
                     TOLD, WATCH, granted, refused, until_ms)
@@ -66,12 +67,23 @@ async def stays_in_its_term(c):
 # The rest is about when promises begin and end: in the simulated world, where
 # the test's clock is the nodes' (words.py).
 
+async def _check_stays_expired(c: Cluster, two: Seat, three: Seat) -> None:
+    for turn, duration_ms in enumerate(long_durations_ms(c), 1):
+        term = 1000 * turn
+        await two.append(term)
+        heard_ms = c.now_ms()
+        await c.sleep(LONG_MS)
+        await suspend(c, 1, duration_ms, heard_ms)
+        await granted(c, three, term + 500, "the promise expired long ago",
+                      WIDTH_HINT)
+
+
 @test("A promise ends when the leader has been silent for election_min_ms",
       part="A", points=2, peers=[2, 3], config=WATCH, worlds=("sim",),
       needs="refuses", rule=ENDS)
 async def ends(c):
     """The leader sends two heartbeats and then stops. The promise is measured
-    from the second heartbeat."""
+    from the second heartbeat. Later, leaders are silent for about an hour."""
     two, three = await sit(c, 2, 3)
     await two.append(3)
     await c.sleep(1500)
@@ -96,6 +108,7 @@ async def ends(c):
     await refused(c, two, 11,
                   "node 3 has become the leader of the term, although node 1 "
                   "voted for node 2 in that term")
+    await _check_stays_expired(c, two, three)
 
 
 @test("A restarted node keeps any promise that it may have made", part="A",

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from typing import Any, Sequence
 
-from conclave import test
+from conclave import Cluster, test
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .messages import Method
 from .causes import explained, lately, not_beating
@@ -77,6 +78,23 @@ async def beat_on(c: Any, among: Sequence[int]) -> None:
                 "peer does not delay the others.")
 
 
+async def _check_stays_suspected(c: Cluster) -> None:
+    """Node 1 is the only survivor, for about an hour."""
+    for duration_ms in long_durations_ms(c):
+        await c.start()
+        await c.sleep(500)
+        await c.power_cut(*c.ids[1:])
+        died_ms = c.now_ms()
+        await c.sleep(10_000)
+        await suspend(c, 1, duration_ms, died_ms)
+        await c.sleep(20)
+        for other, belief in (await beliefs(c, 1)).items():
+            c.check(other == 1 or not belief.trusted, node=1, rule=COMPLETE,
+                    expected=f"node {other}, which died long ago, remains "
+                             "suspected",
+                    observed="node 1 trusts it", hint=WIDTH_HINT)
+
+
 @test("No node is suspected during twenty seconds without faults",
       part="A", points=1, nodes=3, worlds=("sim",), rule=ACCURATE)
 async def trusts(c):
@@ -96,7 +114,8 @@ async def trusts(c):
 @test("All nodes suspect a dead node and still trust each other", part="A",
       points=2, nodes=NODES, rule=COMPLETE)
 async def notices_death(c):
-    """Node 3 is killed. Node 2 then restarts, so it never hears from node 3."""
+    """Node 3 is killed. Node 2 then restarts, so it never hears from node 3.
+    In the simulator, nodes also stay dead for about an hour."""
     rest = [node for node in c.ids if node != 3]
     await until_trusted(c, c.ids, c.ids, ACCURATE, "all nodes trust each other")
     await c.kill(3)
@@ -123,6 +142,7 @@ async def notices_death(c):
         c.check(one.suspected > 0, node=node, expected="detector_changed is broadcast "
                 "when a node is suspected", observed="TRUSTS counts no "
                                                      "suspicion of node 3")
+    await _check_stays_suspected(c)
 
 
 @test("A quick restart is detected as a new incarnation", part="A",

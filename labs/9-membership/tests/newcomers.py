@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 from conclave import Cluster, Follower, test
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
 from .words import EAGER, ROUNDS, Change, hold, led, members, voters_in
 
@@ -71,10 +72,19 @@ async def _is_added_if_alive(c: Cluster, two: Follower, new: Follower,
 async def any_newcomer(c: Cluster) -> None:
     """The new node has stored the whole log, or lacks a write. It replies, has
     long been silent or unreachable, or has just recovered. Each combination is
-    tried, in random order. No client writes in the meantime."""
+    tried, in random order. No client writes in the meantime. Finally, the node
+    is silent for hours."""
     two, new = await led(c, 2, 15, spares=[15])
     cases = list(itertools.product((LEVEL, BEHIND),
                                    (REPLIES, SILENT, CUT, RETURNED)))
     c.rng.shuffle(cases)
     for stored, state in cases:
         await _is_added_if_alive(c, two, new, stored, state)
+    for duration_ms in long_durations_ms(c):
+        new.holding = True
+        await c.sleep(SILENT_TIMEOUTS * c.config["election_max_ms"])
+        await suspend(c, 1, duration_ms)
+        # A leader that has heard from no majority may need a new election.
+        await c.sleep(4 * c.config["election_max_ms"])
+        await Change(c, "ADD", new.id).says(
+            "-SLOW", ROUNDS, f"node {new.id} {SILENT}", WIDTH_HINT)
