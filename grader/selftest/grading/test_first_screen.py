@@ -97,6 +97,14 @@ class Steps(unittest.TestCase):
         story.add(3, "done")
         self.assertEqual(story.last_poll(3), [])
 
+    def test_a_shortened_history_keeps_the_first_copy_of_the_last_event(self):
+        history = history_of(Subject("key"), [
+            Event(at * 1000, 1, f"node {at}: REQ {at % 40} INCR n -> {at}")
+            for at in range(1, 44)])
+        shown, _ = explanation.fit({"history": history.lines()}, 5, 100)
+        self.assertEqual([line.split()[-1] for line in shown["history"][1:]],
+                         ["3", "41", "42", "43"])
+
     def test_a_reply_precedes_the_crash_at_the_same_instant(self):
         history = history_of(Subject("key"), [
             Event(5, 1, "reply", is_command=True)], [Event(5, 1, "crash")])
@@ -108,10 +116,11 @@ class Messages(unittest.TestCase):
     def setUp(self):
         self.frames = []
 
-    def send(self, kind, frm, to, call_id, payload=b""):
+    def send(self, kind, frm, to, call_id, payload=b"",
+             method=Method.REQUEST_VOTE):
         number = len(self.frames) + 1
         self.frames.append(Frame(
-            kind, Method.REQUEST_VOTE, call_id, payload, number, number * 1000,
+            kind, method, call_id, payload, number, number * 1000,
             frm, to, size=len(payload), delivered_us=[number * 1000]))
 
     def vote(self, frm, to, term):
@@ -135,6 +144,30 @@ class Messages(unittest.TestCase):
         self.vote(2, 1, 2)
         self.assertEqual(self.shown(steps_us=[2000]), [3])
 
+    def call(self, frm, to, method, **fields):
+        call_id = len(self.frames)
+        self.send("REQUEST", frm, to, call_id,
+                  encode_request(method, **fields), method)
+        self.send("REPLY", to, frm, call_id, encode_reply(method), method)
+
+    def test_idle_heartbeats_hide_nothing(self):
+        self.vote(1, 2, 1)
+        for _ in range(9):
+            self.call(1, 2, Method.APPEND_ENTRIES, term=1)
+        self.assertEqual(self.shown(), [1, 3])
+
+    def test_the_nodes_own_request_is_shown_after_many_others(self):
+        self.vote(1, 2, 1)
+        for term in range(2, 7):
+            self.vote(2, 1, term)
+        self.assertEqual(self.shown(), [1, 9, 11])
+
+    def test_the_first_copy_of_a_repeated_request_is_shown(self):
+        for term, client in enumerate((7, 8, 9, 10, 7)):
+            self.call(2, 1, Method.REQUEST_VOTE, term=term, client=client,
+                      sequence=1)
+        self.assertEqual(self.shown(), [1, 5, 7, 9])
+
     def test_an_unanswered_ping_is_shown_and_a_keepalive_is_not(self):
         self.send("PING", 1, 2, 1)
         self.send("PONG", 2, 1, 1)
@@ -152,18 +185,17 @@ class Blame(unittest.TestCase):
         return {label: "\n".join(lines) for label, lines in found.items()}
 
     def test_the_task_is_a_heading_of_the_assignment(self):
-        task = self.fields(result())["task"]
+        task = self.fields(result())["test of"]
         heading, line = re.match(r"(Step .*\)), \S+:(\d+)", task).groups()
         page = (ROOT / "labs/2-election/README.md").read_text().split("\n")
         self.assertEqual(page[int(line) - 1], f"### {heading}")
-        self.assertIn("The test can depend on steps 1 to 2.", task)
 
     def test_a_rule_names_a_step_as_the_assignment_does(self):
         rule = self.fields(result(rule="labs/2-election/README.md, Task 4a"))
         self.assertTrue(rule["rule"].endswith(", step election/4a"))
 
     def test_without_evidence_no_function_is_the_place_to_start(self):
-        self.assertNotIn("start at", self.fields(result()))
+        self.assertNotIn("election.c", str(self.fields(result())))
 
     def test_general_advice_says_that_it_is_no_finding(self):
         for is_general in True, False:

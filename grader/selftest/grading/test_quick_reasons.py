@@ -72,12 +72,12 @@ class QuickReasons(Planted):
             self.local(*tests, "--json", results).count("\nCRASHED  "), 4)
         self.assertTrue(json.loads(results.read_text())["finished"])
 
-    def test_a_test_with_many_cases_starts_at_the_failing_message(self):
+    def test_a_test_with_many_cases_names_the_failing_message(self):
         self.on_vote_request(
             "if (raft.role == CANDIDATE && args.term == raft.current_term)"
             " set_role(FOLLOWER, NO_NODE);")
         text = self.local("--only", "every_term")
-        self.assertRegex(text, r"start at +\S+ +await_vote\n")
+        self.assertRegex(text, r"expected .*a candidate .* receives .*Vote")
         self.assertRegex(text, r"rule .*Candidates\n")
 
     def test_the_page_shows_absent_peers_and_the_state_at_node_fatal(self):

@@ -73,7 +73,7 @@ class Screens(unittest.TestCase):
                 self.check_against_trace(report, fields_of(screen))
                 if bug.name in TRANSCRIPTS:
                     assert_transcript(self, bug.name,
-                                      screen.partition("  task  ")[0])
+                                      screen.partition("  test of  ")[0])
 
     def check_text(self, screen):
         self.assertLessEqual(len(screen.splitlines()), 38, screen)

@@ -66,10 +66,9 @@ class Slips(unittest.TestCase):
         text = self.screen("election/2", ELECTION, *LATE_TERM)
         self.assertIn("Set the reply's term", text)
 
-    def test_the_steps_that_a_test_uses_are_named_without_blame(self) -> None:
+    def test_no_step_is_blamed_for_a_failure(self) -> None:
         text = self.screen("election/3", ELECTION, *LATE_TERM)
-        self.assertIn("test uses your code for steps 1 to 3", text)
-        self.assertNotIn("it tests", text)
+        self.assertNotRegex(text, "steps 1 to|it tests")
 
     def test_a_timeout_in_milliseconds(self) -> None:
         self.assertIn("microseconds", self.screen(

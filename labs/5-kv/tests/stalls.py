@@ -17,6 +17,7 @@ from conclave import Cluster, Follower, RespError, follow, leads, power_cut
 from conclave.common.resp import encode_command
 from conclave.language._durations import check_prompt
 from conclave.language.client import describe, describe_reply
+from conclave.observed.key_history import subject_of
 
 from .store_model import READS, Words, in_words, is_so
 from .words import ANSWERS, REFUSALS, SLOW, STATE, says, word_of
@@ -217,6 +218,7 @@ class Stalls:
         error = str(reply) if isinstance(reply, RespError) else ""
         self.c.check(
             is_so(one.wanted, reply, error), node=1, hint=one.hint(),
+            subject=subject_of(one.commands[-1]),
             expected=f"{one.text()} returns {in_words(one.wanted)}",
             observed=f"node 1 returned {describe_reply(reply)}")
 

@@ -151,17 +151,22 @@ async def notices_restart(c):
     """Node 3 is killed and restarted twice. Then, in the simulator, node 3 is
     killed several more times. It alternately stays down until it is suspected,
     or restarts immediately."""
+    seen = ""
+
     async def is_known() -> bool:
+        nonlocal seen
         for node in (1, 2, 4):
             one = (await beliefs(c, node))[3]
             if not one.trusted or one.life != c.nodes[3].lives:
+                seen = (f"node {node} {'trusts' if one.trusted else 'suspects'} node 3, "
+                        f"and reports incarnation {one.life}")
                 return False
         return True
 
     async def is_back_at_once() -> None:
         await c.restart(3)
         await c.until(is_known, what="all nodes trust node 3 and know that it is in "
-                      f"incarnation {c.nodes[3].lives}",
+                      f"incarnation {c.nodes[3].lives}", observed=lambda: seen,
                       hint="Also broadcast detector_changed when a node's incarnation "
                       "changes.")
 
