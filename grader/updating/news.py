@@ -5,12 +5,14 @@ from __future__ import annotations
 import pathlib
 import re
 import textwrap
-from typing import Iterator, List, Set, Tuple
+from typing import Dict, Iterator, List, Set, Tuple
 
 from basics import lab_names
 from basics.manifest import BEGUN, TESTS, TODAY
 
 from . import steps
+
+_SAFETY = re.compile(r"(?m)^safety (\d+) (\w+)/$")  # a line of TESTS
 from .overlay import Update, is_older, number_of, version_key
 
 
@@ -20,6 +22,7 @@ class News:
     def __init__(self, update: Update):
         self._update = update
         self._labs = {lab: self._of_tests(lab) for lab in update.begun}
+        self._safety = self._of_safety()
         self._steps = {lab: steps.Steps(update.into / "labs" / lab,
                                         update.kit / "labs" / lab)
                        for lab in update.begun}
@@ -80,7 +83,25 @@ class News:
             if news:
                 lines += [f"Lab {lab_names.number_of(lab)}:",
                           *(_wrapped(line) for line in news)]
+        lines += self._safety
         return lines + [f"- {sentence}" for sentence in update.told]
+
+    def _of_safety(self) -> List[str]:
+        """Announces a new or changed deduction, also in labs not started."""
+        old, new = (_read(top / TESTS)
+                    for top in (self._update.into, self._update.kit))
+        before, after = (
+            {lab: percent for percent, lab in _SAFETY.findall(text)}
+            for text in (old, new))
+        labs: Dict[str, List[str]] = {}  # by their new percentage
+        for lab in {**before, **after}:
+            if before.get(lab) != after.get(lab) and f"\n{lab}/" in new:
+                labs.setdefault(after.get(lab, ""), []).append(lab)
+        return [textwrap.fill(f"New rule for {', '.join(names)}: " + (
+            f"{percent}% of the points earned is withheld until every safety "
+            "test passes and no safety rule is violated. The assignment lists "
+            "the tests." if percent else "nothing is withheld for safety."),
+            99) for percent, names in labs.items()]
 
     def _of_starting_files(self, lab: str) -> List[str]:
         if lab not in self._update.other_kind:

@@ -62,4 +62,5 @@ def _feedback(one: Graded, mark: Mark) -> str:
     """A line for the student; more is in the feedback files."""
     return " ".join(shown.names_only({"labs": one.labs}).without_secrets(
         " ".join((f"{mark.final:g} of {mark.max_score:g} points.",
+                  *mark.deductions,
                   *(f"{step}." for step in mark.steps), mark.why))).split())

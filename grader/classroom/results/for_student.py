@@ -21,7 +21,7 @@ import zipfile
 from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from conclave.course.results import replace_file
-from conclave.course.scoring import outcome_of
+from conclave.course.scoring import Deduction, outcome_of, with_stack
 from conclave.reports import index_page, timeline
 
 from adapters import shown, text
@@ -42,6 +42,7 @@ class Final(NamedTuple):
     steps: Sequence[str]                      # the decisions, in words
     labs: Mapping[str, Tuple[float, float]]   # score and maximum, by name
     tests: Mapping[str, Tuple[float, float]]  # may omit unchanged tests
+    safety: Mapping[str, Tuple[str, Deduction]] = {}  # with the stack that counts
 
 
 def write(folder: pathlib.Path, result: shown.Result, refused: str = "",
@@ -91,6 +92,9 @@ def adjusted(result: shown.Result, final: Final) -> shown.Result:
 
     def changed_lab(lab: shown.Result) -> Dict[str, Any]:
         score, most = final.labs[lab["name"]]
+        if lab["name"] in final.safety:
+            stack, deduction = final.safety[lab["name"]]
+            lab = {**with_stack(lab, stack), "safety": deduction._asdict()}
         return {**lab, "score": score, "max_score": most,
                 "tests": list(map(changed, lab["tests"]))}
 

@@ -17,8 +17,9 @@ from .store import Graded
 
 Test = Dict[str, Any]
 _OF_A_TEST = ("name", "title", "part", "status", "score", "max_score",
-              "hidden", "provisional", "stack", "held", "own")
-_OF_A_LAB = ("name", "title", "score", "max_score")
+              "hidden", "provisional", "stack", "held", "own", "safety",
+              "violated", "world", "lacked")
+_OF_A_LAB = ("name", "title", "score", "max_score", "safety", "counted")
 _OF_A_FAILURE = ("name", "title", "status", "observed", "hint")
 
 
@@ -39,7 +40,7 @@ def read_all(results: pathlib.Path) -> List[Graded]:
         found.append(Graded(one.student, one.folder, one.meta, {
             "score": one.score, "max_score": one.max_score,
             "failure": first and as_shown(one.result, first["name"]),
-            "labs": [{**{name: lab[name] for name in _OF_A_LAB},
+            "labs": [{**{name: lab[name] for name in _OF_A_LAB if name in lab},
                       **{runs: list(map(short, lab.get(runs, ())))
                          for runs in ("tests", "other_tests")}}
                      for lab in one.labs]}, one.folder))

@@ -147,6 +147,7 @@ def _pack(submission: Submission, mine: List[Lab], path: pathlib.Path,
              for name, content in submission.files(lab).items()}
     files[older.TOLD] = "".join(f"{lab.folder} {submission.kits.of(lab)}\n"
                                 for lab in mine).encode()
+    files[older.TOLD] += f"kit {older.package_kit(submission.folder) or kit.number(ROOT)}\n".encode()
     for name in ".skipped", ".guided":  # so that staff see the same screen
         with contextlib.suppress(BadFile):
             content = read_regular(submission.folder / name)
