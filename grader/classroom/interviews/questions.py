@@ -1,5 +1,6 @@
 """Turns a change into a question with a key. The proof that the change does
-harm is a witness from solution/quiz/, or a test that it fails."""
+harm is a witness from solution/quiz/, or a test that it fails. A key states
+only what that run showed."""
 
 from __future__ import annotations
 
@@ -19,6 +20,7 @@ from ..grading.grading import ROOT
 
 CONTEXT_LINES = 12  # of code before the change, and after it
 MAX_PER_FUNCTION = 2
+_MAX_STEPS = 10  # of a test, in a key
 KEYS_FILE = pathlib.Path(__file__).with_name("keys.txt")
 _TOPIC = re.compile(
     r"term|commit|vote|sync|durable|match|leader|version|expir|session|"
@@ -37,16 +39,15 @@ class Key:
     tests: Tuple[str, ...]
     cue: str   # the operator and the removed code must match it
     near: str  # the function must match it
-    text: str  # what goes wrong, and in which scenario
 
 
 def read_keys() -> List[Key]:
     keys = []
     for paragraph in KEYS_FILE.read_text().split("\n\n")[1:]:
-        head, cue, *text = paragraph.splitlines()
+        head, cue = paragraph.splitlines()
         rule, _, tests = head.partition(":")
         cue, _, near = cue.partition(" @ ")
-        keys.append(Key(rule, tuple(tests.split()), cue, near, " ".join(text)))
+        keys.append(Key(rule, tuple(tests.split()), cue, near))
     return keys
 
 
@@ -117,11 +118,17 @@ class Author:
 
     def question(self, mutant: Mutant, key: Key, failure: TestResult
                  ) -> Question:
+        """The unchanged code passes the test that gave `failure`."""
+        steps = failure.story[-_MAX_STEPS:]
+        if len(steps) < len(failure.story):
+            steps.insert(0, "(The earlier steps are left out.)")
         return Question(
             mutant.file, mutant.function, mutant.line, mutant.new,
             self._excerpt(mutant), failure.name, {
-                "answer": [key.text],
-                "test": [f"{failure.title} ({failure.name})"]},
+                "expected": [failure.expected],
+                "answer": [f"With the change: {failure.observed}"],
+                "example": steps,
+                "test": [f"{failure.name}, which the unchanged code passes"]},
             key.rule, mutant.end)
 
     def witnessed(self, mutant: Mutant, witness: Puzzle, events: List[str]

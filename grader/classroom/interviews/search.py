@@ -19,11 +19,9 @@ import pathlib
 import random
 import shutil
 import signal
-import tarfile
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Sequence
 
-from conclave.course import kit
 from conclave.course.discover import Course
 from conclave.course.results import TestResult
 from conclave.course.spec import EXPLORATION, SIM
@@ -38,10 +36,9 @@ from conclave.puzzles.candidates import Code
 from conclave.puzzles.catalog import Puzzle
 from conclave.reports.report import Report
 from conclave.submissions.build import NotBuilt
-from skeleton import BEGIN, make_skeleton
 
 from ..common.trouble import Trouble
-from ..grading.grading import ROOT
+from ..reports import shipped
 from ..results import store
 from .questions import (Author, Question, candidates, explains, read_keys,
                         witnesses)
@@ -52,8 +49,9 @@ MAX_FOR_WITNESS = 8      # changes; together they count as one
 MAX_CHANGES = 40         # per submission
 CHANGE_LIMIT_S = 8.0     # of CPU time; a change that takes longer is discarded
 # A change that fails one of these breaks everything: a dull question.
-BASIC_TESTS = ("election/first_leader", "replication/agreement",
-               "persistence/serves", "kv/sets_and_gets")
+BASIC_TESTS = ("election/grants_a_vote", "election/first_leader",
+               "replication/agreement", "persistence/serves",
+               "kv/sets_and_gets")
 FORK = multiprocessing.get_context("fork")
 
 
@@ -128,19 +126,8 @@ def usable(course: Course, failed: Sequence[str]) -> Course:
 
 def starter_code(folder: str) -> str:
     """What any kit has handed out of a lab, squeezed."""
-    sources = [content.decode()
-               for name, content in kit.originals(ROOT).items()
-               if name.startswith(f"{folder}/")]
-    for path in sorted(ROOT.glob("solution/released/*/stages.tar.gz")):
-        with tarfile.open(path) as tar:
-            for member in tar:
-                file = tar.extractfile(member)
-                if file and member.name.startswith(f"{folder}/"):
-                    text = file.read().decode()
-                    if any(map(BEGIN.match, text.splitlines())):
-                        text = make_skeleton(text, member.name)
-                    sources.append(text)
-    return mutants.starter_code(source.encode() for source in sources)
+    return mutants.starter_code(
+        source.encode() for source in shipped.all_starter_code(folder))
 
 
 class _Lab:

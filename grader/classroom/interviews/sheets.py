@@ -129,7 +129,7 @@ def _sheet(row: Graded, saved: Saved, kind: str) -> str:
     for number, (lab, one) in enumerate(questions, 1):
         if kind == "keys" and number > 1 and lab != questions[number - 2][0]:
             parts.append(f"</article>{head}")  # a page per lab
-        parts.append(_section(number, lab, one, kind == "keys", (
+        parts.append(_section(row, number, lab, one, kind == "keys", (
             f'<p class="ask">{_e(one.task or "What can go wrong?")}</p>')))
     return "\n".join(parts) + "</article>\n"
 
@@ -147,14 +147,16 @@ def _quiz(row: Graded, saved: Saved, is_key: bool) -> str:
         task = one.task or "List events in which the changed code misbehaves."
         asks = [f"What does {one.function} do? (1 point)"] * (number == 1) + [
             "What is the changed line for? (1 point)", f"{task} (2 points)"]
-        parts.append(_section(number, lab, one, is_key, "".join(
+        parts.append(_section(row, number, lab, one, is_key, "".join(
             f'<p class="write">{_e(ask)}</p>' for ask in asks), _QUIZ_CONTEXT))
     return "\n".join(parts) + "</article>\n"
 
 
-def _section(number: int, lab: str, question: Question, is_key: bool, ask: str,
-             context: int = 99) -> str:
-    return (f"<section><h2>{number}. {_e(question.function)} <small>{lab}, "
+def _section(row: Graded, number: int, lab: str, question: Question,
+             is_key: bool, ask: str, context: int = 99) -> str:
+    """A printed page can start with any section, so each has the name."""
+    return (f'<section><h2><small class="name">{_e(label(row))}</small>'
+            f"{number}. {_e(question.function)} <small>{lab}, "
             f"{_e(question.file)}:{question.line}</small></h2>"
             + _code(question, 0 if is_key else context)
             + (_answer({"question": [question.task], **question.answer})

@@ -104,13 +104,13 @@ class Exported(Results):
                 self.assertEqual(similarity.export(results, kind, out / kind), 0)
         key = (results / "anonymous.csv").read_text()
         moss = {path.parent.name: path.read_text() for path in
-                (out / "moss").glob("1-rpc/submissions/*/*.c")}
+                (out / "moss").glob("1-rpc/submissions/s-*/*.c")}
         self.assertEqual(len(moss), 2)  # skeletons are not exported
         for name, text in moss.items():
             student = text[len("int of_"):-2]
             self.assertIn(f'{name},"{student}"', key)
         for path in out.rglob("*"):
-            self.assertNotRegex(path.name, "ada|bob|anonymous")
+            self.assertNotRegex(path.name, r"\b(ada|bob|anonymous)\b")
         self.assertEqual(sorted(moss), sorted(
             path.stem for path in (out / "dolos" / "1-rpc").glob("s-*.c")))
         with self.assertRaisesRegex(Trouble, "not empty"):

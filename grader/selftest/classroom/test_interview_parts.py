@@ -6,7 +6,7 @@ import unittest
 from class_results import Results, one_lab, one_test
 from classroom.interviews import questions, search, sheets
 from classroom.reports import standing
-from conclave.course import discover
+from conclave.course import discover, results
 from conclave.puzzles import mutants
 from paths import ROOT
 
@@ -86,22 +86,25 @@ class Changes(unittest.TestCase):
 
 
 class Keys(unittest.TestCase):
-    def test_each_key_has_two_sentences_and_names_existing_tests(self):
+    def test_each_key_names_existing_tests(self):
         tests = {f"{course.lab.name}/{test.name}"
                  for course in discover.load_all(ROOT / "labs")
                  for test in course.tests}
         self.assertLessEqual(set(search.BASIC_TESTS), tests)
         for key in questions.read_keys():
             self.assertLessEqual(set(key.tests), tests)
-            self.assertEqual(f"{key.text} ".count(". "), 2, key.text)
 
-    def test_the_key_of_a_missing_sync_has_a_crash(self):
+    def test_a_key_says_what_the_run_showed_whichever_pattern_chose_it(self):
         sync, = (one for one in changes(CODE) if one.line == 12)
-        keys = questions.Author({"a.c": CODE.replace(
-            "int f(", "int snapshot_write(int granted, ")}).keys_for(sync)
-        self.assertTrue(keys)
-        for key, _ in keys:
-            self.assertIn("crash", key.text)
+        author = questions.Author({"a.c": CODE})
+        failure = results.TestResult(
+            "a/b", "Votes once", "", "", "own", 1, 1, "", expected="a vote",
+            observed="no vote", story=["1. Node 2 asks."])
+        for key in questions.read_keys():
+            self.assertEqual(author.question(sync, key, failure).answer, {
+                "expected": ["a vote"], "answer": ["With the change: no vote"],
+                "example": ["1. Node 2 asks."],
+                "test": ["a/b, which the unchanged code passes"]})
 
 
 class Sheets(Results):
@@ -126,6 +129,12 @@ class Sheets(Results):
             self.assertIn("&lt;script", text)
             self.assertEqual("the answer" in text, "keys" in name)
             self.assertNotIn("// why", text)
+
+    def test_each_place_where_a_printed_page_can_start_has_the_name(self):
+        for name in "quiz", "quiz-keys", "questions", "keys":
+            _, section = (self.pages / f"{name}.html").read_text().split(
+                "<section>")
+            self.assertIn('"name">&lt;script', section)
 
     def test_a_sheet_of_an_earlier_submission_is_named(self):
         self.report(status=0)

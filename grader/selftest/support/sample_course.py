@@ -31,11 +31,13 @@ STUDENTS = {101: "Alder, Ada", 102: "Birch, Boris", 103: "Cedar, Carla",
 
 
 def _work(name: str) -> Entry:
-    """A correct lab 1. One more line keeps it from being noted as a copy."""
-    return Entry(tar_gz_bytes({
-        f"1-rpc/{path.name}":
-        Entry(path.read_bytes() + f"typedef int by_{name};\n".encode())
-        for path in ROOT.glob("solution/1-rpc/*.c")}))
+    """A correct warm-up. One more line keeps it from being noted as a copy."""
+    warmup = pathlib.Path(__file__).with_name("sample_warmup.c").read_bytes()
+    files = {f"1-rpc/{path.name}": Entry(path.read_bytes())
+             for path in ROOT.glob("labs/1-rpc/*.c")}
+    files["1-rpc/warmup.c"] = Entry(
+        warmup + f"typedef int by_{name};\n".encode())
+    return Entry(tar_gz_bytes(files))
 
 
 def write(top: pathlib.Path) -> None:

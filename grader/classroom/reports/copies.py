@@ -1,0 +1,107 @@
+"""Finds copies of the shipped solutions, whatever their names and layout.
+
+Code is reduced to its keywords and operators, and is cut into overlapping
+sequences of tokens. Those of the starter code and of the assignment's examples
+do not count. A submission is a copy if it contains most of a solution's
+remaining sequences, or nearly all of those in some of its files.
+"""
+
+from __future__ import annotations
+
+import functools
+import re
+from typing import (AbstractSet, FrozenSet, Iterable, List, Mapping,
+                    NamedTuple, Optional, Tuple)
+
+from conclave.common import c_source
+
+from ..grading.grading import ROOT
+from . import shipped
+
+_LENGTH = 24      # tokens of one sequence
+# Short code that follows a recipe is alike by itself, so each share of the
+# sequences comes with their least number.
+_LAB_SHARE, _LAB_COUNT = 0.7, 100
+_FILE_SHARE, _FILE_COUNT = 0.9, 400
+# A formatter or a linter may add or remove these.
+_IGNORED = frozenset("{ } const static inline".split())
+_KEYWORDS = frozenset("break case continue default do else enum for goto if "
+                      "return sizeof struct switch union while".split())
+_EXAMPLE = re.compile(r"^ *```c?\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
+
+
+class Match(NamedTuple):
+    solution: str           # its name in shipped.solutions()
+    files: Tuple[str, ...]  # of that solution
+    found: int              # of these files' sequences
+    total: int
+
+    def evidence(self) -> str:
+        return (f"{self.found} of {self.total} sequences of {_LENGTH} tokens "
+                "are equal, ignoring names, layout and starter code")
+
+    def source(self) -> str:
+        kind, _, name = self.solution.partition("-")
+        if kind == "variant":
+            return f"the solution '{name}' in solution/right"
+        return "the reference solution" + (f" of kit {name}" if name else "")
+
+
+@functools.lru_cache(maxsize=1 << 14)
+def _symbol(token: str) -> str:
+    """One character for a token. Names and constants all get the same."""
+    if token in _IGNORED:
+        return ""
+    if token not in _KEYWORDS and re.match(r"""[\w"']""", token):
+        return "x"
+    return chr(int.from_bytes(token.encode(errors="replace"), "big") % 55291)
+
+
+def _sequences(code: str) -> FrozenSet[str]:
+    text = "".join(_symbol(token[0]) for token in c_source.tokens_in(code))
+    return frozenset(text[at:at + _LENGTH]
+                     for at in range(len(text) - _LENGTH + 1))
+
+
+_of_function = functools.lru_cache(maxsize=None)(_sequences)
+
+
+def _of_shipped(code: str) -> FrozenSet[str]:
+    """No sequence spans two functions, so their order does not matter. The
+    solutions share most functions, which are thus read only once."""
+    return frozenset().union(*map(_of_function, code.split("\n}\n")))
+
+
+@functools.lru_cache(maxsize=None)
+def _solutions(stage: str) -> Mapping[str, Mapping[str, FrozenSet[str]]]:
+    given = shipped.all_starter_code(stage)
+    for page in (*ROOT.glob(f"labs/{stage}/*.md"), ROOT / "docs/runtime.md"):
+        given += _EXAMPLE.findall(page.read_text("utf-8", "replace"))
+    known = frozenset().union(*map(_of_shipped, given))
+    own = functools.cache(lambda code: _of_shipped(code) - known)
+    return {name: {file: own(code) for file, code in files.items()
+                   if own(code)}
+            for name, files in shipped.solutions(stage).items()}
+
+
+def _matches(stage: str, written: AbstractSet[str]) -> List[Match]:
+    count = functools.cache(lambda theirs: len(theirs & written))
+    matches = []
+    for name, files in _solutions(stage).items():
+        alike = {file: theirs for file, theirs in files.items()
+                 if count(theirs) >= _FILE_SHARE * len(theirs)}
+        for some, least in (files, _LAB_COUNT), (alike, _FILE_COUNT):
+            found = sum(map(count, some.values()))
+            total = sum(map(len, some.values()))
+            if found >= max(least, _LAB_SHARE * total):
+                matches.append(Match(name, tuple(some), found, total))
+    return matches
+
+
+def find(stage: str, sources: Iterable[str]) -> Optional[Match]:
+    """The solution that a lab's sources resemble most, if they are a copy."""
+    written = frozenset().union(*map(_sequences, sources))
+    if len(written) < _LAB_COUNT:
+        return None
+    return max(_matches(stage, written), default=None,
+               key=lambda match: match.found - (match.total - match.found))

@@ -1,0 +1,94 @@
+"""The solutions and the starter code that this repository ships."""
+
+from __future__ import annotations
+
+import functools
+import tarfile
+from typing import Dict, List, Mapping
+
+from conclave.course import kit, starters
+from conclave.course.spec import kit_order
+from skeleton import BEGIN, make_skeleton
+
+from ..grading.grading import ROOT
+
+Files = Mapping[str, str]  # a lab's sources by their names
+REFERENCE = "reference"
+
+
+@functools.lru_cache(maxsize=None)
+def _released(stage: str) -> Mapping[str, Files]:
+    """The reference solution in each released kit, from the newest."""
+    found: Dict[str, Dict[str, str]] = {}
+    for path in sorted(ROOT.glob("solution/released/*/stages.tar.gz"),
+                       key=lambda path: kit_order(path.parent.name),
+                       reverse=True):
+        with tarfile.open(path) as tar:
+            for member in tar:
+                folder, _, name = member.name.partition("/")
+                file = tar.extractfile(member) if folder == stage else None
+                if file:
+                    files = found.setdefault(path.parent.name, {})
+                    files[name] = file.read().decode()
+    return found
+
+
+@functools.lru_cache(maxsize=None)
+def references(stage: str) -> Mapping[str, Files]:
+    """Each distinct reference solution of a lab, such as "2-election". Their
+    names are REFERENCE and "kit-1.2"."""
+    current = {path.name: path.read_text("utf-8", "replace")
+               for path in sorted((ROOT / "solution" / stage).glob("*.[ch]"))}
+    if not current:
+        return {}
+    found: Dict[str, Files] = {REFERENCE: current}
+    for number, released in _released(stage).items():
+        if released not in found.values():
+            found[f"kit-{number}"] = released
+    return found
+
+
+@functools.lru_cache(maxsize=None)
+def solutions(stage: str) -> Mapping[str, Files]:
+    """references(), and each correct variant as "variant-NAME"."""
+    from conclave.bugs import patch, planted  # Few reports need these.
+
+    found = dict(references(stage))
+    for path in sorted((ROOT / "solution/right" / stage).glob("*.patch")):
+        files = dict(found.get(REFERENCE, {}))
+        try:
+            for change in planted.load_design(path).changes:
+                folder, _, name = change.path.rpartition("/")
+                if folder == f"solution/{stage}":
+                    files[name] = change.apply(files.get(name, ""))
+        except (patch.PatchError, planted.BadBug):
+            continue  # A course may have edited the reference solution.
+        found[f"variant-{path.stem}"] = {
+            name: text for name, text in files.items() if text}
+    return found
+
+
+def starter(stage: str, is_open: bool = False, number: str = "") -> Files:
+    """What students start from, at the level `open` or at the others. `number`
+    selects the skeleton of a released kit."""
+    originals = kit.originals(ROOT)
+    if is_open and starters.files(ROOT, stage):
+        originals = starters.instead_of_skeleton(ROOT, stage, originals)
+        number = ""
+    files = {name.partition("/")[2]: content.decode(errors="replace")
+             for name, content in originals.items()
+             if name.startswith(f"{stage}/")}
+    older = _released(stage).get(number, {}) if number else {}
+    for name, text in older.items():
+        has_solution = any(map(BEGIN.match, text.splitlines()))
+        files[name] = make_skeleton(text, name) if has_solution else text
+    return files
+
+
+def all_starter_code(stage: str) -> List[str]:
+    """The files that any kit has handed out, at any level of guidance."""
+    versions = [starter(stage), starter(stage, is_open=True),
+                *(starter(stage, number=number)
+                  for number in _released(stage))]
+    return list(dict.fromkeys(
+        text for files in versions for text in files.values()))
