@@ -9,7 +9,7 @@ reference stand on loopback without a proxy; every write is synced on a majority
 before it is answered. In the same rounds, where they are installed: one plain Redis
 that syncs every write, one that keeps nothing (for GET), and etcd.
 
-A workload is SET or GET, a number of clients, and how many commands each sends
+A workload is SET, GET or both, a number of clients, and how many commands each sends
 before it reads the answers. The kit's own load generator (load.c) always runs
 it, redis-benchmark where there is one. A share is our rate divided by Redis's
 in the same round. Beside that: bare syncs, a bare echo, and one client's SET
@@ -87,7 +87,8 @@ class Bench:
             if system.name == systems.REDIS and not workload.is_write:
                 continue
             found += [(tool, system) for tool in loads.tools()]
-        return found
+        return [(tool, system) for tool, system in found
+                if tool == loads.LOAD or workload != loads.MIXED]
 
     def warm_up(self) -> None:
         """Fills the stores, and finds how many requests take a while. A new store
@@ -145,7 +146,8 @@ class Bench:
             self.work_us[system.name, workload, OTHERS].append(
                 sum(used_us.values()))
         if syncs:
-            self.per_sync[workload].append(count / syncs)
+            writes = count / 2 if workload == loads.MIXED else count
+            self.per_sync[workload].append(writes / syncs)
 
     def shares(self, tool: str, workload: Workload,
                ours: str = "conclave") -> List[float]:
@@ -290,12 +292,13 @@ def main() -> int:
                                                    "name contains this text, "
                                                    "such as ' by 16'")
     parser.add_argument("--bars", action="store_true",
-                        help="only the workloads that have a target")
+                        help="only the workloads that have a target, and "
+                             "the mixed one")
     parser.add_argument("--lease", action="store_true",
                         help="nodes that read under a lease (node-lease)")
     options = parser.parse_args()
     chosen = [one for one in loads.WORKLOADS if options.only in str(one)
-              and (bar_of(one) or not options.bars)]
+              and (bar_of(one) or one == loads.MIXED or not options.bars)]
     if not chosen or options.rounds < 1 or options.seconds <= 0:
         parser.error("no workload is left: they are\n  "
                      + "\n  ".join(map(str, loads.WORKLOADS)))

@@ -25,13 +25,13 @@ LOAD, REDIS_BENCHMARK, H2 = "load.c", "redis-benchmark", "h2.c"
 
 @dataclass(frozen=True)
 class Workload:
-    op: str               # SET or GET
+    op: str               # SET, GET, or MIX for both in turn
     clients: int          # connections
     pipeline: int         # commands of each that are sent together
 
     @property
     def is_write(self) -> bool:
-        return self.op == "SET"
+        return self.op != "GET"
 
     def __str__(self) -> str:
         clients = f"{self.clients:3} client{'s' * (self.clients != 1)}"
@@ -39,8 +39,9 @@ class Workload:
             + (f" by {self.pipeline}" if self.pipeline != 1 else "")
 
 
+MIXED = Workload("MIX", 64, 1)   # Only load.c can send it.
 WORKLOADS = [Workload(op, clients, pipeline) for op in ("SET", "GET")
-             for pipeline in (1, 16) for clients in (1, 64, 256)]
+             for pipeline in (1, 16) for clients in (1, 64, 256)] + [MIXED]
 
 
 def tools() -> List[str]:
@@ -89,7 +90,7 @@ def run(folder: pathlib.Path, tool: str, port: int, work: Workload,
     """One run. Stopped if it measured nothing."""
     if tool == REDIS_BENCHMARK:
         return _redis_benchmark(port, work, requests)
-    words = ["SET", "#", "@"] if work.is_write else ["GET", "#"]
+    words = [work.op, "#", "@"] if work.is_write else ["GET", "#"]
     if tool == LOAD:
         return own(folder / "load", port, work.clients, work.pipeline,
                    requests, VALUE_BYTES, *words)

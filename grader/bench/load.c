@@ -9,6 +9,8 @@
  * each time. Prints one line: requests, microseconds in all, median and 99th
  * percentile of a request's time in microseconds, and how many were answered by
  * an error (and, on stderr, the first of these).
+ *
+ * The words MIX # @ send SET # @ and GET # in turn.
  */
 #include <stdbool.h>
 #include <stdio.h>
@@ -73,9 +75,16 @@ static char *put_request(char *out)
     static uint64_t random = 88172645463325252u;
     char key[MAX_KEY_BYTES];
 
-    out += sprintf(out, "*%d\r\n", word_count);
-    for (int i = 0; i < word_count; i++) {
-        if (strcmp(words[i], "@") == 0) {
+    static bool is_get;
+    bool is_mixed = strcmp(words[0], "MIX") == 0;
+    is_get = is_mixed && !is_get;
+    int count = is_get ? word_count - 1 : word_count;
+
+    out += sprintf(out, "*%d\r\n", count);
+    for (int i = 0; i < count; i++) {
+        if (i == 0 && is_mixed) {
+            out = put_word(out, is_get ? "GET" : "SET", 3);
+        } else if (strcmp(words[i], "@") == 0) {
             out = put_word(out, value, value_bytes);
         } else if (strcmp(words[i], "#") == 0) {
             random ^= random << 13; /* xorshift64, by George Marsaglia */
