@@ -126,7 +126,8 @@ def _labels(directory: pathlib.Path) -> Iterator[str]:
             yield f"{where}: two tasks have the number {task.label}"
         if all(found[1] != task.label for _, found in sections):
             yield f"{where}: {tasks.TABLE} has no section [{task.label}]"
-        if not task.optional and check not in lines[task.line:end]:
+        has_check = task.tests or not task.optional
+        if has_check and check not in lines[task.line:end]:
             yield f"{where}: this task must end with the line: {check}"
 
 

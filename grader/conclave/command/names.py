@@ -72,10 +72,11 @@ def choose(courses: Sequence[Course], names: Sequence[str],
 
 
 def _check(course: Course, label: str) -> List[Tuple[Course, Test]]:
-    """The tests of a task, or of all tasks that share a number."""
+    """The tests of a task, or of all required tasks that share a number."""
     lab, directory = course.lab, _LABS / course.lab.folder
     every = tasks.of_lab(directory)
     meant = [one for one in every if label in (one.label, str(one.number))]
+    meant = [task for task in meant if not task.optional] or meant
     if not meant:
         part = _find([course], label, True)  # a course may number its parts
         if part:

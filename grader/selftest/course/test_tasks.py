@@ -46,7 +46,7 @@ class Tables(unittest.TestCase):
                 re.findall(r"^Check: (.*)",
                            (directory / "README.md").read_text(), re.M),
                 [f"`grader/grade {one.id}`"
-                 for one in found if not one.optional])
+                 for one in found if one.tests or not one.optional])
 
     def test_each_listed_test_exists_and_is_in_one_check(self):
         for course, directory in LABS:
@@ -141,8 +141,8 @@ class Names(unittest.TestCase):
     def test_the_checks_of_a_lab_run_each_test_once(self):
         for course, directory in LABS:
             self.assertCountEqual(
-                [name for task in tasks.of_lab(directory) if not task.optional
-                 for name in chosen(task.id)],
+                [name for task in tasks.of_lab(directory)
+                 if task.tests or not task.optional for name in chosen(task.id)],
                 chosen(course.lab.name) + [discover.test_id(course.lab, one)
                                            for one in course.lab.checks])
 
@@ -163,7 +163,7 @@ class Names(unittest.TestCase):
                              (test,))
 
     def test_a_task_without_a_check_is_an_error(self):
-        for name, text in (("election/8", "no task 8; its tasks are 1"),
+        for name, text in (("election/9", "no task 9; its tasks are 1"),
                            ("rpc/0z", "its tasks are 0a, 0b"),
                            ("persistence/6", "is not graded")):
             with self.assertRaisesRegex(UsageError, text):

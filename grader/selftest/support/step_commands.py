@@ -185,7 +185,7 @@ class Commands:
         folder = self._cuts.lab.name
         checks = [test for one in self._steps
                   for test in self._checker.tests[one.label]
-                  if not test.graded]
+                  if not test.graded and not one.optional]
         for path in sorted(ROOT.glob(f"solution/right/{folder}/*.patch")):
             variant = planted.load_design(path)
             if planted.is_below(variant) or not self._is_named(path.stem):
