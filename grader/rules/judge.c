@@ -80,11 +80,15 @@ struct term *term_of(struct judge *judge, uint64_t number)
 static bool is_known(const struct judge *judge, int id, const char *rule,
                      uint64_t about)
 {
+    int repeats = 0;
+
     for (int i = 0; i < judge->reported_count; i++) {
         const struct reported *one = &judge->reported[i];
 
-        if (one->violation.node == id && one->about == about &&
-            strcmp(one->violation.rule, rule) == 0)
+        if (strcmp(one->violation.rule, rule) != 0)
+            continue;
+        if (++repeats == REPEATS_MAX ||
+            (one->violation.node == id && one->about == about))
             return true;
     }
     return judge->reported_count == REPORTED_MAX;

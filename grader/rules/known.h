@@ -12,6 +12,7 @@
 
 #define NOBODY       (-1) /* no node's place */
 #define REPORTED_MAX 64   /* violations in a run; more would repeat them */
+#define REPEATS_MAX  4    /* of one rule, so that it cannot hide the others */
 
 /* Numbers as printf wants them. */
 #define U(number) ((unsigned long long)(number))

@@ -155,7 +155,7 @@ static const struct rule logs_rules[] = {
      "Count only the entries that a completed sync covered. Reset your record "
      "of the last synced index in each new term, because entries that were "
      "durable in an earlier term may have been replaced."},
-    {SAFETY("match-kept"),
+    {"match-kept",
      "a follower keeps the entries that it has acknowledged to the leader",
      "Raft paper, section 5.3, and Figure 2, AppendEntries, Receiver 3",
      "Truncate the log only at a conflicting entry. An old request with fewer "
@@ -183,7 +183,11 @@ static const struct rule logs_rules[] = {
      "handout/raft/machine.h, await_machine_restore",
      "A restore that fails halfway has already destroyed the old state. Exit "
      "with node_fatal; the next start reads the snapshot again."},
-    {"durable",
+    {"term-durable", "a node syncs a term before a message carries it",
+     FIGURE_2 "persistent state",
+     "Every message, even a refusal, must wait for a sync that started after "
+     "the node adopted the term that the message carries."},
+    {SAFETY("durable"),
      "a node syncs its term, vote and log entries before it sends a message "
      "that depends on them",
      FIGURE_2 "persistent state",

@@ -280,13 +280,13 @@ def _check_fate(made: Proposal, book: Dict[int, Tuple[int, Act]],
                       "at most once",
                       f"the command was applied at indexes {found[0]} and "
                       f"{found[1]}",
-                      rule=_ONCE)
+                      rule=_ONCE, violates="applied-once")
     if found and made.outcome in _NOT_TAKEN:
         raise Failure(
             f"command {made.shown} is never applied, because node "
             f"{made.node} rejected it with {made.outcome}",
             f"the command was applied at index {found[0]}",
-            rule=_ANSWERS)
+            rule=_ANSWERS, violates="refusal-true")
     if made.ok and made.index in book:
         _, act = book[made.index]
         if found != [made.index] or act.term != made.term:
@@ -297,4 +297,4 @@ def _check_fate(made: Proposal, book: Dict[int, Tuple[int, Act]],
                 f"the entry applied at index {made.index} was "
                 f"{name_of(act.head) if act.size else 'a no-op'} of "
                 f"term {act.term}",
-                rule=_PROMISE, node=made.node)
+                rule=_PROMISE, node=made.node, violates="seen-commit")

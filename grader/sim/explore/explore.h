@@ -9,7 +9,8 @@
  *         seed=S        the first (1)
  *         seeds=K       how many (100)
  *         only=A,B      these seeds instead (crash points of the story of S)
- *         without=A,B   rules that these nodes have others for (rule.h)
+ *         without=A,B   rules that fail no seed (rule.h); with "liberties", nor
+ *                       does anything after a reply that the paper does not allow
  *         schedule=FILE the same schedule for all (else drawn, swarm.h)
  *         operated=1    with PreVote, leader handover and backups (operator.h)
  *         edges=0       without the edge cases of kit 1.5 (edges.h)

@@ -104,6 +104,7 @@ static void handle_append(struct leader *l, struct peer *peer,
 
         reply->success = true;
         reply->match_index = match - min_u64(match, peer->lag);
+        l->c.run->used_liberty |= reply->match_index < prev + e->append.count;
     }
 }
 
@@ -136,6 +137,7 @@ static uint64_t take_chunk(struct leader *l, struct peer *peer,
 static void handle(struct leader *l, struct peer *peer, struct exchange *e)
 {
     e->is_handled = true;
+    l->c.run->used_liberty |= l->has_noise;
     if (e->method == METHOD_APPEND) {
         handle_append(l, peer, e);
         return;

@@ -52,7 +52,8 @@ async def cancel_is_told(c):
             rule=FRAMES, observed=f"{frame.type} with id {frame.call_id}",
             expected=f"a CANCEL frame with the call's id, {request.call_id}")
     await seat.answer(request, body=b"too late")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
     order = await begin(c, 1, "RPC.CALL", 2, "echo", "next")
     await seat.answer(await seat.asked(), body=b"next")
     check_answer(c, await order.answer(), b"next", "reply to the next call")
@@ -347,7 +348,8 @@ async def calls_itself(c):
                  hint="Serve a node's calls to itself in separate coroutines "
                       "too, so that the caller can time out while the handler "
                       "still runs.")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
     await c.settle()
     c.check(not [one for one in c.frames if one.type == "REQUEST"],
             expected="no request is sent over the network",
@@ -372,7 +374,8 @@ async def resets(c):
     for _ in range(10):
         check_answer(c, await order.answer(), "RPC_UNREACHABLE",
                      "outcome of a call whose stream was reset")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
     await c.cmd(2, "SERVICE.GATE", "OPEN")
     await calls_again(c, 1, 2)
     for _ in range(15):
@@ -383,7 +386,8 @@ async def resets(c):
                 observed=short(reply))
     await calls_again(c, 1, 2)
     await calls_again(c, 2, 1)
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
 
 
 @test("Calls work when nodes start in any order, crash and restart",

@@ -88,14 +88,15 @@ async def exactly_once(c):
     await c.link("*", "*", loss=0.12, dup=0.25, jitter_ms=3,
                  reorder=(0.25, 12))
     await add_all(c, 4, [LONG_MS])
-    await c.cmd(3, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100, "TIMEOUT", 5000,
-                "SESSION", "own")
-    begun = (await served(c, 3, "hold"))[0]
-    c.check(begun == 1, observed=f"the call was executed {begun} times",
-            expected="a session's call to its own node is executed exactly "
-                     "once",
-            hint="Pass client and sequence on every link, including the link "
-                 "to the node itself.")
+    with c.aside():
+        await c.cmd(3, "RPC.CALL", 3, "hold", 250, "ATTEMPT", 100,
+                    "TIMEOUT", 5000, "SESSION", "own")
+        begun = (await served(c, 3, "hold"))[0]
+        c.check(begun == 1, observed=f"the call was executed {begun} times",
+                expected="a session's call to its own node is executed "
+                         "exactly once",
+                hint="Pass client and sequence on every link, including the "
+                     "link to the node itself.")
 
 
 @cluster_test("Updates execute at most once under random faults",

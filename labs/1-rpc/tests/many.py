@@ -135,11 +135,12 @@ async def group_first(c):
                         LONG_MS, "WITHIN", LONG_MS // 2)
     asked = [await seat.asked() for seat in seats]
     budgets = [fields(c, one)["budget_ms"] for one in asked]
-    c.check(max(budgets) <= LONG_MS // 2, observed=f"budgets of {budgets} ms",
-            expected=f"budgets of at most {LONG_MS // 2} ms, because the "
-                     "caller's deadline applies to every member's call",
-            hint="Spawn the members' calls under a scope that the caller "
-                 "opened.")
+    with c.aside():
+        c.check(max(budgets) <= LONG_MS // 2, observed=f"budgets of {budgets} ms",
+                expected=f"budgets of at most {LONG_MS // 2} ms, because the "
+                         "caller's deadline applies to every member's call",
+                hint="Spawn the members' calls under a scope that the caller "
+                     "opened.")
     await seats[1].answer(asked[1], body=b"me")
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed, answers.get(3)) == (b"YES", 1, (b"OK", b"me")),
@@ -149,12 +150,14 @@ async def group_first(c):
     c.check({answers.get(one, [b"none"])[0] for one in (2, 4)}
             == {b"RPC_CANCELLED"}, observed=f"{answers}",
             expected="RPC_CANCELLED for nodes 2 and 4")
-    for seat, request in (seats[0], asked[0]), (seats[2], asked[2]):
-        frame = await seat.asked_on.recv_of("CANCEL", 10)
-        c.check(frame.call_id == request.call_id, observed=f"{frame.call_id}",
-                expected=f"node {seat.id} receives a CANCEL with the call id "
-                         "of the request that it received")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
+    with c.aside():
+        for seat, request in (seats[0], asked[0]), (seats[2], asked[2]):
+            frame = await seat.asked_on.recv_of("CANCEL", 10)
+            c.check(frame.call_id == request.call_id, observed=f"{frame.call_id}",
+                    expected=f"node {seat.id} receives a CANCEL with the call "
+                             "id of the request that it received")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0, "number of pending calls")
 
 
 @peer_test("A quorum call returns YES without waiting for silent members",
@@ -178,8 +181,9 @@ async def quorum_yes(c):
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed) == (b"YES", 3), observed=f"{verdict}, {agreed}",
             expected="verdict YES with 3 members agreeing")
-    c.check(answers.get(2) == (b"OK", b"no"), observed=f"{answers.get(2)}",
-            expected="the result includes node 2's reply, 'no'")
+    with c.aside():
+        c.check(answers.get(2) == (b"OK", b"no"), observed=f"{answers.get(2)}",
+                expected="the result includes node 2's reply, 'no'")
 
 
 @peer_test("A quorum call returns NO as soon as YES is impossible",
@@ -213,16 +217,17 @@ async def quorum_no(c):
     verdict, agreed, answers = result_of(c, await order.answer())
     c.check((verdict, agreed) == (b"NO", 1), observed=f"{verdict}, {agreed}",
             expected="verdict NO, with only node 1 agreeing")
-    c.check(answers.get(2) == (b"OK", b"no"), expected="the result includes "
-                                                       "node 2's reply, 'no'",
-            observed=f"{answers.get(2)}")
-    c.check(answers.get(3) == (b"RPC_FAILED", b"yes"),
-            expected="the result includes node 3's error: RPC_FAILED with the "
-                     "text 'yes'",
-            observed=f"{answers.get(3)}")
-    c.check(answers.get(4, [b"none"])[0] == b"RPC_UNREACHABLE",
-            expected="RPC_UNREACHABLE for node 4",
-            observed=f"{answers.get(4)}")
+    with c.aside():
+        c.check(answers.get(2) == (b"OK", b"no"), expected="the result includes "
+                                                           "node 2's reply, 'no'",
+                observed=f"{answers.get(2)}")
+        c.check(answers.get(3) == (b"RPC_FAILED", b"yes"),
+                expected="the result includes node 3's error: RPC_FAILED with "
+                         "the text 'yes'",
+                observed=f"{answers.get(3)}")
+        c.check(answers.get(4, [b"none"])[0] == b"RPC_UNREACHABLE",
+                expected="RPC_UNREACHABLE for node 4",
+                observed=f"{answers.get(4)}")
 
 
 Answers = Dict[int, Tuple[bytes, bytes]]  # member -> outcome and reply

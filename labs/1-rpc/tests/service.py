@@ -28,17 +28,20 @@ async def check_vital(c: Cluster, seat: Seat, calls: List[int],
     """These requests were not refused."""
     for method, call in zip(VITAL, calls):
         reply = await seat.answered(call)
-        c.check(reply["outcome"] != REFUSED, observed=short(reply),
-                expected=f"{method.name} is not refused {when}, because its "
-                         "method is below METHOD_SERVICES (this node has no "
-                         "handler for it)")
+        with c.aside():
+            c.check(reply["outcome"] != REFUSED, observed=short(reply),
+                    expected=f"{method.name} is not refused {when}, because "
+                             "its method is below METHOD_SERVICES (this node "
+                             "has no handler for it)")
 
 
 def check_refused(c: Cluster, reply: Any, when: str) -> None:
     """A request was refused, and told why."""
-    c.check(reply["outcome"] == REFUSED and reply.get("text"),
-            observed=short(reply),
-            expected=f"RPC_REFUSED {when}, with a text that gives the reason")
+    with c.aside(unless=reply["outcome"] != REFUSED):
+        c.check(reply["outcome"] == REFUSED and reply.get("text"),
+                observed=short(reply),
+                expected=f"RPC_REFUSED {when}, with a text that gives the "
+                         "reason")
 
 
 @cluster_test("The health method reports HEALTH_SERVING",
@@ -48,8 +51,9 @@ async def health(c):
     """A peer and the node itself each call the health method."""
     await linked(c, 1, 2)
     for node in 2, 1:
-        reply = await c.cmd(1, "RPC.CALL", node, "health", "")
-        check_answer(c, reply, 1, "HEALTH_SERVING")
+        with c.aside(unless=node == 2):
+            reply = await c.cmd(1, "RPC.CALL", node, "health", "")
+            check_answer(c, reply, 1, "HEALTH_SERVING")
 
 
 @peer_test("Cancelled and failed requests free their admission slots",
@@ -121,8 +125,9 @@ async def overload(c):
     await check_vital(c, seat, await ask_vital(seat), "at the serve_max limit")
     check_answer(c, await c.cmd(1, "RPC.CALL", 1, "add", 1), "RPC_REFUSED",
                  "outcome of node 1's call to itself at the serve_max limit")
-    check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 4,
-                 "number of requests being served")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 4,
+                     "number of requests being served")
     await c.cmd(1, "SERVICE.GATE", "OPEN")
     for call in calls:
         reply = await seat.answered(call)
@@ -132,8 +137,9 @@ async def overload(c):
     reply = await seat.call(Service.ECHO, body=b"in again")
     c.check(reply.get("body") == b"in again", observed=short(reply),
             expected="a new request is served after the four have finished")
-    check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
-                 "number of requests being served")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
+                     "number of requests being served")
     if c.kit_at_least("1.8") and c.proxy.name == "sim":
         await _check_abandoned(c, seat)
 
@@ -201,9 +207,10 @@ async def rate(c):
                      "most serve_rate tokens, and gains serve_rate / 2 "
                      "tokens in half a second.")
         good += more
-    check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
-                 "number of requests being served after all were answered or "
-                 "refused")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "SERVICE.BUSY"), 0,
+                     "number of requests being served after all were answered "
+                     "or refused")
     reply = await seat.call(Method.HEALTH)
     c.check(reply.get("status") == 1, observed=short(reply),
             expected="the health method still replies HEALTH_SERVING")

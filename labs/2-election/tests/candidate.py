@@ -55,18 +55,19 @@ async def majority_wins(c):
     led = next((one.n for one in heartbeats(c, 0) if one.to == 4), first.n)
     late = [one.n for one in requests(c, Method.REQUEST_VOTE)
             if one.to == 4 and one.n > led]
-    c.check(not late, expected="a leader does not request votes",
-            observed="node 1 requests node 4's vote again in frame "
-                     f"{late and late[0]}",
-            rule="labs/2-election/README.md, The message budget",
-            hint="Before you retry a RequestVote, check that the node is still "
-                 "a candidate in that term.")
+    with c.aside():
+        c.check(not late, expected="a leader does not request votes",
+                observed="node 1 requests node 4's vote again in frame "
+                         f"{late and late[0]}",
+                rule="labs/2-election/README.md, The message budget",
+                hint="Before you retry a RequestVote, check that the node is "
+                     "still a candidate in that term.")
 
 
 @test("Half of the votes are not a majority", part="B", points=1,
       ids=[1, 2, 3, 4], peers=[2, 3, 4], config=PATIENT,
       needs="stands", rule=SAFETY,
-      about="vote-quorum")
+      about="vote-quorum", safety=True)
 async def half_is_not_enough(c):
     """One of three peers grants its vote, and sends each reply twice. With the
     candidate's own vote, that is two of four. Then a second peer grants its
@@ -124,7 +125,7 @@ OVERLAP = {"heartbeat_ms": 100, "election_min_ms": 220, "election_max_ms": 280,
 
 @test("A vote from an earlier election is not counted", part="B", points=2,
       peers=[2, 3], config=OVERLAP, needs="stands", rule=SAFETY,
-      about="vote-quorum")
+      about="vote-quorum", safety=True)
 async def late_vote_not_counted(c):
     """A voter holds each RequestVote until the next term's request arrives,
     and only then grants the old request. The voter never grants a vote in the
@@ -195,11 +196,13 @@ async def knows_its_leader(c):
     for act, term, wanted in ((two.beat, 5, 2), (three.ask_vote, 6, -1),
                               (three.beat, 6, 3), (two.beat, 7, 2)):
         found = (await act(term))["term"]
-        c.check(found == term, rule=ALL,
-                expected=f"node 1 adopts term {term} from the request",
-                observed=f"node 1 replied with term {found}",
-                hint="Call election_saw_term with the term of every request, "
-                     "before anything else. It must adopt a higher term.")
+        with c.aside():
+            c.check(found == term, rule=ALL,
+                    expected=f"node 1 adopts term {term} from the request",
+                    observed=f"node 1 replied with term {found}",
+                    hint="Call election_saw_term with the term of every "
+                         "request, before anything else. It must adopt a "
+                         "higher term.")
         named = (await c.status(1))["leader"]
         c.check(named == wanted, expected="node 1's raft.leader is "
                 + (f"node {wanted}" if wanted >= 0 else "NO_NODE (that is, "
@@ -241,15 +244,17 @@ async def asked_together(c):
         now_ms = frame.time_us / 1000
         first = frame.to not in asked_ms.setdefault(term_of(frame), {})
         pause_ms = now_ms - failed_ms.get(frame.to, 0)
-        c.check(first or pause_ms >= c.config["heartbeat_ms"] - 1,
-                expected="after a failed call, node 1 waits at least "
-                         f"{c.config['heartbeat_ms']} ms before it asks node "
-                         f"{frame.to} again in term {term_of(frame)}",
-                observed=f"node 1 asked again {pause_ms:.0f} ms after the "
-                         "failure",
-                rule="labs/2-election/README.md, The message budget",
-                hint="Measure the pause from the moment when the call fails, "
-                     "whether it timed out, got an error or lost its stream.")
+        with c.aside():
+            c.check(first or pause_ms >= c.config["heartbeat_ms"] - 1,
+                    expected="after a failed call, node 1 waits at least "
+                             f"{c.config['heartbeat_ms']} ms before it asks "
+                             f"node {frame.to} again in term {term_of(frame)}",
+                    observed=f"node 1 asked again {pause_ms:.0f} ms after the "
+                             "failure",
+                    rule="labs/2-election/README.md, The message budget",
+                    hint="Measure the pause from the moment when the call "
+                         "fails, whether it timed out, got an error or lost "
+                         "its stream.")
         failed_ms[frame.to] = now_ms
         if frame.to < 4:
             failed_ms[frame.to] += frame.msg["budget_ms"]
@@ -298,7 +303,7 @@ async def nothing_left_behind(c):
               "election_max_ms": 800, "rpc_timeout_ms": 90,
               "store_sync_ms": 200},
       rule=DURABLE,
-      about="durable")
+      about="durable", safety=True)
 async def own_vote_survives_crash(c):
     """A candidate is killed as soon as its first RequestVote reaches a peer.
     The candidate has voted for itself, so after the restart it must not vote

@@ -190,17 +190,20 @@ class Model:
             known = -1  # the last vote is still on its way
         if known != 1 and self.has_just_voted and status["leader"] == -1:
             return  # a voter may name no leader until the next heartbeat
-        self.c.check(status["term"] != self.term or status["leader"] == known,
-                     expected=f"in term {self.term}, node 1's raft.leader is "
-                     + (f"node {known}" if known >= 0 else "NO_NODE (that is, "
-                                                           "-1)"),
-                     observed=f"node 1's role is {status['role']}, and "
-                              f"raft.leader is {status['leader']}",
-                     rule=LEADER_OF,
-                     hint="Set raft.leader to NO_NODE whenever a new term "
-                          "starts, including when your node starts an "
-                          "election. Set raft.leader to the sender when the "
-                          "first heartbeat of that term arrives.")
+        with self.c.aside():
+            self.c.check(status["term"] != self.term
+                         or status["leader"] == known,
+                         expected=f"in term {self.term}, node 1's raft.leader "
+                                  "is "
+                         + (f"node {known}" if known >= 0
+                            else "NO_NODE (that is, -1)"),
+                         observed=f"node 1's role is {status['role']}, and "
+                                  f"raft.leader is {status['leader']}",
+                         rule=LEADER_OF,
+                         hint="Set raft.leader to NO_NODE whenever a new term "
+                              "starts, including when your node starts an "
+                              "election. Set raft.leader to the sender when "
+                              "the first heartbeat of that term arrives.")
 
     def is_cancelled(self, request: Frame) -> bool:
         """Whether node 1 has taken a call back: then it hears no answer."""
@@ -211,22 +214,23 @@ class Model:
     def check_request(self, frame: Frame) -> None:
         """Its first request in a new term."""
         at_ms, msg = frame.time_us / 1000, frame.msg or {}
-        self.c.check(self.from_ms <= at_ms <= self.until_ms,
-                     rule=FOLLOWERS + " 2",
-                     expected="node 1 starts an election "
-                              f"{TIMES['election_min_ms']} to "
-                              f"{TIMES['election_max_ms']} ms after "
-                              f"{self.why}",
-                     observed="node 1 requested votes after "
-                              f"{at_ms - self.since_ms:.0f} ms",
-                     hint="Restart the timer with a full timeout whenever you "
-                          "hear from the current leader, grant a vote, or "
-                          "start an election. Read its range from "
-                          "node_config()."
-                          if at_ms < self.from_ms else
-                          "Do not restart the timer when you refuse a vote or "
-                          "lose an election. A new term restarts it only on a "
-                          "leader.")
+        with self.c.aside():
+            self.c.check(self.from_ms <= at_ms <= self.until_ms,
+                         rule=FOLLOWERS + " 2",
+                         expected="node 1 starts an election "
+                                  f"{TIMES['election_min_ms']} to "
+                                  f"{TIMES['election_max_ms']} ms after "
+                                  f"{self.why}",
+                         observed="node 1 requested votes after "
+                                  f"{at_ms - self.since_ms:.0f} ms",
+                         hint="Restart the timer with a full timeout whenever "
+                              "you hear from the current leader, grant a "
+                              "vote, or start an election. Read its range "
+                              "from node_config()."
+                              if at_ms < self.from_ms else
+                              "Do not restart the timer when you refuse a "
+                              "vote or lose an election. A new term restarts "
+                              "it only on a leader.")
         if "lead" in self.why:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]

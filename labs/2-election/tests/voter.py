@@ -39,11 +39,12 @@ async def adopts_term(c):
     # A node in another language does not have this command.
     if c.proxy.name == "sim" and c.kit_at_least("1.6"):
         vote = await c.cmd(1, "VOTEDFOR")
-        c.check(vote == -1,
-                expected="raft.voted_for is NO_NODE (-1) in a new term",
-                observed=f"raft.voted_for is {vote}",
-                hint="Pass NO_NODE to set_vote. 0 is a valid node id, so it "
-                     "would be a vote for node 0.")
+        with c.aside():
+            c.check(vote == -1,
+                    expected="raft.voted_for is NO_NODE (-1) in a new term",
+                    observed=f"raft.voted_for is {vote}",
+                    hint="Pass NO_NODE to set_vote. 0 is a valid node id, so "
+                         "it would be a vote for node 0.")
 
 
 @test("A node grants its vote to the first candidate that asks",
@@ -62,7 +63,7 @@ async def grants_a_vote(c):
 @test("A node votes once per term, and repeats that vote if asked again",
       part="A", points=4,
       peers=[2, 3], config=CALM, needs="grants_a_vote", rule=VOTE_2,
-      about="vote-once")
+      about="vote-once", safety=True)
 async def one_vote_a_term(c):
     """Two candidates request a vote in the same term. The first candidate asks
     twice, as it would after a lost reply."""
@@ -84,7 +85,7 @@ async def one_vote_a_term(c):
 @test("Two concurrent requests do not both get the vote", part="A", points=1,
       peers=[2, 3], config=dict(CALM, store_sync_ms=300),
       needs="grants_a_vote", rule=VOTE_2,
-      about="vote-once")
+      about="vote-once", safety=True)
 async def two_ask_at_once(c):
     """Two candidates request a vote in the same term while a sync takes 300
     ms."""
@@ -114,7 +115,7 @@ async def _check_term_of_vote(c: Any, two: Seat, three: Seat) -> None:
 
 @test("A vote for node 0 counts as a vote", part="A", points=2,
       ids=[0, 1, 2], peers=[0, 2], config=CALM, needs="grants_a_vote",
-      rule=VOTE_2, about="vote-once")
+      rule=VOTE_2, about="vote-once", safety=True)
 async def vote_for_node_zero(c):
     """The node votes for the candidate with id 0, and must then refuse another
     candidate."""
@@ -186,7 +187,7 @@ async def ask_with_logs(c: Any, cases: Sequence[Tuple[int, int, str]],
 
 @test("A candidate with a less up-to-date log is refused", part="A", points=4,
       peers=[2, 3], config=CALM, logs={1: LOG}, needs="grants_a_vote",
-      rule=LOG_CHECK, about="log-check")
+      rule=LOG_CHECK, about="log-check", safety=True)
 async def logs_behind_refused(c):
     """The candidates' logs are shorter than the voter's log, or end in an
     older term."""
@@ -223,7 +224,7 @@ SLOW_STORE = dict(CALM, store_sync_ms=300)
 
 @test("A granted vote survives a crash", part="A", points=4,
       peers=[2, 3], config=SLOW_STORE, needs="grants_a_vote", rule=DURABLE,
-      about="durable")
+      about="durable", safety=True)
 async def vote_survives_crash(c):
     """The voter is killed and restarted as soon as its reply arrives. A sync
     takes 300 ms, so a reply that was sent before the sync finished is detected.
@@ -291,7 +292,8 @@ async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:
 
 @test("A term that was sent in a reply survives a crash", part="A", points=2,
       peers=[2, 3], config=dict(CALM, store_sync_ms=60), logs={1: [1, 1]},
-      needs="grants_a_vote", rule=DURABLE, about=("term-kept", "durable"),
+      needs="grants_a_vote", rule=DURABLE,
+      about=("term-kept", "term-durable", "durable"),
       seeds=2)
 async def term_survives_crash(c):
     """The node refuses a vote with a reply that carries a new term, and is

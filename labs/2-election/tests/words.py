@@ -121,17 +121,23 @@ def heartbeats(c: Any, above_term: int, since: int = 0) -> List[Frame]:
 
 def check_vote(c: Any, msg: Dict[str, Any], granted: bool, term: int, why: str,
                rule: str, hint: Optional[str] = None) -> None:
-    """A RequestVote's answer. The hint is for a wrong decision."""
+    """A RequestVote's answer. The hint is for a wrong decision. The reply's term is
+    incidental, except in the tests about terms. So is a refusal in a safety test."""
+    if msg["granted"] == granted:
+        is_own = rule == c.spec.rule and rule in (ALL, VOTE_1) and c.spec.seeds == 1
+    else:
+        is_own = msg["granted"] or not c.spec.safety
     words = {True: "granted", False: "refused"}
     if msg["term"] != term and rule != DURABLE:
         hint = ("Adopt a higher term before you decide, even if you refuse the "
                 "vote. Never lower your term, and reply with your own term.")
-    c.check(msg["granted"] == granted and msg["term"] == term,
-            expected=f"the vote is {words[granted]} with term {term}, because "
-                     f"{why}",
-            observed=f"the vote was {words[msg['granted']]} with term "
-                     f"{msg['term']}",
-            rule=rule, hint=hint)
+    with c.aside(unless=is_own):
+        c.check(msg["granted"] == granted and msg["term"] == term,
+                expected=f"the vote is {words[granted]} with term {term}, "
+                         f"because {why}",
+                observed=f"the vote was {words[msg['granted']]} with term "
+                         f"{msg['term']}",
+                rule=rule, hint=hint)
 
 
 def check_none_rose(c: Any, term: int, since: int, why: str) -> None:

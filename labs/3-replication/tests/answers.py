@@ -132,7 +132,7 @@ async def no_hint(c):
 @test("Half of an even cluster cannot commit or confirm a leader",
       part="B", points=1, ids=[1, 2, 3, 4], peers=[2, 3, 4], config=KEEN,
       needs="commits", rule=LEADERS + " 4",
-      about="apply-committed")
+      about="apply-committed", safety=True)
 async def half_commits_nothing(c):
     """One of three peers stores the entries, and later a second peer does too.
     Two of four nodes must neither commit an entry nor confirm the leader,
@@ -211,9 +211,11 @@ async def answers_overtake(c):
     await three.release()
     await quiet(c, two, three)
     places = [index for index, _ in sent_entries(two)]
-    c.check(len(places) == len(set(places)),
-            expected="every entry is sent once, because all were acknowledged",
-            observed=f"entries {places} were sent to node 2", rule=BUDGET)
+    with c.aside():
+        c.check(len(places) == len(set(places)),
+                expected="every entry is sent once, because all were "
+                         "acknowledged",
+                observed=f"entries {places} were sent to node 2", rule=BUDGET)
 
 
 @test("A silent peer gets one request per heartbeat and no resent entries",
@@ -281,7 +283,7 @@ async def confirmed_stays(c):
         seat.holding = True
     for name in b"errors", b"silence":
         two.failing = two.holding = False
-        three.most = len(three.log)
+        three.stop_at(len(three.log))
         asked = asyncio.ensure_future(c.log.propose(1, name))
         await stored(c, two, name)
         await next_appends(c, two, 2)
@@ -298,7 +300,7 @@ async def confirmed_stays(c):
 @test("A leader does not flood a follower that makes no progress",
       part="B", points=1,
       peers=[2, 3], config=KEEN, needs="commits", worlds=("sim",),
-      rule=BUDGET)
+      rule=BUDGET, liberty="*")
 async def full_follower_budget(c):
     """For ten heartbeat intervals, node 3 replies with success but acknowledges
     no new entries. Then it stores entries again."""
@@ -325,7 +327,7 @@ async def full_follower_budget(c):
 
 @test("A leader does not flood a follower that has lost its log",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
-      worlds=("sim",), rule=BUDGET)
+      worlds=("sim",), rule=BUDGET, liberty="*")
 async def lost_log_budget(c):
     """Node 3 loses its log, which Raft does not allow. Its rejections must not
     make the leader retry in a tight loop."""

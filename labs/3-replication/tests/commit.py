@@ -8,6 +8,7 @@ from typing import Any, List, Sequence, Tuple
 from conclave import Follower, follow, leads
 from conclave.language._load import check_ends_under_load
 
+from ._incidental import _check_lost, _supply_no_op
 from .causes import test
 from .traffic import propose_all
 from .words import (COMPLETE, DURABLE, KEEN, LEADERS, OLD_TERMS, READS,
@@ -42,7 +43,7 @@ async def led_with_seats(c: Any) -> Tuple[List[Follower], int]:
                   what="entry 1, the leader's no-op, is stored on all nodes")
     await until_applied(c, 1, 1)
     for seat in seats[1:]:
-        seat.most = 1
+        seat.stop_at(1)
     return seats, term
 
 
@@ -54,12 +55,10 @@ async def old_entry_on_two(c: Any) -> Tuple[List[Follower], int, int]:
     asked = asyncio.ensure_future(c.log.propose(1, b"x"))
     await stored(c, two, b"x")
     c.note("(a) entry 2, 'x', is on nodes 1 and 2")
-    two.most = 2
+    two.stop_at(2)
     two.votes = three.votes = four.votes = five.votes = False
     second = await take_over(c, five, 1, first)
-    made = await asked
-    c.check(made.outcome == "LOST", expected="PROPOSE 'x' returns LOST",
-            observed=f"node 1 replied {made.text or made.outcome}")
+    await _check_lost(c, asked, "PROPOSE 'x' returns LOST")
     c.note(f"(b) node 5 is elected in term {second}, and has a different entry "
            "2")
     return seats, first, second
@@ -77,6 +76,7 @@ async def elect_again(c: Any, seats: Sequence[Follower], above: int) -> int:
 
     await c.until(lambda: term() > above, limit_s=SOON_S,
                   what=f"node 1 is elected again, in a term above {above}")
+    await _supply_no_op(c, seats, term())
     return term()
 
 
@@ -86,7 +86,7 @@ async def old_entry_on_three(c: Any
     3, but nothing behind it. The seats, the three terms."""
     seats, first, second = await old_entry_on_two(c)
     two, three, four, _ = seats
-    three.most = 2
+    three.stop_at(2)
     third = await elect_again(c, (two, three, four), second)
     await c.until(lambda: three.index_of(b"x") == 2, rule=LEADERS + " 3",
                   what="node 3 receives entry 2 (node 3 stores no later "
@@ -95,8 +95,10 @@ async def old_entry_on_three(c: Any
 
 
 @test("No later leader can overwrite a committed entry (Figure 8)",
-      part="B", points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
-      needs="commits", rule=OLD_TERMS, about="apply-committed")
+      part="B", points=2, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5],
+      config=dict(KEEN, append_max_bytes=1),  # Entry 2 travels without the no-op.
+      before={"1.9": {"config": KEEN}},
+      needs="commits", rule=OLD_TERMS, about="apply-committed", safety=True)
 async def figure_8(c):
     """(a) Node 1 is leader, and entry 2 reaches node 2. (b) Node 5 becomes
     leader. (c) Node 1 becomes leader again. Nodes 2 and 3 store entry 2, so
@@ -146,7 +148,7 @@ async def old_goes_with_new(c):
       needs="commits",
       rule="Raft paper, Figure 2, State: matchIndex[] is reinitialized after "
            "election",
-      about="apply-committed")
+      about="apply-committed", safety=True)
 async def match_starts_anew(c):
     """Node 2 acknowledges three entries. Node 5 then becomes leader and
     replaces the last two of those entries on node 1. Node 1 is elected again
@@ -160,7 +162,8 @@ async def match_starts_anew(c):
     for seat in seats:
         seat.votes = False
     second = await take_over(c, five, 1, first, [(first + 1, b"y")])
-    await asyncio.gather(*asked)
+    with c.aside():
+        await asyncio.gather(*asked)
     two.holding = four.holding = five.holding = True
     three.most = None
     third = await elect_again(c, (two, three, four), second)
@@ -174,8 +177,9 @@ async def match_starts_anew(c):
         LEADERS + " 4", "Check that matchIndex is reset after each election.")
     two.held.clear()
     two.holding = False
-    await until_applied(c, 1, 3)
-    check_applied_are(c, 1, [(first, b""), (first + 1, b"y"), (third, b"")])
+    with c.aside():
+        await until_applied(c, 1, 3)
+        check_applied_are(c, 1, [(first, b""), (first + 1, b"y"), (third, b"")])
 
 
 SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
@@ -185,7 +189,7 @@ SLOW_SYNC = {"heartbeat_ms": 60, "election_min_ms": 220, "election_max_ms": 400,
 @test("A committed entry is on the disks of a majority", part="B",
       points=1, peers=[2, 3], needs="commits", config=SLOW_SYNC,
       rule=COMPLETE,
-      about=("leader-completeness", "own-disk"))
+      about=("leader-completeness", "own-disk"), safety=True)
 async def own_disk_counts(c):
     """The leader's sync takes 100 ms. Node 2 replies immediately, and node 3
     never replies. The leader is killed as soon as it reports a command as
@@ -196,13 +200,14 @@ async def own_disk_counts(c):
     three.holding = True
     await until_led(c, two, three)
     if c.kit_at_least("1.8") and c.proxy.name == "sim":
-        await check_ends_under_load(
-            c, lambda: c.log.propose(1, b"first"),
-            lambda number: c.log.propose(1, b"load %d" % number), 40,
-            what="the PROPOSE of 'first' returns",
-            load="another command arrives", rule=LEADERS + " 4",
-            hint="A sync makes the entries durable that were appended before "
-                 "it began, even if the log has grown since.")
+        with c.aside():
+            await check_ends_under_load(
+                c, lambda: c.log.propose(1, b"first"),
+                lambda number: c.log.propose(1, b"load %d" % number), 40,
+                what="the PROPOSE of 'first' returns",
+                load="another command arrives", rule=LEADERS + " 4",
+                hint="A sync makes the entries durable that were appended "
+                     "before it began, even if the log has grown since.")
     made = await c.log.propose(1, b"a")
     c.check(made.ok, expected="'a' is committed, because node 2 has stored it",
             observed=f"node 1 replied {made.text or made.outcome}")
@@ -212,7 +217,7 @@ async def own_disk_counts(c):
 @test("A re-elected leader's commits survive its crash", part="B", points=1,
       peers=[2, 3], needs="commits", config=SLOW_SYNC, worlds=("sim",),
       rule=COMPLETE,
-      about="own-disk")
+      about="own-disk", safety=True)
 async def own_disk_counts_again(c):
     """Node 1 syncs five entries that no other node stores. Another leader
     replaces those entries with one entry, and node 1 is elected again. Node
@@ -229,7 +234,8 @@ async def own_disk_counts_again(c):
     two.term, other = term + 1, (term + 1, b"")
     await two.give(two.term, first.index, first.term, [other])
     two.log[first.index:] = [other]
-    await lost
+    with c.aside():
+        await lost
     two.holding = False
     await leads(c, two, three, above_term=two.term)
     made = await c.log.propose(1, b"b")
@@ -262,7 +268,7 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
 @test("await_leadership succeeds only with replies from a majority", part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=READS,
-      about="confirmed")
+      about="confirmed", safety=True)
 async def confirmed_by_majority(c):
     """One peer is always silent, and one always replies with errors. A client
     sends CONFIRM, which calls await_leadership, at a time when nodes 2 and 3
@@ -288,12 +294,14 @@ async def confirmed_by_majority(c):
     for seat in seats:
         seat.votes = False
     term = await take_over(c, three)
-    with c.hint("When the node steps down, every waiting await_leadership must "
-                "return PROPOSED_LOST."):
-        reply = await asked
-    c.check(reply == "LOST", expected="CONFIRM returns LOST, because node 3 is "
-                                      f"leader of term {term}",
-            observed=f"CONFIRM returned {reply}")
+    with c.aside():
+        with c.hint("When the node steps down, every waiting await_leadership "
+                    "must "
+                    "return PROPOSED_LOST."):
+            reply = await asked
+        c.check(reply == "LOST", expected="CONFIRM returns LOST, because node 3 is "
+                                          f"leader of term {term}",
+                observed=f"CONFIRM returned {reply}")
     await elect_again(c, seats, term)
     for seat in seats:
         seat.holding = True
@@ -328,7 +336,7 @@ async def confirmed_alone(c):
 @test("Each of two overlapping await_leadership calls is safe",
       part="B", points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      about="confirmed")
+      about="confirmed", safety=True)
 async def later_asker_waits(c):
     """A client sends CONFIRM, and both peers delay their replies to the
     resulting requests. A second client sends CONFIRM. The peers then answer
@@ -371,7 +379,7 @@ async def later_asker_waits(c):
 @test("A leader that may have been deposed is not confirmed", part="B",
       points=1, peers=[2, 3], config=KEEN, needs="commits",
       rule=READS,
-      about="confirmed")
+      about="confirmed", safety=True)
 async def not_by_old_answers(c):
     """Both peers hold unanswered heartbeats when CONFIRM arrives. They answer
     those heartbeats, but no later request."""

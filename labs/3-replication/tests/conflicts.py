@@ -49,7 +49,7 @@ async def heard_by_its_term(c):
 
 @test("A heartbeat is rejected if the logs do not match",
       part="A", points=1, peers=[2, 3], config=CALM, logs={1: [1, 1]},
-      needs="stores_entries", rule=APPEND_2)
+      needs="stores_entries", rule=APPEND_2, safety=True)
 async def heartbeat_checked(c):
     """A follower has two entries. The leader's heartbeats assume that the
     follower has up to five committed entries. The leader's entry 2 differs
@@ -82,7 +82,7 @@ async def heartbeat_checked(c):
 @test("Entries are rejected if the previous entry does not match",
       part="A", points=1,
       peers=[2, 3], config=CALM, logs={1: [1, 1, 1]}, needs="stores_entries",
-      rule=APPEND_2)
+      rule=APPEND_2, safety=True)
 async def prev_compared(c):
     """Leaders of different terms send entries after an index that is missing or
     has a different term. Matching entries must remain, but the node may remove
@@ -94,15 +94,16 @@ async def prev_compared(c):
             (4, 3, 2, 2, "node 1's entry 3 has term 1"),
             (5, 1, 2, 0, "node 1's entry 1 has term 1")):
         msg = await two.append(now, prev, term, entries(now, "x", "y"))
-        c.check(not msg["success"] and msg["term"] == now,
-                expected=f"a rejection with term {now}, because {why}",
-                observed="the reply was "
-                         f"'{'success' if msg['success'] else 'refused'}' with "
-                         f"term {msg['term']}",
-                hint="Compare the term of the entry at prev_log_index with "
-                     "prev_log_term. Reject the request if the terms differ or "
-                     "if the entry does not exist."
-                     if msg["success"] else None)
+        with c.aside(unless=msg["success"]):
+            c.check(not msg["success"] and msg["term"] == now,
+                    expected=f"a rejection with term {now}, because {why}",
+                    observed="the reply was "
+                             f"'{'success' if msg['success'] else 'refused'}' "
+                             f"with term {msg['term']}",
+                    hint="Compare the term of the entry at prev_log_index "
+                         "with prev_log_term. Reject the request if the terms "
+                         "differ or if the entry does not exist."
+                         if msg["success"] else None)
         c.check(await two.has(now, kept, min(kept, 1)),
                 expected=f"entries up to index {kept} are unchanged",
                 observed="the rejected request changed those "
@@ -117,7 +118,7 @@ async def prev_compared(c):
 
 @test("A conflicting entry and all later entries are replaced",
       part="A", points=1, peers=[2, 3], config=CALM, logs={1: [1, 1, 1, 1]},
-      needs="stores_entries", rule=APPEND_3)
+      needs="stores_entries", rule=APPEND_3, safety=True)
 async def conflict_replaced(c):
     """The follower has four entries of term 1. The leader of term 2 sends two
     new entries that follow entry 1."""
@@ -138,7 +139,7 @@ async def conflict_replaced(c):
 
 @test("A late or duplicate request does not truncate the log", part="A",
       points=2, peers=[2, 3], config=CALM, logs={1: [1]},
-      needs="stores_entries", rule=APPEND_3)
+      needs="stores_entries", rule=APPEND_3, safety=True)
 async def late_requests(c):
     """Five entries are acknowledged. Then earlier requests from the same leader
     arrive again, with fewer entries or none. Finally the leader commits all
@@ -149,11 +150,12 @@ async def late_requests(c):
     for prev, count in ((1, 1), (0, 2), (2, 0), (0, 0), (1, 3), (2, 2)):
         msg = await two.append(2, prev, log[prev - 1][0] if prev else 0,
                                log[prev:prev + count])
-        c.check(msg["success"] and prev + count <= msg["match_index"] <= 5,
-                expected="success, because the log already contains entries "
-                         f"{prev + 1} to {prev + count}",
-                observed=f"match_index {msg['match_index']}" if msg["success"]
-                else "refused")
+        with c.aside():
+            c.check(msg["success"] and prev + count <= msg["match_index"] <= 5,
+                    expected="success, because the log already contains "
+                             f"entries {prev + 1} to {prev + count}",
+                    observed=f"match_index {msg['match_index']}" if msg["success"]
+                    else "refused")
         c.check(await two.has(2, 5, 2),
                 expected="the log still has all five acknowledged entries",
                 observed="entry 5 was gone after a late request for entries "

@@ -50,7 +50,7 @@ async def append_to_full_disk(c: Cluster) -> None:
 @test("A follower with a full disk acknowledges only what it has stored",
       part="A", points=1, peers=[2, 3], config=dict(CALM, min_room_mb=1),
       worlds=("sim",), needs="stores_entries", behind="sync_fails",
-      rule=DURABLE, about="term-kept")
+      rule=DURABLE, about="term-kept", safety=True)
 async def disk_fills(c: Cluster) -> None:
     """The disk is full when an entry arrives, and heartbeats follow while the
     write is in progress. In every second round, space becomes free. Then the

@@ -148,16 +148,18 @@ class Leaders:
             msg = await seat.append(self.term, prev, log[prev - 1][0])
             said = msg["conflict_index"], msg["conflict_term"]
             words = "conflict_index {}, conflict_term {}"
-            self.c.check(not msg["success"] and said == wanted, rule=REPLY,
-                         expected=f"a rejection at prev_log_index {prev} with "
-                         + words.format(*wanted), node=1,
-                         observed="success" if msg["success"]
-                         else words.format(*said),
-                         hint="conflict_index is the first index of the term "
-                              "that you have at prev_log_index, whether or "
-                              "not that entry is committed. If your log is "
-                              "too short, send your last index + 1 and term "
-                              "0.")
+            with self.c.aside(unless=msg["success"]):
+                self.c.check(not msg["success"] and said == wanted, rule=REPLY,
+                             expected=f"a rejection at prev_log_index {prev} "
+                                      "with "
+                             + words.format(*wanted), node=1,
+                             observed="success" if msg["success"]
+                             else words.format(*said),
+                             hint="conflict_index is the first index of the "
+                                  "term that you have at prev_log_index, "
+                                  "whether or not that entry is committed. If "
+                                  "your log is too short, send your last "
+                                  "index + 1 and term 0.")
 
 
 @test("Concurrent AppendEntries requests are handled correctly",

@@ -18,8 +18,9 @@ _HINT = ("Keep every index and term in a uint64_t, also in loops, parameters "
 
 def _check_reply(c: Cluster, reply: Any, **wanted: int) -> None:
     seen = {name: reply[name] for name in wanted}
-    c.check(seen == wanted, node=1, expected=f"the reply has {wanted}",
-            observed=str(seen), hint=_HINT)
+    with c.aside(unless=reply["success"]):
+        c.check(seen == wanted, node=1, expected=f"the reply has {wanted}",
+                observed=str(seen), hint=_HINT)
 
 
 async def _follow(c: Cluster, two: Seat, three: Seat, edge: int) -> None:

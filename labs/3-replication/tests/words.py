@@ -7,6 +7,8 @@ from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from conclave import Act, Failure, Follower, Method, leads
 
+from ._incidental import _as_no_ops, _supply_no_op
+
 # A follower that never campaigns while the test talks to it.
 CALM = {"heartbeat_ms": 50, "election_min_ms": 60000,
         "election_max_ms": 120000, "rpc_timeout_ms": 40}
@@ -88,7 +90,8 @@ def check_applied_are(c: Any, node: int, wanted: Sequence[Tuple[int, bytes]],
                       rule: str = SAME, hint: Optional[str] = None) -> None:
     """The node has applied these entries (term, command) from 1 on, and no
     others."""
-    found = [(act.term, act.head) for act in c.log.applied(node)]
+    wanted = _as_no_ops(wanted)
+    found = _as_no_ops([(act.term, act.head) for act in c.log.applied(node)])
     indexes = [act.index for act in c.log.applied(node)]
     right = ", ".join(f"{place} '{data.decode()}'" if data else
                       f"{place} (empty)"
@@ -176,4 +179,6 @@ async def until_led(c: Any, *seats: Follower) -> int:
     """The node leads these seats for the first time: its term."""
     # No timeout ends sooner, and each look costs processor time.
     await c.sleep(max(0, c.config["election_min_ms"] - 400))
-    return await leads(c, *seats, limit_s=SOON_S)
+    term = await leads(c, *seats, limit_s=SOON_S)
+    await _supply_no_op(c, seats, term)
+    return term

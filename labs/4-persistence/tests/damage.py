@@ -54,7 +54,7 @@ def places(c: Any, region: Region, every: int) -> List[int]:
 # In the simulated world only: a real disk does not tear where it is told.
 @test("Recovery ignores a write that was torn at any byte", part="A",
       points=2, nodes=1, config=ALONE, worlds=("sim",), rule=TAIL,
-      needs="serves", about="durable")
+      needs="serves", about="durable", safety=True)
 async def torn_writes(c):
     """For every k, the node crashes during a sync that leaves only the first k
     bytes of the write on disk. The node must commit commands before and after
@@ -175,18 +175,20 @@ def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
                  if one.name == region.name), default=0)
     numbers = [int(one, 16 if "x" in one else 10) for one in re.findall(
         r"0x[0-9a-fA-F]+|\d+", sentence.replace(region.name, ""))]
-    c.check(region.name in sentence
-            and any(least <= one < region.end for one in numbers),
-            expected=f"an error message that names the file {region.name} and "
-                     f"the record's offset, {region.start}",
-            observed=f"'{sentence}'", rule=DAMAGE,
-            hint="The operator needs to find the damage. For example: "
-                 "node_fatal(\"log file %s is damaged at offset %llu\", ...).")
+    with c.aside():
+        c.check(region.name in sentence
+                and any(least <= one < region.end for one in numbers),
+                expected=f"an error message that names the file {region.name} "
+                         f"and the record's offset, {region.start}",
+                observed=f"'{sentence}'", rule=DAMAGE,
+                hint="The operator needs to find the damage. For example: "
+                     "node_fatal(\"log file %s is damaged at offset %llu\", "
+                     "...).")
 
 
 @test("A flipped bit in the first or a middle record is detected", part="A",
       points=2, nodes=2, peers=[2], config={**CALM, "segment_bytes": 4096},
-      rule=DAMAGE, needs="serves")
+      rule=DAMAGE, needs="serves", safety=True)
 async def flip_in_the_middle(c):
     """A follower has nine entries, in about two files. The test damages the
     follower's disk in several ways, one at a time. (1) A bit flips in the
@@ -248,7 +250,7 @@ def more_lost(image: Dict[str, bytes], regions: List[Region]
 
 @test("A last record with a flipped bit is never accepted as an "
       "entry", part="A",
-      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE)
+      points=2, nodes=2, peers=[2], config=CALM, rule=DAMAGE, safety=True)
 async def flip_at_the_end(c):
     """A follower's last entry is stored but uncommitted, and is then damaged.
     This damage can look like a torn tail, so the node may drop the entry or
@@ -275,7 +277,7 @@ async def flip_at_the_end(c):
 # In the simulated world only: a machine's disk does not fill up on demand.
 @test("A full disk loses no acknowledged entry", part="A", points=1, nodes=1,
       config={**TIGHT, "min_room_mb": 1}, worlds=("sim",), needs="serves",
-      rule=FULL)
+      rule=FULL, safety=True)
 async def full_disk(c):
     """Clients send commands without waiting for replies, and some commands are
     larger than a log file. The free space on the disk is zero, less than the
@@ -294,10 +296,11 @@ async def full_disk(c):
                 SOON_S)))
             await asyncio.sleep(0.004 * c.rng.random())
         if await c.ended(1, 1.0):  # else it waits for room
-            c.check(c.last_words(1),
-                    expected="a node that exits because its disk is full "
-                             "prints an error message",
-                    observed="the node exited without an error message")
+            with c.aside():
+                c.check(c.last_words(1),
+                        expected="a node that exits because its disk is full "
+                                 "prints an error message",
+                        observed="the node exited without an error message")
         elif time > 3:
             await c.disk.set(1, full=1 << 30)
             await asyncio.gather(*waiting)
@@ -315,7 +318,7 @@ async def full_disk(c):
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A failed sync is never treated as successful",
       part="A", points=2, nodes=1,
-      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves")
+      config=TIGHT, worlds=("sim",), rule=DISK, needs="serves", safety=True)
 async def failed_sync(c):
     """The n-th sync fails, for n from 1 to 12. After a power failure, every
     command that was acknowledged before or after the failed sync must be
@@ -331,9 +334,10 @@ async def failed_sync(c):
             if any(one.outcome == "GONE" for one in pair):
                 break
         if not c.alive(1):
-            c.check(c.last_words(1), expected="a node that exits prints an "
-                    "error message",
-                    observed="the node exited without an error message")
+            with c.aside():
+                c.check(c.last_words(1), expected="a node that exits prints "
+                                                  "an error message",
+                        observed="the node exited without an error message")
         await c.power_cut(1)
         await c.disk.set(1, fail_at=0)
         with c.hint("When a sync fails, the data that it covered is lost. The "

@@ -25,10 +25,11 @@ async def sit_after_fault(c: Any, *seats: int) -> List[Seat]:
     """Node 1, which may have ended itself, starts on a disk without faults;
     the seats are taken anew."""
     if not c.alive(1):
-        c.check(c.last_words(1), expected="a node that exits prints an error "
-                                          "message",
-                observed="the node exited without an error "
-                         "message", rule=DISK)
+        with c.aside():
+            c.check(c.last_words(1), expected="a node that exits prints an "
+                                              "error message",
+                    observed="the node exited without an error "
+                             "message", rule=DISK)
     await c.power_cut(1)
     await c.disk.set(1, fail_at=0, full=ROOM)
     await c.start(1)
@@ -84,7 +85,7 @@ async def die_alone(c: Any, seat: Seat, term: int) -> List[Seat]:
 @test("A vote that could not be made durable is not granted",
       part="A", points=2,
       peers=[2, 3], config=FILES, worlds=("sim",), rule=DISK,
-      about="term-kept")
+      about="term-kept", safety=True)
 async def vote_on_bad_disk(c):
     """A candidate requests a vote from node 1 during a fault, and then asks
     again. The fault is one of these: a sync fails, the disk is full, or node
@@ -123,7 +124,7 @@ async def vote_on_bad_disk(c):
 @test("A new file is not used if its sync failed", part="A", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=DISK,
       needs="serves",
-      about="power-cut")
+      about="power-cut", safety=True)
 async def file_on_bad_disk(c):
     """Between 1 and 4 commands arrive, and each command needs a new file.
     Meanwhile, the n-th sync fails (the test tries n from 1 to 12). Then the
@@ -151,7 +152,7 @@ async def file_on_bad_disk(c):
       part="B", points=1,
       peers=[2, 3], config=FILES, rule=DURABLE,
       needs="serves",
-      about="vote-kept")
+      about="vote-kept", safety=True)
 async def vote_outlives_its_file(c):
     """The node votes, stores entries in several files, takes a snapshot that
     covers those entries, and stores more entries, so that old files are
@@ -169,19 +170,22 @@ async def vote_outlives_its_file(c):
         await two.give(5, last, 5, data[last:last + 1], commit=last)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(5, 60, 5)
-    with c.hint("The term of the log's base must outlive the file in which it "
-                "was first recorded."):
-        await matches(c, two, 5, 40, 5, True, "that entry is the last one in the "
-                                              "snapshot")
-    c.check(not msg["granted"] and msg["term"] == 5,
-            expected="the vote is refused in term 5, because node 1 voted for "
-                     "node 2",
-            observed=f"{'granted' if msg['granted'] else 'refused'}, in term "
-                     f"{msg['term']}",
-            hint="A snapshot does not contain the current term or the vote. "
-                 "Before you remove the last file that holds the term and the "
-                 "vote, write both again, together with the term of the log's "
-                 "base.")
+    with c.aside():
+        with c.hint("The term of the log's base must outlive the file in "
+                    "which it "
+                    "was first recorded."):
+            await matches(c, two, 5, 40, 5, True, "that entry is the last one "
+                                                  "in the snapshot")
+    with c.aside(unless=msg["granted"]):
+        c.check(not msg["granted"] and msg["term"] == 5,
+                expected="the vote is refused in term 5, because node 1 voted "
+                         "for node 2",
+                observed=f"{'granted' if msg['granted'] else 'refused'}, in "
+                         f"term {msg['term']}",
+                hint="A snapshot does not contain the current term or the "
+                     "vote. Before you remove the last file that holds the "
+                     "term and the vote, write both again, together with the "
+                     "term of the log's base.")
 
 
 async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
@@ -197,7 +201,8 @@ async def sends(c: Any, seat: Seat, last: int, start: int, end: int) -> int:
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A snapshot that could not be made durable is not acknowledged",
       part="B", points=1,
-      nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT)
+      nodes=2, peers=[2], config=CALM, worlds=("sim",), rule=COMPACT,
+      safety=True)
 async def install_on_bad_disk(c):
     """The n-th sync after the last chunk fails, for n from 1 to 6, and the
     leader sends that chunk three times. If the follower acknowledges the whole
@@ -247,12 +252,14 @@ async def no_snapshot(c: Any, **fault: int) -> None:
     reply = await snapshot_soon(c, 0)
     left = [name for name, size in (await c.disk.files(1)).items()
             if size > 0 and name not in before]
-    c.check(not c.alive(1) or reply != b"OK" and not left,
-            expected="SNAPSHOT returns an error and leaves no new file",
-            observed=f"SNAPSHOT returned {reply!r} and left "
-                     f"{', '.join(left) or 'no new file'}",
-            hint="If any step of a snapshot fails, remove the partial file."
-                 if left and reply != b"OK" else None)
+    with c.aside(unless=reply == b"OK"):
+        c.check(not c.alive(1) or reply != b"OK" and not left,
+                expected="SNAPSHOT returns an error and leaves no new file",
+                observed=f"SNAPSHOT returned {reply!r} and left "
+                         f"{', '.join(left) or 'no new file'}",
+                hint="If any step of a snapshot fails, remove the partial "
+                     "file."
+                     if left and reply != b"OK" else None)
 
 
 SHORT = 10    # commands of which the log is not yet too long, and then is
@@ -396,7 +403,7 @@ async def crash_among(c: Any, *tasks: Any) -> None:
 @test("A crash while log files are created and removed loses nothing",
       part="B", points=1, nodes=1,
       config={**ALONE, "segment_bytes": 4096}, worlds=("sim",), rule=KEPT,
-      needs="serves")
+      needs="serves", safety=True)
 async def crash_among_files(c):
     """Commands of about a kilobyte arrive together with SNAPSHOT, so that
     files are created, filled and removed at the same time. The node crashes
@@ -435,7 +442,7 @@ async def propose_at_sync(c: Any, data: bytes, number: int,
 @test("A crash during compaction loses nothing while commands continue",
       part="B", points=1,
       nodes=1, config={**ALONE, "segment_bytes": 4096}, worlds=("sim",),
-      rule=KEPT, needs="serves")
+      rule=KEPT, needs="serves", safety=True)
 async def crash_at_the_cut(c):
     """A snapshot covers the whole log, which spans several files. In some
     rounds, a command that needs a new file arrives during the last sync of the

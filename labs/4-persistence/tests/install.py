@@ -40,7 +40,8 @@ def restores(c: Any) -> List[int]:
 
 
 @test("A snapshot that arrives in chunks replaces the state and the log",
-      part="B", points=1, nodes=2, peers=[2], config=CALM, rule=INSTALL)
+      part="B", points=1, nodes=2, peers=[2], config=CALM, rule=INSTALL,
+      safety=True)
 async def install_in_chunks(c):
     """An empty follower receives a snapshot of thirty commands in chunks of
     100 bytes. The follower crashes right after its last reply, and must
@@ -71,7 +72,7 @@ async def install_in_chunks(c):
 
 @test("Duplicate and out-of-order chunks are handled correctly",
       part="B", points=1,
-      nodes=2, peers=[2], config=CALM, rule=INSTALL)
+      nodes=2, peers=[2], config=CALM, rule=INSTALL, safety=True)
 async def wrong_offsets(c):
     """The leader's chunks are out of order and duplicated, and the first chunk
     to arrive is from the middle of the snapshot. The follower must report the
@@ -82,12 +83,14 @@ async def wrong_offsets(c):
     async def piece(start: int, end: int, wanted: int, done: bool = False
                     ) -> None:
         msg = await two.install(1, 20, 1, data[start:end], start, done)
-        c.check(msg["next_offset"] == wanted,
-                expected=f"next_offset {wanted} in the reply to the chunk "
-                         f"with bytes {start} to {end}",
-                observed=str(msg["next_offset"]),
-                hint="Whichever chunk arrives, set next_offset in the reply to "
-                     "the number of bytes of this snapshot that you have.")
+        with c.aside():
+            c.check(msg["next_offset"] == wanted,
+                    expected=f"next_offset {wanted} in the reply to the chunk "
+                             f"with bytes {start} to {end}",
+                    observed=str(msg["next_offset"]),
+                    hint="Whichever chunk arrives, set next_offset in the "
+                         "reply to the number of bytes of this snapshot that "
+                         "you have.")
 
     await piece(100, 200, 0)
     await piece(0, 100, 100)
@@ -119,7 +122,7 @@ async def newer_in_the_middle(c):
 
 
 @test("An older snapshot never replaces newer state", part="B", points=1,
-      nodes=2, peers=[2], config=CALM, rule=INSTALL)
+      nodes=2, peers=[2], config=CALM, rule=INSTALL, safety=True)
 async def older_comes_late(c):
     """The follower receives snapshots that are older than its own snapshot,
     older than its applied entries, and older than its stored entries. Finally,
@@ -208,7 +211,7 @@ async def repeat_after_compaction(c):
 @test("Installing a snapshot discards a log that conflicts with it",
       part="B", points=1,
       nodes=2, peers=[2], config=CALM,
-      rule=INSTALL + ", rule 7")
+      rule=INSTALL + ", rule 7", safety=True)
 async def contradicting_log(c):
     """The follower has five entries of term 1, and receives a snapshot whose
     last entry is entry 3 of term 2."""
@@ -235,7 +238,7 @@ async def contradicting_log(c):
 @test("Installing a snapshot changes neither the current term nor the vote",
       part="B", points=1,
       peers=[2, 3], config=CALM, rule=INSTALL,
-      about="term-kept")
+      about="term-kept", safety=True)
 async def term_stays(c):
     """The node votes in term 7 and rejects a snapshot from an older leader. It
     installs a snapshot whose last entry has term 2, and crashes. Finally, the
@@ -244,40 +247,45 @@ async def term_stays(c):
     msg = await two.ask_vote(7)
     c.check(msg["granted"], expected="the vote is granted", observed="refused")
     msg = await three.install(6, 10, 2, state_of(book(10)))
-    c.check(msg["term"] == 7 and not restores(c), rule=INSTALL + ", rule 1",
-            expected="node 1 replies to the leader of term 6 with term 7, "
-                     "and does not install that leader's snapshot",
-            observed=f"the reply has term {msg['term']}; installed snapshots: "
-                     f"{restores(c)}")
+    with c.aside():
+        c.check(msg["term"] == 7 and not restores(c), rule=INSTALL + ", rule 1",
+                expected="node 1 replies to the leader of term 6 with term 7, "
+                         "and does not install that leader's snapshot",
+                observed=f"the reply has term {msg['term']}; installed "
+                         f"snapshots: {restores(c)}")
     msg = await two.install(7, 10, 2, state_of(book(10)))
-    c.check(msg["term"] == 7, expected="term 7", observed=str(msg["term"]),
-            hint="last_included_term is the term of an entry. Do not confuse "
-                 "last_included_term with the current term, which never "
-                 "decreases.")
+    with c.aside():
+        c.check(msg["term"] == 7, expected="term 7", observed=str(msg["term"]),
+                hint="last_included_term is the term of an entry. Do not "
+                     "confuse last_included_term with the current term, which "
+                     "never decreases.")
     await has_book(c, 1, book(10), "the snapshot's commands")
     for _ in range(2):
         msg = await three.ask_vote(7, 10, 2)
-        c.check(not msg["granted"] and msg["term"] == 7,
-                expected="the vote is refused in term 7, because node 1 voted "
-                         "for node 2",
-                observed=f"{'granted' if msg['granted'] else 'refused'}, in "
-                         f"term {msg['term']}")
+        with c.aside(unless=msg["granted"]):
+            c.check(not msg["granted"] and msg["term"] == 7,
+                    expected="the vote is refused in term 7, because node 1 "
+                             "voted for node 2",
+                    observed=f"{'granted' if msg['granted'] else 'refused'}, "
+                             f"in term {msg['term']}")
         two, three = await sit_again(c, 2, 3)
     await two.install(9, 20, 2, b"the front", 0, False)
     two, three = await sit_again(c, 2, 3)
     msg = await three.ask_vote(8, 10, 2)
-    c.check(msg["term"] == 9, expected="node 1 remembers term 9, which it "
-                                       "sent in its reply to a snapshot "
-                                       "chunk",
-            observed=f"term {msg['term']}", rule=DURABLE,
-            hint="Sync a new term before every reply that carries that term, "
-                 "not only before the reply to the last chunk.")
+    with c.aside():
+        c.check(msg["term"] == 9, expected="node 1 remembers term 9, which it "
+                                           "sent in its reply to a snapshot "
+                                           "chunk",
+                observed=f"term {msg['term']}", rule=DURABLE,
+                hint="Sync a new term before every reply that carries that "
+                     "term, not only before the reply to the last chunk.")
 
 
 @test("After compaction, a voter still knows the term of its last entry",
       part="B", points=1,
       peers=[2, 3], config=CALM,
-      rule="Raft paper, section 7, and section 5.4.1 (Election restriction)")
+      rule="Raft paper, section 7, and section 5.4.1 (Election restriction)",
+      safety=True)
 async def log_check_after_compaction(c):
     """The log's base is entry 10 of term 2, and the log has no entries after
     the base. The node must refuse a candidate that has more entries but whose
@@ -289,22 +297,25 @@ async def log_check_after_compaction(c):
                                           (10, 2, True)):
             term += 1
             msg = await three.ask_vote(term, index, last_term)
-            c.check(msg["granted"] == granted,
-                    expected="the vote is "
-                             f"{'granted' if granted else 'refused'}, because "
-                             "the node's last entry is entry 10 of term 2",
-                    observed=f"{'granted' if msg['granted'] else 'refused'}",
-                    hint="store_term_at(store_base_index()) must return the "
-                         "snapshot's term, not 0, also after a restart. In lab "
-                         "2, get the last term from store_term_at, because "
-                         "store_entry has no entry at the base.")
+            with c.aside(unless=msg["granted"]):
+                c.check(msg["granted"] == granted,
+                        expected="the vote is "
+                                 f"{'granted' if granted else 'refused'}, "
+                                 "because the node's last entry is entry 10 "
+                                 "of term 2",
+                        observed=f"{'granted' if msg['granted'] else 'refused'}",
+                        hint="store_term_at(store_base_index()) must return "
+                             "the snapshot's term, not 0, also after a "
+                             "restart. In lab 2, get the last term from "
+                             "store_term_at, because store_entry has no entry "
+                             "at the base.")
         two, three = await sit_again(c, 2, 3)
     await matches(c, two, 30, 10, 2, True, "that entry is the last one in "
                                            "the snapshot")
 
 
 @test("A snapshot records the term of its last entry", part="B", points=1,
-      peers=[2, 3], config=CALM, rule=INSTALL)
+      peers=[2, 3], config=CALM, rule=INSTALL, safety=True)
 async def term_of_the_last_entry(c):
     """Three entries of term 2 are applied. The node is in term 7 when it takes
     a snapshot of those entries."""

@@ -262,10 +262,11 @@ class Leader:
         """The power fails. Node 1 starts, and has all that it has promised."""
         c = self.c
         words = "" if c.alive(1) else c.last_words(1)
-        c.check(c.alive(1) or words, expected="a node that exits prints an "
-                "error message",
-                observed="the node exited without an error "
-                         "message", rule=DISK)
+        with c.aside():
+            c.check(c.alive(1) or words, expected="a node that exits prints "
+                                                  "an error message",
+                    observed="the node exited without an error "
+                             "message", rule=DISK)
         await c.power_cut(1)
         await c.disk.set(1, sync_us=0, op_us=0)
         seats = await sit_or_refused(c, 2, 3)
@@ -283,13 +284,14 @@ class Leader:
         c = self.c
         # Node 3 asks: a seat whose streams stay unused dials later each time.
         msg = await self.three.answer_to(await self.three.send_append(1))
-        c.check(msg["term"] >= self.named, rule=DURABLE, node=1,
-                expected=f"node 1 remembers term {self.named}, which it sent "
-                         "in a reply",
-                observed=f"term {msg['term']} after a crash",
-                hint="The term can change during any await_. Make sure that "
-                     "the term in a reply is durable before you send the "
-                     "reply.")
+        with c.aside():
+            c.check(msg["term"] >= self.named, rule=DURABLE, node=1,
+                    expected=f"node 1 remembers term {self.named}, which it "
+                             "sent in a reply",
+                    observed=f"term {msg['term']} after a crash",
+                    hint="The term can change during any await_. Make sure "
+                         "that the term in a reply is durable before you send "
+                         "the reply.")
         await self.check_log(DURABLE)
         self.look()
         c.check(self.began_with >= self.taken, rule=TAKEN, node=1,

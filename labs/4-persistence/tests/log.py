@@ -28,7 +28,7 @@ async def serves(c):
 
 @test("Entries survive a crash", part="A", points=1, nodes=1, config=ALONE,
       rule=DURABLE,
-      about="power-cut")
+      about="power-cut", safety=True)
 async def entries_survive(c):
     """One node is started three times. Each time, it must recover every
     command that it acknowledged."""
@@ -45,7 +45,7 @@ async def entries_survive(c):
 @test("A vote survives a crash", part="A", points=2, ids=[0, 1, 2],
       peers=[0, 2], config=CALM,
       rule=DURABLE,
-      about=("durable", "vote-kept"))
+      about=("durable", "vote-kept"), safety=True)
 async def vote_survives(c):
     """Syncs are slow, and the node crashes as soon as it has granted a vote to
     node 0, which is a valid ID. The node must remember the vote. The test does
@@ -65,11 +65,12 @@ async def vote_survives(c):
                 observed="refused")
         zero, two = await sit_again(c, 0, 2)
         msg = await two.ask_vote(term, 1, 1)
-        c.check(not msg["granted"] and msg["term"] == term,
-                expected=f"the vote is refused in term {term}, because node 1 "
-                         "voted for node 0",
-                observed=f"{'granted' if msg['granted'] else 'refused'}, in "
-                         f"term {msg['term']}")
+        with c.aside(unless=msg["granted"]):
+            c.check(not msg["granted"] and msg["term"] == term,
+                    expected=f"the vote is refused in term {term}, because "
+                             "node 1 voted for node 0",
+                    observed=f"{'granted' if msg['granted'] else 'refused'}, "
+                             f"in term {msg['term']}")
 
 
 @test("A term survives a crash", part="A", points=2, nodes=2, peers=[2],
@@ -79,7 +80,8 @@ async def term_survives(c):
     two, = await sit(c, 2)
     await c.disk.set(1, sync_us=SLOW_US)
     msg = await two.append(9)
-    c.check(msg["term"] == 9, expected="term 9", observed=f"{msg['term']}")
+    with c.aside():
+        c.check(msg["term"] == 9, expected="term 9", observed=f"{msg['term']}")
     two, = await sit_again(c, 2)
     msg = await two.ask_vote(8)
     c.check(not msg["granted"] and msg["term"] == 9,
@@ -124,7 +126,7 @@ async def _batches_of_every_size(c: Any, two: Seat, last: int, term: int) -> Non
 @test("Entries that a follower acknowledged survive a crash",
       part="A", points=2,
       nodes=2, peers=[2], config=CALM, rule=DURABLE,
-      about="term-kept")
+      about="term-kept", safety=True)
 async def append_survives(c):
     """Syncs are slow, and the node crashes as soon as it has replied. Its
     batches range from one empty entry to thousands, and to several megabytes."""
@@ -151,7 +153,7 @@ async def append_survives(c):
 
 @test("Truncated entries do not come back after a crash",
       part="A", points=2, peers=[2, 3],
-      config=CALM, rule=DURABLE)
+      config=CALM, rule=DURABLE, safety=True)
 async def truncation_survives(c):
     """A new leader replaces entries 3 to 6 with a single entry. Then the node
     crashes."""
@@ -180,7 +182,7 @@ async def truncation_survives(c):
 
 
 @test("A candidate's vote for itself survives a crash", part="A", points=1,
-      peers=[2, 3], config=PATIENT, rule=DURABLE)
+      peers=[2, 3], config=PATIENT, rule=DURABLE, safety=True)
 async def own_vote_survives(c):
     """A candidate is killed as soon as it sends its first RequestVote. It has
     voted for itself, so after the restart it must not vote for another node in
@@ -194,7 +196,7 @@ async def own_vote_survives(c):
 
 @test("A leader counts itself only after its entry is durable", part="A",
       points=2, peers=[2, 3], config=PATIENT, rule=DURABLE,
-      about="own-disk")
+      about="own-disk", safety=True)
 async def leader_counts_itself(c):
     """One follower acknowledges an entry at once, but the leader's disk is
     slow. The leader crashes as soon as it reports the command as committed.

@@ -96,7 +96,7 @@ async def overlap(lead: Leader, event: Event, after_ms: int, crashes: bool
 # In the simulated world only: it needs a disk whose every step is slow.
 @test("Replies stay correct when requests arrive during an installation",
       part="B", points=1, peers=[2, 3], config={**CALM, "apply_ms": 3},
-      worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks")
+      worlds=("sim",), rule=AT_ONCE, needs="install_in_chunks", safety=True)
 async def any_step_overlaps(c: Cluster) -> str:
     """The follower installs a snapshot many times. Each time, another request
     arrives during a different disk operation of the installation. That request

@@ -81,7 +81,7 @@ async def partition_and_crash(c):
 
 @test("A majority that loses power at once keeps its committed entries",
       part="A", points=3, nodes=5, config=BRISK, rule=KEPT,
-      needs="serves")
+      needs="serves", safety=True)
 async def majority_power(c):
     """Only three of five nodes are available, so all three must store each
     committed entry. They lose power as soon as the client has its last
@@ -103,7 +103,7 @@ async def majority_power(c):
 @test("Every acknowledged commit survives a power failure at any moment",
       part="A", points=3, nodes=3, config=BRISK, rule=KEPT, seeds=6,
       needs="serves",
-      about="durable")
+      about="durable", safety=True)
 async def power_cuts(c):
     """Clients propose commands continuously. At three random moments, all
     nodes lose power."""

@@ -157,8 +157,9 @@ async def sit_or_refused(c: Any, *seats: int) -> List[Seat]:
     except Failure:
         if not await c.ended(1, 1.0):
             raise
-    c.check(c.last_words(1), expected="a node that refuses to start prints an "
-                                      "error message",
-            observed="the node exited without an error message", rule=DAMAGE)
+    with c.aside():
+        c.check(c.last_words(1), expected="a node that refuses to start "
+                                          "prints an error message",
+                observed="the node exited without an error message", rule=DAMAGE)
     c.note(f"node 1 refuses to start: {c.last_words(1)}")
     return []

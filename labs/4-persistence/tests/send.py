@@ -66,10 +66,11 @@ def check_piece(c: Cluster, msg: Any, led: List[Any]) -> int:
     last, start = msg["last_included_index"], msg["offset"]
     state = state_of([one.data for one in led if one.index <= last])
     end = start + len(msg["data"])
-    c.check(len(msg["data"]) <= PIECE,
-            expected="at most snapshot_chunk_bytes in a chunk",
-            observed=f"{len(msg['data'])} bytes")
-    c.check(msg["data"] == state[start:end],
+    with c.aside():
+        c.check(len(msg["data"]) <= PIECE,
+                expected="at most snapshot_chunk_bytes in a chunk",
+                observed=f"{len(msg['data'])} bytes")
+    c.check(msg["data"] == state[start:end], violates="snapshot-equal",
             expected=f"bytes {start} to {end} of the state after entry {last}",
             observed="the chunk has different "
             "contents",

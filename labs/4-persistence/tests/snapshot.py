@@ -31,20 +31,22 @@ TIGHT = {**BRISK, "snapshot_log_bytes": BOUND}
 def check_restored(c: Any, node: int) -> None:
     """The latest life began with a snapshot."""
     first = next(iter(latest_life(c, node)), None)
-    c.check(first is not None and first.kind == RESTORE,
-            expected=f"node {node} starts from its snapshot, because the "
-                     "entries that the snapshot covers have been compacted",
-            observed="the node started by applying "
-            + (f"entry {first.index}" if first else "nothing"), rule=COMPACT,
-            node=node, hint="await_snapshot_open must restore the state "
-                            "machine from the snapshot, because "
-                            "store_compact has dropped the entries that the "
-                            "snapshot covers.")
+    with c.aside():
+        c.check(first is not None and first.kind == RESTORE,
+                expected=f"node {node} starts from its snapshot, because the "
+                         "entries that the snapshot covers have been "
+                         "compacted",
+                observed="the node started by applying "
+                + (f"entry {first.index}" if first else "nothing"), rule=COMPACT,
+                node=node, hint="await_snapshot_open must restore the state "
+                                "machine from the snapshot, because "
+                                "store_compact has dropped the entries that "
+                                "the snapshot covers.")
 
 
 @test("A node restarts from its snapshot and the entries after it", part="B",
       points=1, nodes=1, config=ALONE, rule=COMPACT, needs="serves",
-      about="durable")
+      about="durable", safety=True)
 async def restart_from_snapshot(c):
     """The node commits twenty commands, takes a snapshot, commits five more,
     and loses power. Later, the node restarts a second time, now with no
@@ -103,7 +105,8 @@ async def snapshot_taken(c: Any) -> bool:
 # In the simulated world only: it counts syncs.
 @test("A node does not assume that the snapshot it finds at startup is "
       "durable", part="B",
-      points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves")
+      points=1, nodes=1, config=ALONE, worlds=("sim",), rule=KEPT, needs="serves",
+      safety=True)
 async def die_twice(c):
     """The process crashes at the n-th sync of a snapshot, for every n, and its
     unsynced writes stay in the cache. Then the power fails at the end of one
@@ -130,7 +133,7 @@ async def die_twice(c):
 # In the simulated world only: it counts writes and syncs.
 @test("A crash at any point of a snapshot loses nothing", part="B", points=1,
       nodes=1, config=ALONE, worlds=("sim",), rule=KEPT,
-      needs="serves")
+      needs="serves", safety=True)
 async def crash_in_snapshot(c):
     """A crash point is a write, the start of a sync or the end of a sync. The
     test crashes the node at each crash point in turn, from the SNAPSHOT
@@ -198,7 +201,7 @@ async def _damage_large_snapshot(c: Any) -> None:
 
 @test("A damaged snapshot is detected", part="B", points=1,
       nodes=1, config=ALONE, rule=DAMAGE, needs="serves",
-      about="snapshot-equal")
+      about="snapshot-equal", safety=True)
 async def damaged_snapshot(c):
     """A bit flips in the snapshot file. Then ranges of that snapshot and of a
     large one are zeroed or overwritten. The node must refuse to start, or
@@ -223,10 +226,11 @@ async def damaged_snapshot(c):
         sentence = await try_start(c, 1)
         if sentence:
             rest = sentence.replace(region.name, "")
-            c.check(region.name in sentence and re.search(r"\d", rest),
-                    expected="an error message that names the file "
-                             f"{region.name} and an offset",
-                    observed=f"'{sentence}'")
+            with c.aside():
+                c.check(region.name in sentence and re.search(r"\d", rest),
+                        expected="an error message that names the file "
+                                 f"{region.name} and an offset",
+                        observed=f"'{sentence}'")
             continue
         with c.hint("A checksum must cover the whole file. The entries that "
                     "the snapshot covers are no longer in the log, so the node "
@@ -343,9 +347,11 @@ async def lagging_follower(c):
     await c.heal()
     await caught_up(c, lagging, "healed")
     await c.settle()
-    c.check(len(was_sent(c, lagging)) > 3, expected="chunks of at most "
-            f"{SMALL['snapshot_chunk_bytes']} bytes",
-            observed=f"{len(was_sent(c, lagging))} InstallSnapshot requests")
+    with c.aside():
+        c.check(len(was_sent(c, lagging)) > 3, expected="chunks of at most "
+                f"{SMALL['snapshot_chunk_bytes']} bytes",
+                observed=f"{len(was_sent(c, lagging))} InstallSnapshot "
+                         "requests")
     await c.restart(lagging)
     await everyone_back(c, "restarted")
 

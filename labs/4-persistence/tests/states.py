@@ -18,7 +18,7 @@ CHUNKS = 3
 # In the simulator only: a machine's disk does not fail on demand.
 @test("An undone rename is noticed between snapshots of the same size",
       part="B", points=1, peers=[2, 3], config=CALM, worlds=("sim",),
-      rule=ANY_STEP, needs="install_in_chunks", about="durable")
+      rule=ANY_STEP, needs="install_in_chunks", about="durable", safety=True)
 async def equal_snapshots(c: Cluster) -> None:
     """All snapshots have the same size and term, and differ only in their
     index. While one is installed, the log's sync of the directory fails at
@@ -63,7 +63,7 @@ async def unreadable_state(lead: Leader) -> None:
 @test("A node does not continue with a partly restored state", part="B",
       points=1, peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
       worlds=("sim",), needs="install_in_chunks", about="restore-failed",
-      rule="handout/raft/machine.h, await_machine_restore")
+      rule="handout/raft/machine.h, await_machine_restore", safety=True)
 async def restore_fails(c: Cluster) -> str:
     """The state has several pieces. The follower installs it, or starts from
     it, and the n-th disk operation fails, for every n. Then the next leader

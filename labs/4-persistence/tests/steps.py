@@ -95,10 +95,11 @@ async def restart_at_once(lead: Leader, is_taken: bool) -> None:
         if not is_taken and c.alive(1) else []
     await c.disk.set(1, through=0)
     await lead.restart()
-    c.check(not left or lead.began_with >= last, rule=ANY_STEP, node=1,
-            expected="a failed snapshot leaves no file",
-            observed=f"{', '.join(left)} still holds the state from the "
-                     "failed snapshot")
+    with c.aside():
+        c.check(not left or lead.began_with >= last, rule=ANY_STEP, node=1,
+                expected="a failed snapshot leaves no file",
+                observed=f"{', '.join(left)} still holds the state from the "
+                         "failed snapshot")
 
 
 async def failed_take(lead: Leader, fault: Fault, then: str) -> None:
@@ -206,7 +207,7 @@ async def beside_the_log(lead: Leader, after_ms: int, sync_us: int,
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("A failure at any step of a snapshot damages nothing else", part="B",
       points=1, peers=[2, 3], config={**CALM, "snapshot_log_bytes": 1 << 20},
-      worlds=("sim",), rule=ANY_STEP, needs="install_in_chunks")
+      worlds=("sim",), rule=ANY_STEP, needs="install_in_chunks", safety=True)
 async def any_step_fails(c):
     """A follower takes or receives a snapshot, and the n-th disk operation
     fails, for every n. In other rounds, two operations fail in a row, or the
@@ -251,7 +252,7 @@ async def any_step_fails(c):
 # In the simulated world only: a machine's disk does not fail on demand.
 @test("No failed sync of a large snapshot goes unnoticed", part="B", points=1,
       peers=[2, 3], config={**CALM, "snapshot_chunk_bytes": 100_000},
-      worlds=("sim",), rule=DISK, needs="install_in_chunks")
+      worlds=("sim",), rule=DISK, needs="install_in_chunks", safety=True)
 async def large_on_bad_disk(c):
     """First, one sync of the directory covers both a log file and a snapshot
     file, and that sync fails. At that time, the log has no old files to reuse.

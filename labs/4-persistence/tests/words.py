@@ -166,11 +166,12 @@ async def nothing_left(c: Any, mark: bytes, most: int) -> None:
     async def is_so() -> bool:
         return await states_kept(c, mark) <= most
 
-    await c.until(is_so, what="the partial snapshot file left by the crash is "
-                              "removed",
-                  rule="labs/4-persistence/README.md, Task 11: remove any "
-                       "partial files that a crash left behind",
-                  limit_s=SOON_S)
+    with c.aside():
+        await c.until(is_so, what="the partial snapshot file left by the "
+                                  "crash is removed",
+                      rule="labs/4-persistence/README.md, Task 11: remove any "
+                           "partial files that a crash left behind",
+                      limit_s=SOON_S)
 
 
 async def ledger(c: Any, node: int) -> Tuple[int, int]:

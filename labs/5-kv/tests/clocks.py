@@ -18,7 +18,7 @@ TRIPLED = {**BRISK, **{name: 3 * BRISK[name] for name in (
 @test("An expired key never comes back after a change of leader",
       part="B", points=1,
       nodes=3, config=TRIPLED, worlds=("sim",), clocks={1: 3.0},
-      needs="sets_and_gets", rule=EXPIRY)
+      needs="sets_and_gets", rule=EXPIRY, safety=True)
 async def never_comes_back(c):
     """Node 1 becomes the leader because its clock runs three times as fast as
     the other clocks, and a key expires early. Then another node becomes the
@@ -55,7 +55,8 @@ async def never_comes_back(c):
 
 
 @test("A lock is held for its full time to live", part="B", points=1, nodes=3,
-      config=BRISK, worlds=("sim",), needs="sets_and_gets", rule=EXPIRY)
+      config=BRISK, worlds=("sim",), needs="sets_and_gets", rule=EXPIRY,
+      safety=True)
 async def lock_holds(c):
     """The followers' wall clocks are a minute slow, and the leader crashes.
     Later the new leader's wall clock jumps forward and backward."""
@@ -82,7 +83,7 @@ async def lock_holds(c):
 
 @test("Replicas with different clocks have the same state", part="B", points=2,
       nodes=3, config=BRISK, start=False, needs="sets_and_gets", rule=STATE,
-      about="snapshot-equal")
+      about="snapshot-equal", safety=True)
 async def clocks_differ(c):
     """One node's clock is an hour fast, and another node's clock is an hour
     slow. Keys with an expiry are written while the leader changes. Then all

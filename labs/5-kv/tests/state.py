@@ -177,8 +177,9 @@ async def compare_and_set(c):
     await says(c, one, b"A", "GET", "k")
     latest = await version_of(c, one, "k", b"A")
     refusal = await says(c, one, "-VERSION", "CAS", "k", latest + 1, "C")
-    c.check(str(refusal).endswith(f" {latest}"), observed=str(refusal),
-            expected=f"the refusal reports the key's version, {latest}")
+    with c.aside():
+        c.check(str(refusal).endswith(f" {latest}"), observed=str(refusal),
+                expected=f"the refusal reports the key's version, {latest}")
     written = await number(c, one, "CAS", "k", latest, "C", rule=VERSIONS)
     c.check(written > latest, expected=f"a version above {latest}",
             observed=f"{written}")
@@ -189,9 +190,10 @@ async def compare_and_set(c):
     await says(c, one, b"OK", "SET", "k", "D", "XX", "EXAT", 1)
     await says(c, one, None, "GET", "k")
     refusal = await says(c, one, "-VERSION", "CAS", "k", written, "D")
-    c.check(str(refusal).endswith(" 0"), observed=str(refusal),
-            expected="the refusal reports version 0, because the key does not "
-                     "exist")
+    with c.aside():
+        c.check(str(refusal).endswith(" 0"), observed=str(refusal),
+                expected="the refusal reports version 0, because the key does "
+                         "not exist")
     for more in ((), ("EXAT", 1)):
         await says(c, one, None, "SET", "k", "D", "XX", *more)
     await says(c, one, None, "GET", "k")
@@ -202,7 +204,7 @@ async def compare_and_set(c):
 
 
 @test("A snapshot contains the whole state", part="A", points=2, nodes=1,
-      config=ALONE, needs="sets_and_gets", rule=STATE)
+      config=ALONE, needs="sets_and_gets", rule=STATE, safety=True)
 async def snapshot(c):
     """The client writes several keys; the first key has a 70 kB value. The
     client then deletes some keys, and deletes the newest key last. The node
@@ -280,7 +282,7 @@ async def _persist(c, node):
 
 @test("A snapshot shows a single moment while commands continue",
       part="A", points=1,
-      nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE)
+      nodes=1, config=ALONE, needs="sets_and_gets", rule=STATE, safety=True)
 async def snapshot_of_one_moment(c):
     """Three things happen while the node is taking a 4 MB snapshot. A session
     increments a counter. A transaction watches keys, and those keys change
@@ -342,7 +344,7 @@ async def _check_one_moment(c, has_session):
 # In the simulated world only: a machine's disk is not full on demand.
 @test("An abandoned snapshot does not affect the next one", part="A",
       points=1, nodes=1, config=ALONE, needs="sets_and_gets", worlds=("sim",),
-      rule=PIECES)
+      rule=PIECES, safety=True)
 async def snapshot_given_up(c):
     """The disk has no space for a whole snapshot. After space is freed, keys
     are deleted, another snapshot is taken, and the node restarts from that

@@ -153,9 +153,11 @@ async def says(c: Any, whom: Whom, wanted: Any, *words: Any,
         holds = not isinstance(reply, RespError) and reply == wanted
     shown = " ".join(str(one)[:40] for one in words[:8])
     shown += f" ... ({len(words) - 1} arguments)" * (len(words) > 8)
-    check_answer(c, holds, reply, rule=rule, node=node,
-                 expected=f"{shown} returns {str(wanted)[:60]}",
-                 observed=f"node {node} returned {str(repr(reply))[:80]}")
+    is_other_error = isinstance(wanted, str) and word_of(reply) not in ("", *REFUSALS)
+    with c.aside(unless=not (c.spec.safety and is_other_error)):
+        check_answer(c, holds, reply, rule=rule, node=node,
+                     expected=f"{shown} returns {str(wanted)[:60]}",
+                     observed=f"node {node} returned {str(repr(reply))[:80]}")
     return reply
 
 

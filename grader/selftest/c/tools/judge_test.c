@@ -242,7 +242,7 @@ int main(void)
 
     for (size_t i = 0;
          i < sizeof(election_stories) / sizeof(election_stories[0]); i++)
-        failed += !tell(&election_stories[i], 5, "durable");
+        failed += !tell(&election_stories[i], 5, "durable term-durable");
     for (size_t i = 0; i < sizeof(log_stories) / sizeof(log_stories[0]); i++)
         failed += !tell(&log_stories[i], 3, "vote-quorum silence");
     return failed == 0 ? 0 : 1;

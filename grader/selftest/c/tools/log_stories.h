@@ -194,7 +194,7 @@ static const struct story log_stories[] = {
     {"durable", 2, "durable: a vote without a sync",
      "sync 3; synced 3; ask 3 2 5; deliver; grant 2 3 5"},
     {"durable", 3, "durable: a candidate without a sync", "ask 3 2 5"},
-    {"durable", 2, "durable: a reply has a term that arrived during the sync",
+    {"term-durable", 2, "a reply has a term that arrived during the sync",
      "opened 2 0 -1 0 0; sync 3; synced 3; ask 3 2 5; deliver; sync 2; "
      "ask 3 2 9; deliver; synced 2; refuse 2 3 9"},
     {NULL, 0, "a node may have synced a term in its own earlier election",
