@@ -11,9 +11,9 @@ from basics import lab_names
 from basics.manifest import BEGUN, TESTS, TODAY
 
 from . import steps
+from .overlay import Update, is_older, number_of, version_key
 
 _SAFETY = re.compile(r"(?m)^safety (\d+) (\w+)/$")  # a line of TESTS
-from .overlay import Update, is_older, number_of, version_key
 
 
 class News:
