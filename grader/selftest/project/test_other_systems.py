@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 import fake_engine
+from conclave.course import course_file
 from fake_engine import values
 from paths import ROOT
 
@@ -22,7 +23,8 @@ class Scratch(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         self.bin = pathlib.Path(directory.name).resolve()
-        for name in "sh make dirname cksum cut mktemp mkdir rmdir".split():
+        for name in ("sh make dirname cksum cut mktemp mkdir rmdir awk tr "
+                     "date readlink").split():
             (self.bin / name).symlink_to(shutil.which(name))
 
     def tool(self, name, body):
@@ -69,10 +71,11 @@ class Container(Scratch):
         self.tool("id", '[ "$1" = -u ] && echo 501 || echo 20')
         self.log = self.bin / "log"
 
-    def container(self, *args, kind="docker"):
+    def container(self, *args, kind="docker", **env):
         fake_engine.install(self.bin, "docker")
         return self.call("grader/container", *args, ENGINE_KIND=kind,
-                         ENGINE_LOG=str(self.log))
+                         ENGINE_LOG=str(self.log), HOME=str(self.bin),
+                         **{"CONCLAVE_COURSE": "", **env})
 
     def calls(self, *args, **options):
         done = self.container(*args, **options)
@@ -115,10 +118,51 @@ class Container(Scratch):
         run = self.calls("update", f"KIT={os.path.relpath(kit, ROOT)}")[-1]
         self.assertIn(f"{kit}:{kit}:ro", values(run, "--volume"))
 
+    def test_the_course_comes_with_its_files_and_the_time_zone(self):
+        home, course = self.bin, self.bin / "my course/fall.ini"
+        for name in "my course/rpc-results", "my course/more tests", "marks":
+            (home / name).mkdir(parents=True)
+        for name in "key", "people.csv", "unrelated":
+            (home / name).touch()
+        text = ('[course]\r\nSecret = ~/key # private\r\ntests="more tests"\n'
+                "roster = ../people.csv\n# hidden = ../unrelated\n"
+                f"[lab 1]\n[lab 2]\nresults = {home}/marks\n")
+        for encoding, args, env in (
+                ("utf-8", [], {"CONCLAVE_COURSE": str(course)}),
+                ("utf-16", ["COURSE=~/my course/fall.ini"], {})):
+            course.write_text(text, encoding)
+            plan = course_file.read(course, ROOT)
+            run = self.calls("handout", *args, TZ="Asia/Tokyo", **env)[-1]
+            self.assertLessEqual({f"CONCLAVE_COURSE={course}",
+                                  "TZ=Asia/Tokyo"}, set(values(run, "--env")))
+            self.assertCountEqual(values(run, "--volume"), [
+                f"{ROOT}:{ROOT}", f"{home}/key:/tmp/key:ro",
+                *(f"{path}:{path}:ro" for path
+                  in (course, plan.tests, plan.roster.resolve())),
+                *(f"{lab.results}:{lab.results}"
+                  for lab in plan.labs.values())])
+
+    def test_each_guest_is_mounted_once_from_the_hosts_home(self):
+        ada, bob = self.bin / "ada", self.bin / "bob"
+        ada.mkdir()
+        bob.mkdir()
+        run = self.calls("demo", "SUBMISSION=~/ada", "GUESTS=~/ada:~/bob")[-1]
+        self.assertEqual(run[-1], f"GUESTS={ada}:{bob}")
+        self.assertCountEqual(values(run, "--volume"), [
+            f"{ROOT}:{ROOT}", f"{ada}:{ada}:ro", f"{bob}:{bob}:ro"])
+
+    def test_a_default_port_that_is_taken_is_avoided(self):
+        run = self.calls("demo", ENGINE_TAKEN="7000")[-1]
+        self.assertEqual(run[-1], "PORT=7301")
+        self.assertIn("127.0.0.1:7300-7309:7300-7309", run)
+        self.assertIn("grader/container demo PORT=", self.container(
+            "demo", ENGINE_TAKEN="7000 7300 7600").stderr)
+
     def test_errors_name_the_cause(self):
         for done, message in (
                 (self.call("grader/container"), "Install Docker or Podman"),
                 (self.container(kind="stopped"), "engine does not respond"),
+                (self.container("COURSE=absent.ini"), "does not exist"),
                 (self.container("demo", "PORT=x"), "must be a number")):
             self.assertEqual(done.returncode, 2)
             self.assertIn(message, done.stderr)

@@ -1,5 +1,6 @@
 """A stand-in for the docker and podman commands. It logs each call as a line
-of JSON in $ENGINE_LOG, and $ENGINE_KIND says which engine it imitates.
+of JSON in $ENGINE_LOG, and $ENGINE_KIND says which engine it imitates. It
+refuses to publish a range that starts at one of the ports in $ENGINE_TAKEN.
 
 With $ENGINE_RUNS, `run` also runs the command, in a new network namespace.
 Like a real engine, it forwards published ports to an address of that namespace
@@ -109,6 +110,9 @@ def main(args):
     elif args[1] == "inspect":
         return int(('"build"' if args[0] == "image" else '"create"')
                    not in earlier)
+    elif any(f":{port}" in published for published in values(args, "--publish")
+             for port in os.environ.get("ENGINE_TAKEN", "").split()):
+        return 125
     elif args[0] == "run" and os.environ.get("ENGINE_RUNS"):
         return run(args)
     elif args[0] == "run" and os.environ.get("ENGINE_HIDES"):
