@@ -29,8 +29,8 @@ $(error unknown variable $(firstword $(unknown)); did you mean $(nearest)?)
 endif
 
 # The course file (docs/configuration.md), if it is named on the command line.
-ifeq ($(origin COURSE),command line)
-export CONCLAVE_COURSE := $(abspath $(COURSE))
+ifneq ($(filter command override,$(origin COURSE)),)
+export CONCLAVE_COURSE := $(if $(filter-out /%,$(firstword $(COURSE))),$(CURDIR)/)$(COURSE)
 endif
 
 # These words are common names: where a machine's environment has them, they mean

@@ -10,6 +10,7 @@ import pathlib
 import re
 from typing import Iterator, List, Tuple
 
+from basics.lab_names import name_of
 from conclave.common.tracebacks import place
 from conclave.course import tasks
 
@@ -25,7 +26,7 @@ def problems(directory: pathlib.Path) -> List[str]:
     has_headings = bool(tasks.STEP_HEADING.search(text))
     is_older = not has_headings and bool(
         _BOLD_TASK.search(text) or not (directory / tasks.TABLE).exists())
-    lab = directory.name.partition("-")[2]
+    lab = name_of(directory.name)
     malformed = [
         f"{where}: write this heading as '### Step 1 of 2: Title ({lab}/1)' "
         f"or '### Optional step: Title ({lab}/1)'"

@@ -13,7 +13,7 @@ import pathlib
 import re
 import stat
 import unicodedata
-from typing import Callable, Dict, FrozenSet, Mapping, Optional, Tuple
+from typing import Callable, Dict, FrozenSet, List, Mapping, Optional, Tuple
 
 SKELETONS = "labs/.skeletons"  # lines "DIGEST  1-rpc/frame.c"
 MAX_FILE_BYTES = 1 << 20
@@ -30,14 +30,25 @@ class BadFile(Exception):
     """One sentence on a file with which nothing can be graded."""
 
 
+def is_stray(name: str) -> bool:
+    """Whether a file is hidden, as an editor's lock or a ._ file is."""
+    return name.startswith((".", "#"))
+
+
 def is_source(name: str) -> bool:
     """Whether a file is C by its name, and nobody's backup."""
-    return not name.startswith((".", "#")) and bool(_SOURCE.match(name))
+    return not is_stray(name) and bool(_SOURCE.match(name))
 
 
 def is_c_file(name: str) -> bool:
     """Whether a file is a source, and not a header."""
     return is_source(name) and plain(name).endswith(".c")
+
+
+def paths(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
+    """A sorted glob without stray files, which make does not see either."""
+    return sorted(path for path in directory.glob(pattern)
+                  if not is_stray(path.name))
 
 
 def read(directory: pathlib.Path) -> Dict[str, Optional[bytes]]:

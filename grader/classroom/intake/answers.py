@@ -6,6 +6,8 @@ import pathlib
 import re
 from typing import Dict, List, Sequence, Tuple
 
+from basics.lab_names import name_of
+
 from ..common.decoded import ERRORS, decode
 from .entries import printable
 from .lab_of_file import Kit, is_backup
@@ -43,7 +45,7 @@ def find(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
     if not paths:
         return {}, []
     names = Kit(kit, stages)
-    asked = [one for one in stages if one.partition("-")[2] in labs]
+    asked = [one for one in stages if name_of(one) in labs]
     versions: Dict[str, List[pathlib.Path]] = {}
     notes = []
     for path in paths:

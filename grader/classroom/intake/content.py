@@ -16,6 +16,7 @@ import pathlib
 import shutil
 from typing import Callable, Dict, List, Optional, Sequence, Tuple
 
+from basics.lab_names import name_of
 from conclave.submissions.stage_files import (bare, is_source, newest_first,
                                               show)
 
@@ -39,7 +40,7 @@ def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],
         raise Refused(f"the submission has no C file{_what_else(folder)}; "
                       f"submit the lab directories, such as {stages[0]}/, in "
                       "a tar.gz or zip file (`make submission` creates one)")
-    asked = [one for one in stages if one.partition("-")[2] in labs]
+    asked = [one for one in stages if name_of(one) in labs]
     lab_of_file.tell(found)
     _claim(found, asked, folder)
     held = [one for one in stages

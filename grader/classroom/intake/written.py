@@ -12,12 +12,13 @@ import shutil
 import tempfile
 from typing import Dict, List, Sequence, Tuple
 
+from basics.lab_names import name_of
 from conclave.submissions import hunts
 
 from . import content
 from .unpack import Refused
 
-_LAB = hunts.FOLDER.partition("-")[2]
+_LAB = name_of(hunts.FOLDER)
 
 
 def gather(folder: pathlib.Path, stages: Sequence[str], labs: Sequence[str],

@@ -20,7 +20,7 @@ import shutil
 import zipfile
 from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
 
-from conclave.course.results import replace_file
+from basics.atomic import replace_file, replacing
 from conclave.course.scoring import Deduction, outcome_of, with_stack
 from conclave.reports import index_page, timeline
 
@@ -126,16 +126,15 @@ def timelines(folder: pathlib.Path) -> Optional[pathlib.Path]:
     pages = sorted((folder / store.FOR_STUDENT / store.PAGES).glob("*.html"))
     if len(pages) < 2:
         return None
-    partial = path.with_suffix(".part")
     scripts: Dict[bytes, str] = {}
-    with zipfile.ZipFile(partial, "w") as archive:
+    with replacing(path) as partial, zipfile.ZipFile(partial, "w") as archive:
         for page in pages:
             archive.writestr(zip_member(page.name),
                              _without_script(page.read_bytes(), scripts),
                              zipfile.ZIP_DEFLATED, 1)
         for script, name in scripts.items():
             archive.writestr(zip_member(name), script, zipfile.ZIP_DEFLATED, 1)
-    return partial.replace(path)
+    return path
 
 
 def _without_script(page: bytes, scripts: Dict[bytes, str]) -> bytes:

@@ -12,6 +12,7 @@ from typing import (Any, Collection, Dict, List, NamedTuple, Optional,
                     Sequence, Tuple)
 
 from adapters.shown import NOT_BUILT, NOT_RUN, OURS, PASSED
+from basics.lab_names import name_of
 from conclave.course import tasks
 
 from . import store, summary
@@ -35,7 +36,7 @@ class Position(NamedTuple):
 
 def directory_of(lab: str) -> pathlib.Path:
     return next((path for path in _LABS.glob("[0-9]*-*")
-                 if path.name.partition("-")[2] == lab), _LABS / lab)
+                 if name_of(path.name) == lab), _LABS / lab)
 
 
 def whole_route(lab: Result) -> Route:

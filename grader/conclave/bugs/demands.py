@@ -22,6 +22,8 @@ import sys
 from dataclasses import dataclass, field
 from typing import Iterator, List, NamedTuple, Sequence, Tuple
 
+from basics.lab_names import name_of
+
 from ..common.failure import GraderError
 from ..course import discover
 from ..course.results import replace_file
@@ -111,7 +113,7 @@ def _guards(root: pathlib.Path, bugs: Sequence[Bug]) -> List[Guard]:
     found = [Guard(bug.name, bug.caught_by[0], bug.against)
              for bug in bugs if bug.against]
     for path in sorted(root.glob("solution/*/mistakes")):
-        lab = path.parent.name.partition("-")[2]
+        lab = name_of(path.parent.name)
         found += [Guard(name, f"{lab}/{label}",
                         " ".join(words.replace("\n#", " ").split()))
                   for words, label, name in _MISTAKE.findall(path.read_text())]
@@ -124,7 +126,7 @@ def _reasons(bugs: pathlib.Path) -> Iterator[Tuple[str, str, str]]:
     for path in sorted(bugs.rglob(UNGUARDED)):
         for words, why in re.findall(r"^- `([^`]+)`: (.+)$", path.read_text(),
                                      re.M):
-            yield path.parent.name.partition("-")[2], words, why
+            yield name_of(path.parent.name), words, why
 
 
 def _quoted(demands: Sequence[Demand], words: str, lab: str) -> List[Demand]:

@@ -14,6 +14,8 @@ from __future__ import annotations
 import pathlib
 from typing import Optional
 
+from basics.lab_names import name_of
+
 from . import course_file
 from .course_file import CourseFile
 
@@ -24,4 +26,4 @@ def level(root: pathlib.Path, plan: Optional[CourseFile], folder: str) -> str:
     """Returns the level of the lab in labs/FOLDER, such as "2-election".
     Without a plan, reads the course file of the kit at `root`."""
     return (plan or course_file.find(root)).guidance_of(
-        folder.partition("-")[2])
+        name_of(folder))

@@ -64,7 +64,7 @@ def _open_puzzles(progress: Progress) -> List[Puzzle]:
     found = {one: -progress.steps.index(step)
              for one in catalog.puzzles().values()
              if (step := gate(progress, one)) and progress.verdict(step).passed
-             and not one.solution_path(progress.root).exists()}
+             and not one.is_solved(progress.root)}
     return sorted(found, key=found.__getitem__)
 
 
@@ -141,7 +141,7 @@ def listing(progress: Progress) -> Iterator[Line]:
             text = f"{result['place']}  {result['function']}"
         else:
             state, text = "none", result["reason"]
-        if puzzle.solution_path(progress.root).exists():
+        if puzzle.is_solved(progress.root):
             state = "solved"
         yield Line(f"{state:<7}{puzzle.name:<21}{text}")
     yield Line()

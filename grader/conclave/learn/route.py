@@ -7,6 +7,8 @@ import pathlib
 from dataclasses import dataclass
 from typing import List, Optional, Set, Tuple
 
+from basics.lab_names import name_of
+
 from ..course import discover, schedule, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..course.places import Function
@@ -30,7 +32,7 @@ class Step:
 
     @functools.cached_property
     def lab(self) -> str:
-        return self.folder.partition("-")[2]
+        return name_of(self.folder)
 
     @property
     def subject(self) -> str:
@@ -43,7 +45,7 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
     """Leaves out the tasks that the course does not grade, and the labs whose
     solution was supplied, except for the lab named `wanted`."""
     labs = root / "labs"
-    folders = {path.parent.name.partition("-")[2]: path.parent.name
+    folders = {name_of(path.parent.name): path.parent.name
                for path in labs.glob("[0-9]*-*/lab.mk")}
     stacks = {folder: tuple(folders[name] for name
                             in discover.stages_of(labs, folder))

@@ -183,10 +183,11 @@ def _changes(session: Session) -> List[Line]:
     """The code that is new since the last "Done"."""
     step = session.step
     with contextlib.suppress(OSError):
-        for last in session.history.checkpoints(step)[:1]:
+        last = session.history.last_done(step)
+        if last:
             changed = [name for one in session.history.changes(last, step)
                        for name in one.functions or [one.name]]
-            if changed and last.is_done:
+            if changed:
                 return _field("changed", f"since {last.step} was done: "
                               + _some(changed, _MAX_CHANGED))
     return []

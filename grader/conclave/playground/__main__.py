@@ -13,6 +13,8 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Dict, Optional, Sequence, Tuple
 
+from basics.lab_names import name_of
+
 from ..common import browser
 from ..common.failure import GraderError
 from ..demo import bind
@@ -69,7 +71,7 @@ def _first_text(options: argparse.Namespace, session: Session) -> str:
     lab = options.lab and labs.named(options.lab)
     if options.scenario:
         text = syntax.read(options.scenario).lstrip("\ufeff")
-        directory = options.scenario.resolve().parent.name.partition("-")[2]
+        directory = name_of(options.scenario.resolve().parent.name)
         session.lab = lab or (directory if directory in labs.names()
                               else session.lab)
         syntax.parse(text, session.lab, str(options.scenario))

@@ -24,6 +24,8 @@ import pathlib
 import re
 from typing import Dict, List, Sequence
 
+from basics.sources import paths
+
 from ..common.failure import FAILED
 from ..course import own_tests
 from ..course.results import TestResult
@@ -82,6 +84,11 @@ class Puzzle:
         """Of the winning moves in my-tests/."""
         return "puzzle_" + self.name.replace("-", "_")
 
+    def is_solved(self, root: pathlib.Path) -> bool:
+        """After a failed write, kit 1.8 left an empty file."""
+        path = self.solution_path(root)
+        return path.is_file() and path.stat().st_size > 0
+
     def solution_path(self, root: pathlib.Path) -> pathlib.Path:
         """Where the winning moves are saved."""
         folder = next(root.glob(f"labs/*-{self.lab}"), root / self.lab).name
@@ -89,7 +96,7 @@ class Puzzle:
 
 
 def load(directory: pathlib.Path) -> List[Puzzle]:
-    return [Puzzle(path) for path in sorted(directory.glob("*.scenario"))]
+    return [Puzzle(path) for path in paths(directory, "*.scenario")]
 
 
 # In the order of the course, and within a step from easy to hard.

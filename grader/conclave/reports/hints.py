@@ -5,6 +5,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from basics.lab_names import name_of
+
 from ..common.failure import GRADER_ERROR
 from ..course import guidance
 from ..course.results import TestResult
@@ -31,7 +33,7 @@ _AFTER_FAILURE = ("The test made a write or a sync fail (see `disk`). Check "
 def are_shown(lab: str) -> bool:
     """Whether the course gives hints in a lab, such as "election"."""
     folder = next((one.name for one in ROOT.glob("labs/[0-9]*-*")
-                   if one.name.partition("-")[2] == lab), "")
+                   if name_of(one.name) == lab), "")
     return guidance.level(ROOT, None, folder) != guidance.OPEN
 
 

@@ -69,7 +69,7 @@ class Profile:
 def _folders() -> Dict[str, str]:
     folders = sorted((path.parent.name for path in _LABS.glob("*/lab.mk")),
                      key=lambda name: (name.find("-"), name))
-    return {folder.partition("-")[2]: folder for folder in folders}
+    return {lab_names.name_of(folder): folder for folder in folders}
 
 
 def names() -> List[str]:

@@ -13,6 +13,8 @@ import pathlib
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence, Tuple
 
+from basics.lab_names import name_of
+
 from ..common.failure import GraderError
 from ..course.results import Grade, LabResult, TestResult, replace_file
 from ..course.spec import SIM
@@ -107,7 +109,7 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
 
 
 def _name(folder: str) -> str:
-    return folder.partition("-")[2]
+    return name_of(folder)
 
 
 def _stages(order: Order, lab: LabResult, test: TestResult,

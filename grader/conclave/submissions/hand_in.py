@@ -18,6 +18,8 @@ import textwrap
 import time
 from typing import Dict, List, Tuple
 
+from basics import atomic, sources
+
 from ..common.failure import GraderError, not_ours
 from ..course import discover, hand_in_warnings, kit, results
 from ..course.spec import SIM, Lab
@@ -54,6 +56,9 @@ def main() -> int:
         return 2
     except PermissionError as error:
         print(f"make submission: {not_ours(error)}", file=sys.stderr)
+        return 2
+    except OSError as error:
+        print(f"make submission: {error}. Nothing was packed.", file=sys.stderr)
         return 2
     for sentence in said:
         print(textwrap.fill(sentence, 79, initial_indent="Warning: ",
@@ -104,12 +109,14 @@ def _of_unknown_labs(folder: pathlib.Path) -> Tuple[Dict[str, bytes], List[str]]
         is_hunt = lab.name == hunts.FOLDER
         if lab.name in known or not (given or is_hunt):
             continue
-        paths = [*lab.glob("*.py" if is_hunt else "*.c"), *lab.glob(ANSWERS)]
+        code = [lab / name for name in sources.read(lab) if name not in given]
+        paths = [*(lab.glob("[!.#]*.py") if is_hunt else
+                   (path for path in code if sources.is_c_file(path.name))), *lab.glob(ANSWERS)]
         if not paths:
             continue
         warnings.append(f"This package has no tests for {lab.name}, so your work there was "
                         "packed without being checked.")
-        for path in sorted([*paths, *(one for one in lab.glob("*.h") if one.name not in given)]):
+        for path in sorted({*paths, *code}):
             try:
                 files[f"{lab.name}/{path.name}"] = read_regular(path) or b""
             except BadFile as error:
@@ -155,7 +162,7 @@ def _pack(submission: Submission, mine: List[Lab], path: pathlib.Path,
                 files[name] = content
     files.update(written)
     path.parent.mkdir(parents=True, exist_ok=True)
-    with tarfile.open(path, "w:gz") as archive:
+    with atomic.replacing(path) as partial, tarfile.open(partial, "w:gz") as archive:
         for name, content in files.items():
             member = tarfile.TarInfo(name)
             member.size, member.mtime = len(content), int(time.time())

@@ -10,6 +10,8 @@ from __future__ import annotations
 import pathlib
 from typing import Optional
 
+from basics import sources
+
 from ..course.spec import Lab
 from . import architecture
 from .submission import BadSubmission
@@ -25,7 +27,7 @@ class WrongMachine(BadSubmission):
 
 def is_supplied(root: pathlib.Path, lab_folder: str) -> bool:
     """Whether a student has been given a lab's solution, and need not write it."""
-    return any((root / HANDED_OUT / lab_folder).glob("*.c*"))
+    return any(sources.paths(root / HANDED_OUT / lab_folder, "*.c*"))
 
 
 def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
@@ -34,7 +36,7 @@ def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
     if (root / "solution").is_dir():
         return root / "solution" / lab.folder
     path = root / HANDED_OUT / lab.folder
-    if any(path.glob("*.c")):
+    if sources.paths(path, "*.c"):
         return path
     if not any(path.glob("*" + OBJECT)):
         return None

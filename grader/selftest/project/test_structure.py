@@ -146,6 +146,23 @@ class Structure(unittest.TestCase):
         self.assertEqual([_shown(path) for path in files
                           if staff.search(path.read_text())], [])
 
+    def test_an_update_needs_only_basics(self):
+        """It must start while the rest of the grader is half replaced."""
+        ours = {path.stem for path in (ROOT / "grader").iterdir()}
+        for package, allowed in ("basics", set()), ("updating", {"basics"}):
+            text = "".join(path.read_text() for path in ROOT.glob(f"grader/{package}/*.py"))
+            imported = set(re.findall(r"(?m)^ *(?:from|import) (\w+)", text))
+            self.assertEqual(imported & ours, allowed)
+
+    def test_lab_names_and_the_browser_have_one_owner_each(self):
+        texts = {_shown(path): path.read_text() for path in (ROOT / "grader").rglob("*.py")
+                 if "selftest" not in path.parts}
+        for pattern, owner in (
+                (r'partition\("-"\)\[2\]', "grader/basics/lab_names.py"),
+                ("webbrowser|xdg-open", "grader/conclave/common/browser.py")):
+            self.assertEqual([name for name in texts if re.search(pattern, texts[name])],
+                             [owner], f"use the functions of {owner}")
+
     def test_a_circle_is_told(self):
         self.assertEqual(circles({"a": {"b": "a/1.c"}, "b": {"c": "b/2.c"},
                                   "c": {"a": "c/3.c"}}),
