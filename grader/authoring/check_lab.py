@@ -227,6 +227,6 @@ class _Lab:
         chosen = [one.name for one in self._patches if isinstance(one, kind)]
         if not chosen:
             return f"none in solution/{directory}/{self._folder}", []
-        status, report = self._run("--bug", ",".join(chosen))
+        status, report = self._run("--no-prices", "--bug", ",".join(chosen))
         return (f"{len(chosen)} of {len(chosen)} {verb}",
                 [report] if status else [])

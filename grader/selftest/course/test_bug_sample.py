@@ -24,7 +24,7 @@ class Sample(unittest.TestCase):
                  if isinstance(one, kind) and one.changes]
         sample = ",".join(fixed_sample(names, count))
         done = subprocess.run(
-            [sys.executable, "grader/grade", "--bug", sample,
+            [sys.executable, "grader/grade", "--bug", sample, "--no-prices",
              "--world", "sim", *options], cwd=ROOT, text=True,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.assertEqual(done.returncode, 0, done.stdout)

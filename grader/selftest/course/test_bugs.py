@@ -93,16 +93,16 @@ class Counting(unittest.TestCase):
         """Of four tests the second fails, and the third needs it. The fourth has
         held against a rule that the second is about."""
         trials = [argparse.Namespace(name=f"rpc/{name}", spec=argparse.
-                                     Namespace(points=points, needs=needs))
-                  for name, points, needs in (
-                      ("one", 1, ()), ("two", 2, ("one",)),
-                      ("three", 4, ("two",)), ("four", 8, ()))]
-        results = [TestResult(f"rpc/{name}", "", "", "", "own", 1, 1, "",
+                                     Namespace(needs=needs, safety=name == "three"))
+                  for name, needs in (("one", ()), ("two", ("one",)),
+                                      ("three", ("two",)), ("four", ()))]
+        results = [TestResult(f"rpc/{name}", "", "", "", "own", 10, 1, "",
                               status=status, broken=broken, held=held)
                    for name, status, broken, held in (
                        ("one", PASSED, "", False), ("two", FAILED, "a", False),
                        ("three", PASSED, "", False), ("four", FAILED, "a", True))]
-        self.assertEqual(kill_table.cost(trials, results), 6)
+        self.assertEqual(kill_table.cost(trials, results), 20)
+        self.assertEqual(kill_table.cost(trials, results, 15), 23)
 
     def test_a_seed_is_tried_once(self):
         """A test of five seeds, from the first seeds 1 to 4, of which the
@@ -184,6 +184,12 @@ class Planted(unittest.TestCase):
             [bug.name for bug in self.known if bug.stage !=
              patches[bug.name].parent.name.partition("-")[2]], [])
 
+    def test_every_bug_of_a_lab_with_safety_tests_has_a_class_of_harm(self):
+        labs = {course.lab.name for course in self.courses if course.lab.safety_percent}
+        self.assertEqual(labs, {"election", "replication", "persistence", "kv"})
+        self.assertEqual([bug.name for bug in self.known if bug.stage in labs
+                          and isinstance(bug, planted.Bug) and not bug.harm], [])
+
     def test_the_list_is_covered(self):
         """Lab 1's are 1 to 15 (11 is lab 2's too), lab 2's 16 to 32."""
         numbers = {bug.number for bug in self.known}
@@ -197,7 +203,7 @@ class Planted(unittest.TestCase):
         lines = []
         catches = hunt.Hunt(ROOT, self.courses, argparse.Namespace(
             bug="some", seed=7, first_seeds=3, jobs=2, world="sim", seeds=None,
-            processes=False),
+            processes=False, no_prices=True),
             argparse.Namespace(line=lines.append)).run(chosen)
         self.assertEqual(sorted(one.bug.name for one in catches),
                          ["length-believed", "table-grows"])

@@ -94,7 +94,8 @@ class Stops(unittest.TestCase):
     def grade(self):
         """The report of the same test, as everybody sees it."""
         return subprocess.run(
-            [ROOT / "grader" / "grade", "--bug", "votes-twice", "--world",
+            [ROOT / "grader" / "grade", "--no-prices",
+             "--bug", "votes-twice", "--world",
              "sim"], text=True, cwd=ROOT, stdout=subprocess.PIPE).stdout
 
     def report(self, text):

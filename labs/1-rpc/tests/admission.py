@@ -137,8 +137,9 @@ class Load:
 
     async def check_busy(self, count: int) -> None:
         self.busy = count
-        check_answer(self.c, await self.c.cmd(1, "SERVICE.BUSY"), count,
-                     "number of requests being served")
+        with self.c.aside():
+            check_answer(self.c, await self.c.cmd(1, "SERVICE.BUSY"), count,
+                         "number of requests being served")
 
     async def every_method(self) -> None:
         for method in (*LIMITED, *EXEMPT):

@@ -217,8 +217,9 @@ async def end_call(c: Cluster, seat: Seat, kind: str, ending: str,
                 RETRIES if KINDS[kind][1] else CALLS)
         if one is call and "WITHIN" in options:
             check_prompt(c, deadline_ms, kind)
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
-                 f"number of pending calls after {kind} {ending}")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
+                     f"number of pending calls after {kind} {ending}")
     if "session" in kind:
         await check_session(c, seat, call, ending)
 
@@ -309,8 +310,9 @@ async def start_too_late(c: Cluster, kind: str, state: str) -> None:
             hint="A token can fire before a call starts. Every wait under "
                  "that token then ends at once, with the token's reason.")
     check_prompt(c, fired_ms, kind)
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
-                 "number of pending calls")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
+                     "number of pending calls")
 
 
 async def fill_stream(c: Cluster) -> None:
@@ -326,8 +328,9 @@ async def fill_stream(c: Cluster) -> None:
             hint="Check the result of stream_write. If stream_write refuses "
                  "the bytes, the request was not sent and no reply will "
                  "arrive.")
-    check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
-                 "number of pending calls")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "RPC.PENDING"), 0,
+                     "number of pending calls")
 
 
 @peer_test("Every kind of call handles errors, timeouts and cancellation",

@@ -48,14 +48,15 @@ async def remembered(c):
     await c.cmd(1, "INTERCEPT", "server-outer", "MARK")
     for _ in range(2):
         reply = await seat.call(Service.FAIL, client=97, sequence=1, body=b"no")
-        c.check((reply.get("outcome"), reply.get("text"))
-                == (FAILED, "server-outer(no)"), observed=short(reply),
-                expected="RPC_FAILED with the text 'server-outer(no)' for both "
-                         "requests",
-                hint="Save only the bytes that the rest of the chain appended "
-                     "to reply, not the bytes that an earlier interceptor put "
-                     "there."
-                if str(reply.get("text")).count("server") > 1 else None)
+        with c.aside(unless=reply.get("outcome") != FAILED):
+            c.check((reply.get("outcome"), reply.get("text"))
+                    == (FAILED, "server-outer(no)"), observed=short(reply),
+                    expected="RPC_FAILED with the text 'server-outer(no)' for "
+                             "both requests",
+                    hint="Save only the bytes that the rest of the chain "
+                         "appended to reply, not the bytes that an earlier "
+                         "interceptor put there."
+                    if str(reply.get("text")).count("server") > 1 else None)
     await seat.call(Service.ECHO, client=97, body=b"")
     await seat.call(Service.ECHO, client=97, body=b"")
     counts = [(await served(c, 1, name))[0] for name in ("add", "fail", "echo")]
@@ -197,8 +198,9 @@ async def table_full(c):
         c.check(reply.get("outcome") == REFUSED, observed=short(reply),
                 expected=f"client {client} is refused, because the table is "
                          "full")
-    check_answer(c, await c.cmd(1, "ONCE.COUNT"), 8,
-                 "number of clients in the table")
+    with c.aside():
+        check_answer(c, await c.cmd(1, "ONCE.COUNT"), 8,
+                     "number of clients in the table")
     reply = await seat.call(Service.ECHO, client=21, body=b"in")
     c.check(reply.get("body") == b"in", observed=short(reply),
             expected="a request with sequence 0 is served, because it needs no "
@@ -236,8 +238,9 @@ async def makes_room(c):
                   "a third client is served after the first two fall silent",
                   limit_s=10)
     count = await c.cmd(1, "ONCE.COUNT")
-    c.check(count in (1, 2), observed=f"{short(count)}",
-            expected="the table holds one or two clients")
+    with c.aside():
+        c.check(count in (1, 2), observed=f"{short(count)}",
+                expected="the table holds one or two clients")
     await end_in_every_way(c, seat, client=3)
     await c.cmd(1, "SERVICE.GATE", "CLOSED")
 
@@ -349,9 +352,11 @@ async def gave_up(c):
                             body=b"request %d" % number)
              for number in (1, 2, 3)]
     reply = await seat.answered(calls[-1])
-    c.check(reply.get("body") == b"server-inner(request 3)",
-            expected="request 3 gets its own reply, 'server-inner(request 3)'",
-            observed=short(reply))
+    with c.aside(unless=b"request 3" not in reply.get("body", b"")):
+        c.check(reply.get("body") == b"server-inner(request 3)",
+                expected="request 3 gets its own reply, 'server-inner(request "
+                         "3)'",
+                observed=short(reply))
 
 
 PLACES = 6  # once_max of asks_again

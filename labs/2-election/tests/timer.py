@@ -102,9 +102,10 @@ async def refusals_do_not_quiet(c):
             return
         term += 1
         msg = await two.ask(Method.REQUEST_VOTE, term=term, candidate=2)
-        c.check(not msg["granted"], expected="the vote is refused, because the "
-                                             "candidate's log is empty",
-                observed="granted", rule=LOG_CHECK)
+        with c.aside():
+            c.check(not msg["granted"], expected="the vote is refused, because the "
+                                                 "candidate's log is empty",
+                    observed="granted", rule=LOG_CHECK)
         await c.sleep(20)
     c.check(False, expected="node 1 starts an election, because its timeout is "
                             f"at most {c.config['election_max_ms']} ms",

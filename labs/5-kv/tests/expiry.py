@@ -16,7 +16,8 @@ async def read_when_gone(c: Any, node: int, key: str, wait_ms: int) -> None:
     """GET of a key, when its time has come."""
     await c.sleep(wait_ms)
     reply = await c.cmd(node, "GET", key)
-    c.check(reply is None, expected=f"GET {key} returns nil, because the key "
+    c.check(reply is None, violates="one-store" if reply == b"1" else "",
+            expected=f"GET {key} returns nil, because the key "
                                     "has expired",
             observed=f"GET returned {reply!r}; other clients were reading at "
                      "the same time", node=node,
@@ -59,24 +60,28 @@ async def expires(c):
     await says(c, one, b"OK", "SET", "long", "1", "EX", 1000)
     await c.sleep(200)
     left = await number(c, one, "PTTL", "long")
-    c.check(0 < left <= 999_800, expected="'PTTL long' decreases even though "
-                                          "nothing is written",
-            observed=f"{left} ms of 1,000,000 ms are left after 200 ms",
-            hint="KV_TTL counts from kv_now_ms(), not from the state's time.")
+    with c.aside():
+        c.check(0 < left <= 999_800, expected="'PTTL long' decreases even "
+                                              "though nothing is written",
+                observed=f"{left} ms of 1,000,000 ms are left after 200 ms",
+                hint="KV_TTL counts from kv_now_ms(), not from the state's "
+                     "time.")
     await says(c, one, b"OK", "SET", "short", "1", "PX", 300)
     await says(c, one, b"OK", "SET", "stays", "1")
     left = await number(c, one, "TTL", "long")
     c.check(0 < left <= 1000, expected="'TTL long' returns at most 1000 s",
             observed=str(left))
-    await says(c, one, -1, "TTL", "stays")
-    await says(c, one, -2, "TTL", "no")
-    await says(c, one, 0, "EXPIRE", "no", 1000)
+    with c.aside():
+        await says(c, one, -1, "TTL", "stays")
+        await says(c, one, -2, "TTL", "no")
+        await says(c, one, 0, "EXPIRE", "no", 1000)
     await c.sleep(500)
     with c.hint("If a key has expired by the node's clock but not yet by the "
                 "state's time, a read must first put the current time into the "
                 "log (with a KV_TICK)."):
         await says(c, one, None, "GET", "short", rule=EXPIRY)
-    await says(c, one, -2, "TTL", "short", rule=EXPIRY)
+    with c.aside():
+        await says(c, one, -2, "TTL", "short", rule=EXPIRY)
     await says(c, one, [b"1", None, b"1"], "MGET", "long", "short", "stays")
     await says(c, one, 2, "EXISTS", "long", "short", "stays")
     await says(c, one, 3, "DBSIZE", rule=EXPIRY)
@@ -92,7 +97,7 @@ async def expires(c):
       points=1, nodes=1, start=False,
       # An election must fit into a timeout, even with several slow syncs.
       config=dict(ALONE, election_min_ms=300, election_max_ms=400),
-      needs="sets_and_gets", rule=EXPIRY)
+      needs="sets_and_gets", rule=EXPIRY, safety=True)
 async def time_kept(c):
     """The node's clock is an hour fast, and so are the timestamps in its log.
     The node restarts with a correct clock. Before the node has applied its

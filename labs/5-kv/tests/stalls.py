@@ -38,6 +38,8 @@ RESTORED = ("node 1 is the leader after restarting from a snapshot and no "
             "follower stores its no-op")
 
 _LIMIT_S = 10
+# These show a stale state or a repeated write. Part A checks other replies.
+_TELL_OF_STATE = ("GET", "MGET", "REQ")
 _READ_HINT = ("Every read must wait for four conditions: an entry of the "
               "current term is committed, a majority has replied, the read "
               "index is applied, and the log has a timestamp for any expiry "
@@ -102,7 +104,8 @@ class Stalls:
             await says(c, 1, b"OK", "SNAPSHOT", rule=STATE)
         await c.sleep(50)
         for seat in self.seats:
-            seat.most, seat.holding = len(seat.log), stall == SILENT
+            seat.stop_at(len(seat.log))
+            seat.holding = stall == SILENT
         if stall == EXPIRED:
             await c.sleep(600)
         elif stall == AGAIN:
@@ -116,7 +119,8 @@ class Stalls:
     async def elect(self) -> None:
         """Node 1 wins a term; its followers answer, but store nothing."""
         for seat in self.seats:
-            seat.most, seat.votes = len(seat.log), True
+            seat.stop_at(len(seat.log))
+            seat.votes = True
         self.term = await leads(self.c, *self.seats, above_term=self.term)
 
     async def release(self) -> None:
@@ -216,11 +220,12 @@ class Stalls:
 
     def _check_answer(self, one: Ask, reply: Any) -> None:
         error = str(reply) if isinstance(reply, RespError) else ""
-        self.c.check(
-            is_so(one.wanted, reply, error), node=1, hint=one.hint(),
-            subject=subject_of(one.commands[-1]),
-            expected=f"{one.text()} returns {in_words(one.wanted)}",
-            observed=f"node 1 returned {describe_reply(reply)}")
+        with self.c.aside(unless=one.commands[-1][0] in _TELL_OF_STATE):
+            self.c.check(
+                is_so(one.wanted, reply, error), node=1, hint=one.hint(),
+                subject=subject_of(one.commands[-1]),
+                expected=f"{one.text()} returns {in_words(one.wanted)}",
+                observed=f"node 1 returned {describe_reply(reply)}")
 
     async def depose(self, may_answer: bool = False) -> None:
         """Node 1 hears of a later term, and all who wait are refused. It
@@ -234,10 +239,12 @@ class Stalls:
         for seat in self.seats:
             seat.term, seat.votes = led + 1, False
             await seat.release()
-        replies = await self._replies(
-            "once node 1 is deposed",
-            "After every await_, check that this node is still the leader in "
-            "the same term.")
+        replies: List[Any] = []
+        with self.c.aside():
+            replies = await self._replies(
+                "once node 1 is deposed",
+                "After every await_, check that this node is still the leader "
+                "in the same term.")
         for one, reply in zip(self.asks, replies):
             if may_answer and word_of(reply) not in REFUSALS:
                 self._check_answer(one, reply)
@@ -268,14 +275,16 @@ class Stalls:
             words = ("LOST",)
             why += (", and a follower that was sent the entry may still "
                     "commit it")
-        self.c.check(
-            word_of(reply) in words, node=1, rule=ANSWERS,
-            expected=f"{one.text()} returns {' or '.join(words)}: "
-            + why, observed=f"node 1 returned {describe_reply(reply)}",
-            hint="MOVED means that the write was not executed. A client that "
-                 "receives MOVED retries at another node. If the first "
-                 "attempt also takes effect, the write is executed twice."
-                 if words == ("LOST",) else None)
+        with self.c.aside(unless=not (one.is_read() and word_of(reply))):
+            self.c.check(
+                word_of(reply) in words, node=1, rule=ANSWERS,
+                expected=f"{one.text()} returns {' or '.join(words)}: "
+                + why, observed=f"node 1 returned {describe_reply(reply)}",
+                hint="MOVED means that the write was not executed. A client "
+                     "that receives MOVED retries at another node. If the "
+                     "first attempt also takes effect, the write is executed "
+                     "twice."
+                     if words == ("LOST",) else None)
 
 
 async def stalled(c: Cluster, prepare: Prepare, first: Sequence[Ask] = ()
