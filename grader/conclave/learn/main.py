@@ -95,7 +95,7 @@ def main() -> int:
             return 0
         if options.puzzles:
             return _print_puzzles(session.progress)
-        if session.step.task.optional:
+        if session.step.task.optional and not session.step.task.tests:
             return _print_optional(session, options)
         if options.check:
             session.wants_failure = True
@@ -163,7 +163,8 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
             raise UsageError(
                 f"{folder} has no graded task '{label}'; its tasks are "
                 + ", ".join(one.task.label for one in in_lab))
-        scope = [optional]
+        scope = [step for step in progress.add_optional(optional)
+                 if step.id == optional.id] or [optional]
     is_review = archive.is_untrusted(submission) or \
         is_staff and submission != ROOT / "labs"
     if is_review and not name:

@@ -85,13 +85,29 @@ class Progress:
     def of_lab(self, step: Step) -> List[Step]:
         return self._by_lab[step.folder]
 
+    def required(self, step: Step) -> List[Step]:
+        """The steps that finish a step's lab."""
+        return [other for other in self.of_lab(step)
+                if not other.task.optional]
+
+    def add_optional(self, step: Step) -> List[Step]:
+        """Returns the optional steps of a step's lab that have a check. For
+        this session, they follow the lab's last step."""
+        in_lab = self.of_lab(step)
+        if not in_lab[-1].task.optional:
+            added = route.optional_with_checks(self.root, step)
+            end = self.steps.index(in_lab[-1]) + 1
+            self.steps[end:end] = added
+            in_lab.extend(added)
+        return [other for other in in_lab if other.task.optional]
+
     def position(self, step: Step) -> int:
         """The step's number in its lab, from 1."""
         return self.of_lab(step).index(step) + 1
 
     def earlier(self, step: Step) -> List[Step]:
         """The steps whose checks a step's "Done" includes."""
-        return [one for one in self.of_lab(step)[:self.position(step) - 1]
+        return [one for one in self.required(step)[:self.position(step) - 1]
                 if one.id not in self.skipped]
 
     # Guidance
@@ -144,7 +160,8 @@ class Progress:
         code = self.code(step.folder)
         task, before = self._opened
         return code.is_started and (
-            not step.task.code or code.has_edited(step.new_code)
+            not step.task.code or step.task.optional
+            or code.has_edited(step.new_code)
             or self.verdict(step).has_ever_passed
             or task == step.id and before != self._own_code(step)
             or self.may_be_written(step) and any(
@@ -251,7 +268,7 @@ class Progress:
                 passed = self._seems_done(step, reached[reached.index(step):],
                                           is_final)
             if not (passed and self.code(step.folder).is_started
-                    or step.id in self.skipped):
+                    or step.id in self.skipped or step.task.optional):
                 return step
         return None
 
@@ -269,4 +286,5 @@ class Progress:
         """The tasks that passed once, and fail on the current code."""
         return [step for step in self.steps for one in [self.verdict(step)]
                 if one.has_ever_passed and not one.passed
-                and step.id not in self.skipped and self.is_checked(step)]
+                and step.id not in self.skipped and self.is_checked(step)
+                and not step.task.optional]

@@ -82,6 +82,13 @@ def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:
                  if task.optional and task.label == label), None)
 
 
+def optional_with_checks(root: pathlib.Path, of_lab: Step) -> List[Step]:
+    """The optional tasks with a check in another step's lab."""
+    return [Step(task, of_lab.folder, of_lab.stack, ())
+            for task in tasks.of_lab(root / "labs" / of_lab.folder)
+            if task.optional and task.tests]
+
+
 def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:
     """The tasks that still have a test; None if the course drops no test."""
     if not (plan.kit or any(one.parts or one.drop

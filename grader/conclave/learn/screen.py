@@ -13,6 +13,7 @@ from ..course import kit, maximum, tasks
 from ..course.places import Function, Place, to_edit
 from ..playground import tours
 from ..reports.explanation import LABEL_WIDTH, printable, short_path, wrap
+from . import route
 from .check import Outcome
 from .progress import Progress
 from .route import Step
@@ -87,6 +88,8 @@ def _state(progress: Progress, step: Step) -> str:
             "passes" if progress.is_checked(step) else "changed"
     if step.id in progress.skipped:
         return "skipped"
+    if step.task.optional:
+        return "optional"
     if not (step.task.code and progress.is_started(step)
             or verdict.has_ever_passed):
         return ""
@@ -99,17 +102,20 @@ def header(session: Session) -> List[Line]:
     is_held_back = session.passes and not session.is_done
     bar = "".join("#" if progress.verdict(one).passed
                   and not (one is step and is_held_back) else
-                  ">" if one is step else "." for one in progress.of_lab(step))
+                  ">" if one is step else "."
+                  for one in progress.required(step))
+    required = [other for other in progress.steps if not other.task.optional]
     # The counts keep their last state while the labs are checked again.
-    others = [one for one in progress.steps
+    others = [one for one in required
               if one.lab != step.lab and progress.verdict(one).passed]
     done = bar.count("#") + len(others)
+    position = "Optional step" if step.task.optional else \
+        f"Step {progress.position(step)} of {len(bar)}"
     return [
         Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
-             f"{len(bar)} done ({done}/{len(progress.steps)} in all "
+             f"{len(bar)} done ({done}/{len(required)} in all "
              "labs)"), _being_checked(session, others),
-        Line(f"Step {progress.position(step)} of {len(bar)}: {step.subject} "
-             f"({step.id})", BOLD),
+        Line(f"{position}: {step.subject} ({step.id})", BOLD),
         *where_to_edit(progress, step), Line()]
 
 
@@ -153,6 +159,10 @@ def result(session: Session) -> List[Line]:
         lines += _problem(outcome, [
             *map(Line, outcome.hint if session.shows_hint(outcome) else ()),
             *changes, *(Line(text, YELLOW) for text in warnings)])
+    if session.outcome and session.outcome.figures:
+        headline, *figures = session.outcome.figures
+        lines += [Line(), Line(headline, BOLD),
+                  *(Line(f"  {text}") for text in figures)]
     return [Line(one.text, DIM) for one in lines] if session.is_outdated \
         else lines
 
@@ -288,36 +298,36 @@ def _some(items: List[str], limit: int) -> str:
 
 def _milestone(session: Session) -> List[Line]:
     """What to say when the last task of a lab, or of the course, is done."""
-    progress, step = session.progress, session.step
-    at = progress.steps.index(step)
-    # A new session passes over a finished lab, and opens the next one.
-    if at and progress.position(step) == 1 and not session.shows_failure:
-        last = progress.steps[at - 1]
-        return _lab_end(progress, last) * progress.is_done(last)
-    if not session.is_done or session.job():
+    if session.step.task.optional:
         return []
-    lines = _lab_end(progress, step)
-    if session.following() is None:
-        left = [one for one in progress.steps
-                if not progress.verdict(one).passed]
+    progress, last = session.progress, session.finished_lab()
+    lines = _lab_end(progress, last) if last else []
+    if session.is_done and not session.job() and session.following() is None:
+        left = [step for step in progress.steps
+                if not (progress.verdict(step).passed or step.task.optional)]
         lines.append(Line(f"Only skipped steps are left: {names(left)}."
                           if left else "You have done every step.", GREEN))
     return lines
 
 
 def _lab_end(progress: Progress, step: Step) -> List[Line]:
-    """What is left to do in a step's lab, if all of its steps pass."""
-    if not all(progress.verdict(one).passed for one in progress.of_lab(step)):
-        return []
-    optional = [one.label for one in tasks.of_lab(
-        progress.root / "labs" / step.folder) if one.optional]
-    return [Line(f"The code of {step.folder} is done. When its answers.md is "
-                 "complete, run: make submission", GREEN),
-            *map(Line, filter(None, [maximum.note(progress.root,
-                                                  [step.lab])])),
-            *(Line(f"Optional steps: {', '.join(optional)}. To read one, run: "
-                   f"{progress.command} TASK={step.lab}/{label}")
-              for label in optional[:1])]
+    """What is left to do in a finished lab."""
+    lines = [Line(f"The code of {step.folder} is done. When its answers.md is "
+                  "complete, run: make submission", GREEN)]
+    note = maximum.note(progress.root, [step.lab])
+    if note:
+        lines.append(Line(note))
+    for optional in route.optional_with_checks(progress.root, step):
+        lines.append(Line(f"Optional: {optional.subject} "
+                          f"({progress.command} TASK={optional.id})"))
+    labels = [task.label
+              for task in tasks.of_lab(progress.root / "labs" / step.folder)
+              if task.optional and not task.tests]
+    if labels:
+        lines.append(Line(
+            f"Optional steps to read: {', '.join(labels)} "
+            f"({progress.command} TASK={step.lab}/{labels[0]})"))
+    return lines
 
 
 # What the screen says below the verdict, with or without a terminal.

@@ -124,6 +124,31 @@ class Session:
         return self.progress.first_open(
             [*self.blockers(), *self.broken(), *steps[at + 1:], *steps[:at]])
 
+    def finished_lab(self) -> Optional[Step]:
+        """The last step of the lab that the student has just finished. A new
+        session passes over that lab, and opens the next one."""
+        progress, step = self.progress, self.step
+        at = progress.steps.index(step)
+        if at and progress.position(step) == 1 and not self.shows_failure:
+            step = progress.steps[at - 1]
+        elif not self.is_done or self.job():
+            return None
+        required = progress.required(step)
+        is_finished = progress.is_done(required[-1]) and all(
+            progress.verdict(other).passed for other in required)
+        return required[-1] if is_finished else None
+
+    def next_optional(self) -> Optional[Step]:
+        """The optional step with a check that is on offer, if any."""
+        step = self.step if self.step.task.optional else self.finished_lab()
+        if step is None:
+            return None
+        found = self.progress.add_optional(step)
+        if step in found:
+            at = found.index(step)
+            found = found[at + 1:] + found[:at]
+        return found[0] if found else None
+
     # What the student does
 
     def saved(self) -> None:
@@ -202,6 +227,7 @@ class Session:
         return sorted((
             one for one in progress.steps[:count]
             if one not in later and not progress.is_checked(one)
+            and not one.task.optional
             and (one.lab == self.step.lab or one.id not in progress.skipped)
             and (progress.code(one.folder).is_started
                  or progress.verdict(one).passed)),
@@ -215,7 +241,7 @@ class Session:
             return []
         later = [
             one for one in progress.steps[progress.steps.index(self.step) + 1:]
-            if one.id not in progress.skipped
+            if one.id not in progress.skipped and not one.task.optional
             and progress.code(one.folder).is_started]
         if later and not later[0].task.code:
             del later[0]  # It would pass, and the student would never see it.

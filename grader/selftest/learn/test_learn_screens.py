@@ -113,6 +113,28 @@ class Guidance(WithLabs):
         hint_page.show_all(session)
         self.assertIn(hint_page.RECIPE_TITLE, page(session))
 
+    def test_a_finished_lab_offers_its_optional_checks(self):
+        for folder in ELECTION, REPLICATION:
+            self.edit(next((self.labs / folder).glob("*.c")))
+        session = self.start("replication/11")
+        self.assertIsNone(session.next_optional())
+        settle(session, ids(ELECTION, REPLICATION))
+        last, following = session.step, session.following()
+        counts = screen.header(session)[0]
+        self.assertIn("TASK=replication/10f", text(screen.status(session)))
+        for label in "10e", "10f", "8f", "10e":
+            session.go_to(session.next_optional())
+            settle(session, ids(ELECTION, REPLICATION))
+            self.assertRegex(text(screen.header(session)),
+                             rf"Optional step: .*/{label}\)")
+            self.assertEqual(screen.header(session)[0], counts)
+            self.assertFalse(session.is_done)
+        # A missed target holds nothing back.
+        session.go_to(last)
+        settle(session, ids(ELECTION, REPLICATION))
+        self.assertIs(session.finished_lab(), last)
+        self.assertIs(session.following(), following)
+
     def test_a_test_that_was_not_run_has_a_reason(self):
         tests = [results.TestResult(
             f"election/{name}", "A title", "A", "peer", "own", 1, 1, "", **how)
