@@ -45,7 +45,7 @@ def is_c_file(name: str) -> bool:
     return is_source(name) and plain(name).endswith(".c")
 
 
-def paths(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
+def glob(directory: pathlib.Path, pattern: str) -> List[pathlib.Path]:
     """A sorted glob without stray files, which make does not see either."""
     return sorted(path for path in directory.glob(pattern)
                   if not is_stray(path.name))

@@ -53,7 +53,7 @@ def skeletons(root: pathlib.Path, folder: str) -> Mapping[str, bytes]:
     if (root / "solution").is_dir():  # The repository keeps no second copy.
         from skeleton import make_skeleton
         return {path.name: make_skeleton(path.read_text(), path.name).encode()
-                for path in sources.paths(root / "solution" / folder, "*.c")}
+                for path in sources.glob(root / "solution" / folder, "*.c")}
     return {name.partition("/")[2]: content
             for name, content in kit.originals(root).items()
             if name.startswith(f"{folder}/") and name.endswith(".c")}

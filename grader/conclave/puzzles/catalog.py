@@ -24,7 +24,7 @@ import pathlib
 import re
 from typing import Dict, List, Sequence
 
-from basics.sources import paths
+from basics.sources import glob
 
 from ..common.failure import FAILED
 from ..course import own_tests
@@ -96,7 +96,7 @@ class Puzzle:
 
 
 def load(directory: pathlib.Path) -> List[Puzzle]:
-    return [Puzzle(path) for path in paths(directory, "*.scenario")]
+    return [Puzzle(path) for path in glob(directory, "*.scenario")]
 
 
 # In the order of the course, and within a step from easy to hard.

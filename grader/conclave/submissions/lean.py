@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from typing import Iterable, Mapping, Sequence, Set
 
-from basics.sources import paths
+from basics.sources import glob
 
 from ..common import c_source, contents
 from ..course.discover import Course
@@ -58,7 +58,7 @@ def _host_names(builder: Builder) -> Set[str]:
     test."""
     cache = str(builder.folder / "host-names.json")
     known, table = contents.load(cache) or {}, {}
-    for path in paths(builder.root, "handout/uv/*.c"):
+    for path in glob(builder.root, "handout/uv/*.c"):
         digest = contents.digest(str(path))
         table[digest] = known.get(digest) or [path.name, " ".join(
             c_source.exported_names(path.read_text(errors="replace")))]

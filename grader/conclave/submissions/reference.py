@@ -27,7 +27,7 @@ class WrongMachine(BadSubmission):
 
 def is_supplied(root: pathlib.Path, lab_folder: str) -> bool:
     """Whether a student has been given a lab's solution, and need not write it."""
-    return any(sources.paths(root / HANDED_OUT / lab_folder, "*.c*"))
+    return any(sources.glob(root / HANDED_OUT / lab_folder, "*.c*"))
 
 
 def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
@@ -36,7 +36,7 @@ def folder(root: pathlib.Path, lab: Lab) -> Optional[pathlib.Path]:
     if (root / "solution").is_dir():
         return root / "solution" / lab.folder
     path = root / HANDED_OUT / lab.folder
-    if sources.paths(path, "*.c"):
+    if sources.glob(path, "*.c"):
         return path
     if not any(path.glob("*" + OBJECT)):
         return None
