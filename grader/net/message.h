@@ -18,6 +18,7 @@ enum message_method {
     METHOD_APPEND = 2,   /* AppendEntries */
     METHOD_SNAPSHOT = 3, /* InstallSnapshot */
     METHOD_PREVOTE = 4,  /* PreVote, the kit's: seen, and not judged */
+    METHOD_HANDOVER = 5, /* TimeoutNow, the kit's: it allows an election */
     METHOD_UPDATE = 85,  /* lab 8's Update: a view comes first */
 };
 

@@ -199,6 +199,18 @@ void judge_spoiled(struct judge *judge, int id)
     node->term = node->kept_term = 0; /* its disk may hold an older one now */
 }
 
+/* A node that its leader asks to take over need not wait for a timeout. */
+static void note_handover(struct judge *judge, const struct seen_frame *seen)
+{
+    for (int place = 0; place < judge->count; place++) {
+        struct node *node = &judge->nodes[place];
+
+        if (node->id == seen->to && node->heard != NULL &&
+            judge->nodes[node->heard->from].id == seen->from)
+            node->heard = NULL;
+    }
+}
+
 struct said *judge_sent(struct judge *judge, const struct seen_frame *seen)
 {
     struct said *said;
@@ -211,6 +223,9 @@ struct said *judge_sent(struct judge *judge, const struct seen_frame *seen)
         judge->has_unread_terms |= !judge->has_begun ||
                                    message_method_name(seen->frame->method) ==
                                        NULL;
+    if (seen->frame->type == FRAME_REQUEST &&
+        seen->frame->method == METHOD_HANDOVER)
+        note_handover(judge, seen);
     said = judge->has_begun ? requests_read(judge, seen) : NULL;
     if (said == NULL)
         return NULL;

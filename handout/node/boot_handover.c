@@ -197,10 +197,10 @@ static int await_serving(void *arg, struct rpc_chain rest,
 
 void handover_start(void)
 {
+    rpc_handle(METHOD_TIMEOUT_NOW, await_timeout_now, NULL);
     if (!node_config()->pre_vote)
         return;
     await_client_handover = await_handover;
-    rpc_handle(METHOD_TIMEOUT_NOW, await_timeout_now, NULL);
     rpc_handle(METHOD_RELEASE, await_serve_release, NULL);
     rpc_intercept_server(await_serving, NULL);
 }

@@ -1,6 +1,7 @@
 /*
  * boot_handover.h - a leader that is asked to end hands over first (Ongaro's
- * thesis, section 3.10). With `pre_vote 1` in the configuration, else nothing.
+ * thesis, section 3.10). Without `pre_vote 1` in the configuration, a node only
+ * answers TimeoutNow.
  *
  *     leader     starts no more requests, finishes those in flight, and waits
  *                until a voter has its whole log. Then it steps down

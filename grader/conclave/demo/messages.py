@@ -5,11 +5,10 @@ from __future__ import annotations
 
 from ..observed.frames import Message, Method
 
-_VOTE = Method.REQUEST_VOTE
 _BYTES = [("body", "rest")]
 
 KIT_MESSAGES = (
-    Message(5, "TimeoutNow", _VOTE.request, _VOTE.reply),
+    Method.TIMEOUT_NOW,
     Message(6, "Recall", [], [("term", "u64"), ("index", "u64"),
                               ("entry_term", "u64")]),
     Message(7, "History", [("term", "u64"), ("commit_index", "u64"), *_BYTES],

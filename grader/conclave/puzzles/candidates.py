@@ -19,13 +19,13 @@ _OPERATORS = ("half sync operand bound count guard branch truth loop call "
 
 
 class Code:
-    """The C files of one lab, without their comments."""
+    """The C files and headers of one lab, without their comments."""
 
     def __init__(self, sources: Mapping[str, bytes], starter: str):
         """`starter` is the squeezed code that was handed out."""
         self.files = {name: mutants.without_comments(mutants.text_of(source))
                       for name, source in sorted(sources.items())
-                      if name.endswith(".c")}
+                      if name.endswith((".c", ".h"))}
         self._starter = starter
         self._mutants = [one for name, text in self.files.items()
                          for one in mutants.of_file(name, text)]

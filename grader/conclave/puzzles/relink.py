@@ -44,18 +44,20 @@ def relinker(builder: Builder, lab: Lab, changed: Lab) -> Iterator[Build]:
                     word = f"{variable}={shown / sources.name}"
             words.append(word)
         folder, node = top / changed.folder, f"{lab.binary}.so"
-        for name, content in files.items():
-            if not name.endswith(".c"):
-                (folder / name).write_bytes(content)
+        objects = shutil.copytree(folder, top / "unchanged")
 
         def build(name: str, text: str) -> Optional[pathlib.Path]:
             shutil.rmtree(top / "out", ignore_errors=True)
-            (folder / name).write_text(text, encoding="utf-8")
-            (folder / f"{name}.o").rename(top / "unchanged.o")
+            shutil.rmtree(folder)
+            folder.mkdir()
+            for file, content in {**files, name: text.encode()}.items():
+                # A changed header can affect every C file.
+                if file != name and file.endswith(".c") and name.endswith(".c"):
+                    shutil.copy(objects / f"{file}.o", folder)
+                else:
+                    (folder / file).write_bytes(content)
             builder.rebuild(recipe._replace(words=words, copies={}),
                             [node, *_WORDS], top / "out", [])
-            (top / "unchanged.o").rename(folder / f"{name}.o")
-            (folder / name).unlink()
             return next(top.glob(f"out/{node}"), None)
 
         yield build

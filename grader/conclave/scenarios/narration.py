@@ -93,6 +93,17 @@ def received(messages: Sequence[Message],
     return "; ".join(clauses)
 
 
+def timed_out(late: int, total: int) -> str:
+    """Continues a clause about `total` messages, of which `late` were replies that
+    no call waited for."""
+    if late == 0:
+        return ""
+    if late > 1:
+        return f", but {late} calls had timed out, so their replies were discarded"
+    call = "the call" if total == 1 else "one call"
+    return f", but {call} had timed out, so its reply was discarded"
+
+
 def _changes(node: int, old: RaftState,
              new: RaftState) -> Iterator[Tuple[int, str]]:
     """What a running node did, with a rank; the lowest matters most."""

@@ -172,10 +172,6 @@ class Network:
             # A lease is safe only if the clocks run at similar rates.
             self.command("tick", left_us,
                          ALL_CLOCKS if self._profile.has_leases else node)
-            # Each timer rings a microsecond late. A wait of 100 ms must still
-            # cover two sleeps of 50 ms.
-            if self.clocks_us.get(watched, until_us) < until_us:
-                until_us += 1
         return True
 
 

@@ -65,6 +65,7 @@ class Player:
         self.impossible: Dict[int, str] = {}  # the reasons, by line
         self.unmet: Dict[int, Failure] = {}   # the failed `expect` lines
         self.delivered: List[Message] = []    # by the latest move
+        self._timed_out: Set[int] = set()     # replies that arrived too late, by frame
         self._action = "the nodes have started, and their clocks are stopped"
         self._before = self.states
 
@@ -215,19 +216,26 @@ class Player:
                 missing.append(link)
             else:
                 yield message
+        if missing and self.net.find(missing[0], pattern._replace(is_late=True)):
+            raise Impossible("the call of that message from node {} to node {} has "
+                             "timed out; add 'late' to select it".format(*missing[0]))
         if missing:
             raise Impossible("no such message is in flight from node {} to "
                              "node {}".format(*missing[0]))
 
     def _hand_over(self, message: Message) -> None:
         self.delivered.append(message)
+        if not message.is_request and self.net.is_late(message):
+            self._timed_out.add(message.frame.n)
         self.net.command("deliver", message.frame.n)
         if message.is_request and message.frame.to not in self.stalled:
             self.net.tick_until(message.frame.to, _REPLY_MS,
                                 lambda: self.net.reply_to(message))
 
     def _received(self, messages: Sequence[Message]) -> str:
-        return narration.received(messages, self.net.verdict_on)
+        late = sum(message.frame.n in self._timed_out for message in messages)
+        return narration.received(messages, self.net.verdict_on) + \
+            narration.timed_out(late, len(messages))
 
     async def _relay(self, message: Message) -> None:
         self._hand_over(message)

@@ -109,6 +109,18 @@ class OnTheReference(unittest.TestCase):
         self.assertIn("to term 2 without stepping down", won["caption"])
         self.assertEqual(won["nodes"][0]["lines"], ["term 2", "voted for 3"])
 
+    def test_a_reply_after_its_timeout_is_said_to_be_discarded(self):
+        text = PUZZLES["late-vote"].text
+        self.assertIn("the call had timed out",
+                      step(text + "timeout 1\ndeliver 2>1 VoteReply late")["caption"])
+        self.assertIn("has timed out",
+                      step(text + "timeout 1\ndeliver 2>1 VoteReply")["caption"])
+        self.assertNotIn("timed out", step(text + "deliver 2>1 VoteReply")["caption"])
+
+    def test_figure_8_loses_the_write_of_a_client(self):
+        won = step(PUZZLES["old-term"].solved_text)
+        self.assertIn("committed entry 2 of term 1", won["alerts"][0][2])
+
     def test_no_moves_win_on_the_unchanged_code(self):
         """Each attempt leaves the witness at a random point."""
         for puzzle in PUZZLES.values():
@@ -164,6 +176,18 @@ class OnOtherCode(unittest.TestCase):
         with self.assertRaisesRegex(Unavailable, "not started the lab repl"):
             runner.change("careless-voter")
         self.assertFalse(puzzles.shows_harm(runner, PUZZLES["double-vote"]))
+
+    def test_a_rule_in_a_header_of_the_student_is_found(self):
+        runner = self.runner(planted.load_design, "slow-voter")
+        path = runner.folder / "2-election/election.c"
+        rule = "raft.voted_for == NO_NODE || raft.voted_for == args->candidate"
+        path.write_text(path.read_text().replace(rule, "may_give(args)").replace(
+            '#include "store.h"', '#include "store.h"\n#include "ballot.h"'))
+        header = path.with_name("ballot.h")
+        header.write_text("static inline bool may_give(const struct request_vote *args)\n"
+                          f"{{\n    return {rule};\n}}\n")
+        self.addCleanup(header.unlink)
+        self.assertIn("ballot.h:3", runner.change("double-vote").place)
 
     def test_code_that_breaks_the_rule_shows_the_harm_instead(self):
         runner = self.runner(planted.load, "votes-twice")

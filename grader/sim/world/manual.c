@@ -14,6 +14,9 @@
 #define MAX_SETTLE_US     2000000
 #define MAX_SETTLE_EVENTS 20000
 
+/* The slack that the timers of a move can have accumulated (world_set_slack). */
+#define MAX_SLACKS 250
+
 static bool is_message(const struct event *event)
 {
     return event->kind == EVENT_FRAME &&
@@ -137,23 +140,53 @@ static bool is_ticking(const struct host *host, int id)
     return host->state == HOST_UP && (id == WORLD_ANYONE || id == host->id);
 }
 
-uint64_t manual_tick(struct world *world, int id, uint64_t limit_us)
+/* The time until the next alarm of these clocks, or UINT64_MAX. */
+static uint64_t until_alarm_us(const struct world *world, int id)
+{
+    const struct host *end = world->hosts + world->count;
+    uint64_t left_us = UINT64_MAX;
+
+    for (const struct host *host = world->hosts; host < end; host++)
+        if (is_ticking(host, id) && host->alarm_us > host->clock_base_us &&
+            host->alarm_us - host->clock_base_us < left_us)
+            left_us = host->alarm_us - host->clock_base_us;
+    return left_us;
+}
+
+static void advance(struct world *world, int id, uint64_t duration_us)
 {
     struct host *end = world->hosts + world->count;
-    uint64_t passed_us = limit_us;
 
-    for (struct host *host = world->hosts; host < end; host++)
-        if (is_ticking(host, id) && host->alarm_us > host->clock_base_us &&
-            host->alarm_us - host->clock_base_us < passed_us)
-            passed_us = host->alarm_us - host->clock_base_us;
-    pass_time(world, passed_us);
+    pass_time(world, duration_us);
     for (struct host *host = world->hosts; host < end; host++) {
         if (is_ticking(host, id)) {
-            host->clock_base_us += passed_us;
+            host->clock_base_us += duration_us;
             clock_set_alarm(host, host->alarm_us);
         }
     }
     manual_settle(world);
+}
+
+/* Timers ring late, but a move of 100 ms must still cover two sleeps of 50 ms. */
+static void ring_late_timers(struct world *world, int id)
+{
+    uint64_t left_us = (uint64_t)MAX_SLACKS * world->slack_us;
+    uint64_t step_us;
+
+    while ((step_us = until_alarm_us(world, id)) <= left_us) {
+        advance(world, id, step_us);
+        left_us -= step_us;
+    }
+}
+
+uint64_t manual_tick(struct world *world, int id, uint64_t limit_us)
+{
+    uint64_t passed_us = until_alarm_us(world, id);
+
+    if (passed_us > limit_us)
+        passed_us = limit_us;
+    advance(world, id, passed_us);
+    ring_late_timers(world, id);
     return passed_us;
 }
 
@@ -163,6 +196,7 @@ void manual_run(struct world *world, uint64_t duration_us)
     release_ready(world);
     pass_time(world, duration_us);
     set_manual(world, true);
+    ring_late_timers(world, WORLD_ANYONE);
 }
 
 /* The frame's place in the list, or the list's end. */

@@ -19,7 +19,8 @@ void manual_settle(struct world *world);
 
 /*
  * Advances the clock of one node, or of all (WORLD_ANYONE), to the next alarm,
- * but by at most limit_us. Returns the time that passed on those clocks.
+ * but by at most limit_us. Returns the time that passed on those clocks. Timers
+ * that are due a few microseconds later ring too.
  */
 uint64_t manual_tick(struct world *world, int id, uint64_t limit_us);
 

@@ -6,16 +6,20 @@
  * It is told from the map as this node saw it last; with each such answer the
  * node looks at it again.
  */
+#include <string.h>
+
 #include "app.h"
 #include "client_cluster.h"
 #include "client_health.h"
 #include "kv_ask.h"
+#include "kv_clock.h"
 #include "node.h"
 #include "raft.h"
 #include "shard.h"
 #include "shard_deadline.h"
 #include "shard_upgrade.h"
 #include "sharding_app.h"
+#include "state.h"
 
 #define PADDING_BYTES 18 /* a pair counts 24 bytes, and a KV_SET at least 6 */
 #define CROSSSLOT     "CROSSSLOT Keys in request don't hash to the same slot"
@@ -160,12 +164,63 @@ static bool spans_shards(const struct kv_command commands[], uint32_t count)
     return (named & (named - 1)) != 0;
 }
 
+/* Whether the state still gives this answer to a read. */
+static bool is_current(const struct kv_command *command, struct bytes answer)
+{
+    struct buf fresh = {0};
+
+    state_read(command, kv_now_ms(), &fresh);
+    bool is_same = bytes_equal(buf_span(&fresh), answer);
+    buf_free(&fresh);
+    return is_same;
+}
+
+/*
+ * Lab 5 may read first and confirm its leadership afterwards. A shard that arrives
+ * in between passes lab 10's check, although its keys were read as missing. Such
+ * reads are redirected.
+ */
+static enum proposed await_own_reads(const struct kv_command commands[],
+                                     uint32_t count, struct buf *answers)
+{
+    struct shard before[SHARDS];
+    size_t start = answers->len;
+    uint32_t arrived = 0;
+
+    memcpy(before, shards, sizeof before);
+    enum proposed proposed = await_shard_kv(commands, count, answers);
+    for (int i = 0; i < SHARDS; i++)
+        if (shards[i].phase == SHARD_SERVING &&
+            shards[i].number != before[i].number)
+            arrived |= UINT32_C(1) << i;
+    if (proposed != PROPOSED_OK || arrived == 0)
+        return proposed;
+
+    struct buf read = {0};
+    put_bytes(&read, bytes_of(answers->data + start, answers->len - start));
+    answers->len = start;
+    struct wire_in in = wire_in(buf_span(&read));
+    for (uint32_t i = 0; i < count; i++) {
+        struct bytes answer = get_command_answer(&in);
+
+        if ((shards_of(&commands[i]) & arrived) == 0 ||
+            is_current(&commands[i], answer))
+            put_bytes(answers, answer);
+        else
+            put_kv_answer(answers, &(struct kv_answer){.kind = KV_ELSEWHERE});
+    }
+    buf_free(&read);
+    return proposed;
+}
+
 enum proposed await_own_shards(const struct kv_command commands[],
                                uint32_t count, struct buf *answers)
 {
     if (app_is_recovering())
         return PROPOSED_NOT_LEADER;
-    if (!shard_is_upgraded() && !kv_is_read(commands, count)) {
+    if (kv_is_read(commands, count))
+        return await_own_reads(commands, count, answers);
+    if (!shard_is_upgraded()) {
         /* The older rules would charge such a write to its first shard only. */
         bool needs_upgrade = spans_shards(commands, count);
         size_t len = SHARD_MAX_BYTES;

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Dict, Set
 
-from conclave import Frame, Method
+from conclave import Cluster, Frame, Method
 
 from .causes import test
 from .words import (ALL, BRISK, CALM, CANDIDATES, DURABLE, FOLLOWERS,
@@ -129,17 +129,32 @@ OVERLAP = {"heartbeat_ms": 100, "election_min_ms": 220, "election_max_ms": 280,
 async def late_vote_not_counted(c):
     """A voter holds each RequestVote until the next term's request arrives,
     and only then grants the old request. The voter never grants a vote in the
-    current term."""
+    current term. Later, slow syncs delay some requests, so that their calls are
+    still open when the next election starts."""
     two, _ = await sit(c, 2, 3)
     held = await two.asked_for_vote()
     for _ in range(8):
-        request = await two.asked_for_vote()
-        if term_of(request) > term_of(held):
-            await two.grant(held)
-            c.note(f"node 2 grants its vote for term {term_of(held)}, after "
-                   "that election has ended")
-        held = request
+        held = await _grant_when_over(c, two, held)
+    if c.proxy.name == "sim" and c.kit_at_least("1.9"):
+        # A sync takes 135 to 270 ms, so not every attempt leaves a call open.
+        for _ in range(12):
+            await c.disk.set(1, sync_us=135_000)
+            await c.sleep(OVERLAP["election_max_ms"] + 20)
+            await c.disk.set(1, sync_us=0)
+            delayed_term = term_of(held) + 1
+            while term_of(held) <= delayed_term:
+                held = await _grant_when_over(c, two, held)
     await two.elect()
+
+
+async def _grant_when_over(c: Cluster, voter: Seat, held: Frame) -> Frame:
+    """Returns the next RequestVote. Grants `held` if a new election has started."""
+    request = await voter.asked_for_vote()
+    if term_of(request) > term_of(held):
+        await voter.grant(held)
+        c.note(f"node 2 grants its vote for term {term_of(held)}, after "
+               "that election has ended")
+    return request
 
 
 async def heard_in_its_own_term(c: Any, candidate_of: Seat, leader: Seat

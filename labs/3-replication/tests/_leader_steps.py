@@ -9,6 +9,7 @@ import functools
 
 from conclave import Cluster, Follower, follow, leads, test
 
+from ._late_replies import lead_twice
 from .commit import OLD_HINT, check_not_committed
 from .leader import OLD
 from .words import (ALL, BACKTRACK, DURABLE, KEEN, LEADERS, NO_OP, OLD_TERMS,
@@ -29,6 +30,14 @@ async def _until_no_op(c: Cluster, seat: Follower, term: int, hint: str,
     await c.until(lambda: (term, b"") in seat.log, hint=hint, limit_s=limit_s,
                   what=f"node {seat.id} receives the log up to the no-op of "
                        f"term {term}")
+
+
+async def _needs_repair(c: Cluster, seat: Follower, term: int) -> bool:
+    """Whether the leader keeps guessing that a peer has its no-op. Figure 2 allows
+    that guess, and only the step "Repair a follower's log" corrects it."""
+    await next_appends(c, seat, 2)
+    sent = [request for request in guesses(seat) if request["term"] == term]
+    return bool(sent) and all(request["prev_log_term"] == term for request in sent)
 
 
 async def _check_idle(c: Cluster, seat: Follower, last: int,
@@ -149,9 +158,10 @@ async def no_op_arrives(c: Cluster) -> None:
     for _ in range(2):
         term = await leads(c, *seats, above_term=term)
         for seat in seats:
-            await _until_no_op(c, seat, term, "Call peer_lead_all before you "
-                               "append the no-op. Set append->sent before "
-                               "put_request, and include the last entry.")
+            if await _needs_repair(c, seat, term):
+                seat.log.append((term, b""))  # The next leader supplies it.
+            await _until_no_op(c, seat, term, "Send all entries from nextIndex "
+                               "up to and including the last one.")
             prev = next(one["prev_log_index"] for one in guesses(seat)
                         if one["term"] == term)
             c.check(prev >= last, observed=f"prev_log_index is {prev}",
@@ -172,6 +182,8 @@ async def sent_until_stored(c: Cluster) -> None:
     two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
     two.failing, two.most = True, len(OLD)
     term = await until_led(c, two, three)
+    if await _needs_repair(c, three, term):
+        return
     two.failing, two.holding = False, True
     await next_appends(c, two, 1)
     await two.asked_on.reply(two.held.pop(), term=term, success=False,
@@ -194,23 +206,17 @@ async def sent_until_stored(c: Cluster) -> None:
     await _check_idle(c, two, _NO_OP_INDEX, "Never lower match.")
 
 
-@_check_of_five("Acknowledgements count only in their own term")
+@_check_of_five("Acknowledgements count only in their own term", config=SLOW)
 async def acknowledgements_expire(c: Cluster) -> None:
-    """Only node 2 acknowledges four entries. Node 3 replaces all of them with
+    """Only node 2 acknowledges four entries. Node 5 replaces all of them with
     one entry. Node 1 is elected again, and then receives an old reply."""
-    two, three, *_ = seats = await follow(c, 2, 3, 4, 5, logs={2: OLD})
-    for seat in seats[1:]:
-        seat.holding = True
-    term = await until_led(c, *seats)
-    await next_appends(c, two)
-    two.holding = True
-    await next_appends(c, two, 1)
-    await three.give(term + 1, entries=entries(term + 1, ""))
+    seats, later = await lead_twice(c)
+    two, three, four, five = seats
+    two.log, four.log = list(five.log), list(five.log)
     for seat in seats:
-        seat.log, seat.holding = entries(term + 1, ""), False
-    later = await leads(c, *seats, above_term=term)
-    await two.asked_on.reply(two.held[0], term=term, success=True,
-                             match_index=_NO_OP_INDEX)
+        seat.failing = seat.holding = False
+    if await _needs_repair(c, three, later):
+        return
     hint = ("Reset match after each election, and ignore replies to the "
             "requests of earlier terms.")
     await _until_no_op(c, two, later, hint)
@@ -287,7 +293,7 @@ async def unsynced_copy_waits(c: Cluster) -> None:
                  "only up to lead.durable.")
 
 
-@_check("A rejection is followed by the next probe at once", config=SLOW,
+@_check("A rejection is followed by the next request at once", config=SLOW,
         rule=BACKTRACK)
 async def probes_at_once(c: Cluster) -> None:
     """The followers' logs are empty, and heartbeats are a second apart."""

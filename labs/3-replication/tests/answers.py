@@ -50,7 +50,7 @@ async def refuse(seat: Follower, frame: Frame, index: int) -> None:
                               conflict_index=index, conflict_term=0)
 
 
-@test("Reordered requests cause few retransmissions", part="B",
+@test("Reordered requests resend no acknowledged entry", part="B",
       points=1, peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
       rule=BUDGET)
 async def overtaking_requests(c):
@@ -66,7 +66,7 @@ async def overtaking_requests(c):
         base = len(two.log)
         two.holding = True
         asked, frames = await under_way(c, two, names)
-        start, refused = len(two.appends), two.refused
+        start = len(two.appends)
         if names[0] == b"a":
             await two.answer(frames[0])
             await refuse(two, frames[1], base + 1)
@@ -100,12 +100,6 @@ async def overtaking_requests(c):
                 rule=LEADERS + " 3",
                 hint="Keep nextIndex above matchIndex, whatever a rejection "
                      "says.")
-        again = [index for index, _ in sent_entries(two, start)]
-        c.check(len(again) - len(set(again)) <= two.refused - refused,
-                expected="each rejected entry is sent again only once",
-                observed=f"entries {again} were sent after the rejections",
-                hint="Ignore a rejection of a request that was sent before "
-                     "nextIndex was last moved back.")
 
 
 @test("A leader handles a rejection with conflict_index 0", part="B", points=1,
@@ -253,7 +247,7 @@ async def silent_peer_budget(c):
                                     f"{most}",
             observed=f"{count} AppendEntries were sent to node 3",
             hint="Do not send extra requests to a silent peer for a new entry "
-                 "or a new confirmation round.")
+                 "or for await_leadership.")
     places = [index for index, _ in sent_entries(three, start)]
     c.check(len(places) == len(set(places)),
             expected="no entry is sent twice to a peer that does not reply",

@@ -213,14 +213,17 @@ async def slow_disks(c):
 
 
 LONG = {1: [1, 1] + [2] * 50, 2: [1, 1] + [3] * 50, 3: [1, 1] + [4] * 50}
+# The leader of term 4 needed two voters without the entries of terms 2 and 3.
+_LONG_OF_FIVE = {**LONG, 4: LONG[3], 5: LONG[3]}
 
 
 @test("Three logs that diverge by fifty entries converge", part="C", points=2,
-      nodes=3, config=BRISK, logs=LONG, needs="agreement",
+      nodes=5, config=BRISK, logs=_LONG_OF_FIVE, needs="agreement",
+      before={"1.9": {"ids": (1, 2, 3), "logs": LONG}},
       rule="Log Matching (Raft paper, Figure 3 and section 5.3)")
 async def diverged_logs(c):
-    """After two common entries, each node has fifty uncommitted entries of a
-    different term."""
+    """After two common entries, nodes 1 and 2 and the other three nodes have
+    fifty entries of three different terms."""
     await c.log.commit(b"first", limit_s=SOON_S)
     await c.log.all_applied()
     c.check(len(c.log.applied(1)) >= 53, 

@@ -311,7 +311,7 @@ async def confirmed_by_majority(c):
                                        "term, because no peer has replied "
                                        "since the CONFIRM was sent",
             observed="CONFIRM returned",
-            hint="After each election, forget which rounds the peers have "
+            hint="After each election, forget which requests the peers have "
                  "answered.")
     for seat in seats:
         await seat.release()
@@ -367,7 +367,7 @@ async def later_asker_waits(c):
                 hint="Replies to requests that were sent before "
                      "await_leadership was called do not prove that the node "
                      "was still leader at the time of that call. Make a new "
-                     "caller wait for the next round.")
+                     "caller wait for replies to later requests.")
         await two.release()
         await three.release()
         for reply in await asyncio.gather(first, later):
@@ -406,9 +406,8 @@ async def not_by_old_answers(c):
                 observed="it returned "
                          + (asked.result() if asked.done() else ""),
                 hint="Count only replies to requests that were sent after "
-                     "await_leadership was called. Give each round of requests "
-                     "a number, so that you know which round a reply belongs "
-                     "to.")
+                     "await_leadership was called. Let each request remember "
+                     "when it was sent.")
         await two.release()
         await three.release()
         reply = await asked

@@ -7,7 +7,7 @@ from conclave import exploration
 
 
 @exploration("A leader commits correctly with any legal followers", part="B",
-             points=2, seeds=600, plan="leader", needs="commits")
+             points=1, seeds=600, plan="leader", needs="commits")
 def legal_followers():
     """The test plays two to four followers. Their replies are late, reordered,
     partial, lost, or from an earlier term. Other nodes become leader and

@@ -369,8 +369,8 @@ async def rounds_are_shared(c):
     c.check(count <= 10, expected="at most 10 AppendEntries per peer for all "
                                   "60 requests",
             observed=f"{count} AppendEntries were sent to node 2",
-            hint="Let all callers that arrive before the next round is sent "
-                 "wait for that same round.")
+            hint="Let all callers that arrive before the next request is sent "
+                 "share that request.")
     before = {seat: len(seat.appends) for seat in (two, three)}
     for _ in range(7):
         await c.sleep(c.config["heartbeat_ms"] / 2)

@@ -7,6 +7,7 @@ import asyncio
 from typing import Any, List, Sequence, Tuple
 
 from conclave import Cluster, Failure, Method, test
+from conclave.language._handover import hand_back
 
 from .seat import Seat, sit, sit_again
 from .words import (COMPACT, INSTALL, PATIENT, PAST_TAIL, SOON_S,
@@ -149,6 +150,29 @@ async def send_in_chunks(c):
         following.cancel()
 
 
+async def _reply_to_next_leadership(c: Cluster, two: Seat, three: Seat,
+                                    last: int) -> None:
+    """A transfer ends with its leadership, even if the next one starts at once."""
+    frame = await next_chunk(c, three)
+    term = frame.msg["term"]
+    await two.give(term + 1, last, term, [(term + 1, b"")])
+    await hand_back(two, term + 1, last + 1)
+    while (await three.asked(Method.APPEND_ENTRIES)).msg["term"] <= term:
+        continue
+    start = len(c.frames)
+    c.note(f"node 3's delayed reply to the chunk of term {term} arrives")
+    await three.reply(frame, next_offset=frame.msg["offset"] + len(frame.msg["data"]))
+    await c.sleep(c.config["heartbeat_ms"])
+    for sent in c.frames[start:]:
+        if (sent.type, sent.method) == ("REQUEST", Method.INSTALL_SNAPSHOT) and sent.msg:
+            c.check(sent.msg["term"] > term and sent.msg["offset"] == 0, node=1,
+                    expected=f"the transfer of term {term} ends with that leadership",
+                    observed=f"node 1 continued it in frame {sent.n}",
+                    rule="labs/4-persistence/README.md, Task 14b",
+                    hint="A node can lead again before a call returns. After each "
+                         "call, check the term as well as the role.")
+
+
 async def deposed_while_reading(c: Cluster, two: Seat, three: Seat) -> None:
     """No chunk leaves in the term of node 1's successor."""
     await c.disk.set(1, op_us=20_000)
@@ -209,10 +233,14 @@ async def deposed_by_chunk(c):
     """A follower replies to a chunk with a higher term. The test tries several
     values of next_offset in that reply. Node 1 must step down, and later start
     an election for a term above the one in the reply. Finally, another
-    leader's heartbeat arrives while node 1 reads a chunk from disk."""
+    leader's heartbeat arrives while node 1 reads a chunk from disk. In the
+    simulator, the test starts with a reply that arrives after node 1 has been
+    deposed and elected again."""
     two, three = await sit(c, 2, 3)
-    _, _, following = await lead_with_snapshot(c, (two, three))
+    _, led, following = await lead_with_snapshot(c, (two, three))
     try:
+        if c.proxy.name == "sim" and c.kit_at_least("1.9"):
+            await _reply_to_next_leadership(c, two, three, led[-1].index)
         for next_offset in (0, CHUNKS["snapshot_chunk_bytes"], 2**64 - 1):
             await answer_in_a_later_term(c, three, next_offset)
         await deposed_while_reading(c, two, three)
