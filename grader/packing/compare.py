@@ -40,11 +40,11 @@ def differences(root: pathlib.Path, courses: Sequence[Course], old: str,
                       *changes]
     lines = lines or [f"Kits {old} and {new} have the same tests and points."]
     if safety.is_in_kit(old) != safety.is_in_kit(new):
-        lines += _safety(courses)
+        lines += safety_lines(courses)
     return lines
 
 
-def _safety(courses: Sequence[Course]) -> List[str]:
+def safety_lines(courses: Sequence[Course]) -> List[str]:
     labs: Dict[int, List[str]] = {}  # by percentage
     for lab in (course.lab for course in courses if course.lab.safety_percent):
         labs.setdefault(lab.safety_percent, []).append(str(lab.number))
@@ -96,4 +96,4 @@ def update_warning(root: pathlib.Path, courses: Sequence[Course]) -> List[str]:
               for number in reversed(kits) if number in changed),
             "  `make compare-kits KIT=N` lists them. To keep the tests of "
             "kit N, set kit = N in the course file.",
-            *(f"  {line}" for line in _safety(courses))]
+            *(f"  {line}" for line in safety_lines(courses))]

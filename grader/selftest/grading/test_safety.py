@@ -1,0 +1,269 @@
+"""The safety deduction, compared with a model of the manual on seeded random
+results: in the score, on every platform, and after overrides."""
+
+import dataclasses
+import json
+import random
+import re
+import unittest
+
+from adapters import (autolab, classroom50, convert, github, gradescope,
+                      prairielearn)
+from adapters.shown import look
+from class_results import Results
+from classroom.grading import retries
+from classroom.results import old_rule
+from conclave.course import causes, results
+from conclave.engine import verdict
+from conclave.reports import index_page, summary
+
+STACKS = "own", "reference"
+# What happens in a test. A worse event has all the faults of a better one.
+FAULTS = {
+    "passes": set(),
+    "minor violation": {"rule"},
+    "safety violation": {"rule", "unsafe"},
+    "fails as a process": {"rule", "fails"},
+    "violation, and fails as a process": {"rule", "unsafe", "fails"},
+    "fails": {"rule", "fails", "simulated"},
+    "violation, and fails": {"rule", "unsafe", "fails", "simulated"},
+    "cannot run": {"machine"}}
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    name: str
+    points: int
+    event: str = "passes"
+    safety: bool = False
+    hidden: bool = False
+    stack: str = "own"
+    own: bool = False
+
+    def has(self, fault):
+        return fault in FAULTS[self.event]
+
+    def result(self):
+        def run(world, status, **more):
+            return results.TestResult(
+                self.name, "A claim", "A", "peer", self.stack, self.points, 1,
+                f"--replay {self.name}:1", world, status=status, own=self.own,
+                safety=self.safety, hidden=self.hidden, **more)
+
+        if self.has("machine"):
+            return run("sim", "grader_error", lacked="the disk is full")
+        sim = run("sim", "failed" if self.has("rule") else "passed",
+                  held=self.has("rule") and not self.has("simulated"),
+                  violated="vote-once" if self.has("unsafe") else "")
+        if self.has("simulated"):
+            return sim
+        return verdict.combine(
+            sim, run("real", "failed" if self.has("fails") else "passed"))
+
+
+def grade_of(cases, percent=15):
+    runs = [results.Run(stack, [case.result() for case in cases
+                                if case.stack == stack])
+            for stack in sorted({case.stack for case in cases})]
+    results.award(runs)
+    return results.Grade([results.LabResult(
+        "lab", "Lab", {"A": "all"}, runs, safety_percent=percent)], 1, "")
+
+
+def random_cases(rng, own_share=0.0):
+    tests = [Case(f"lab/t{number}", points, safety=rng.random() < 0.4,
+                  hidden=rng.random() < 0.2, own=rng.random() < own_share)
+             for number, points in enumerate(rng.sample(range(12), 6))]
+    return [dataclasses.replace(test, stack=stack,
+                                event=rng.choice([*FAULTS, *["passes"] * 12]))
+            for stack in STACKS[:rng.randint(1, 2)] for test in tests]
+
+
+def model(cases, percent, full=""):
+    """The student guide's rule, for tests with distinct points. The staff gave
+    full points to the test `full`."""
+    totals = []
+    for stack in STACKS:
+        run = [case for case in cases if case.stack == stack]
+        highest = max((case.points for case in run if case.has("rule")),
+                      default=0)
+        earned, is_withheld = 0, False
+        for case in run:
+            is_lost = case.has("fails") or case.has("machine") or \
+                case.points == highest
+            if case.name == full or not is_lost:
+                earned += case.points
+            if case.points and not case.hidden and case.name != full:
+                is_withheld |= case.has("unsafe") or \
+                    case.safety and case.has("simulated")
+        totals.append(
+            earned * (100 - percent) // 100 if is_withheld else earned)
+    return max(totals)
+
+
+UNSAFE = [Case("lab/a", 90), Case("lab/b", 10, "safety violation")]
+
+
+class Score(unittest.TestCase):
+    def test_it_is_that_of_the_model_in_any_order(self):
+        for seed in range(300):
+            rng = random.Random(seed)
+            cases, percent = random_cases(rng), rng.choice((0, 15, 15, 40, 100))
+            grade = grade_of(rng.sample(cases, len(cases)), percent)
+            self.assertEqual(
+                {grade.score, grade.as_json()["labs"][0]["score"]},
+                {model(cases, percent)}, seed)
+
+    def test_a_worse_result_never_raises_it(self):
+        for seed in range(25):
+            cases = random_cases(random.Random(seed), own_share=0.3)
+            before = grade_of(cases).score
+            for place, case in enumerate(cases):
+                for event in FAULTS:
+                    if FAULTS[event] > FAULTS[case.event] and \
+                            event != "cannot run":
+                        worse = list(cases)
+                        worse[place] = dataclasses.replace(case, event=event)
+                        self.assertLessEqual(grade_of(worse).score, before,
+                                             (seed, worse[place]))
+
+    def test_an_unfinished_lab_is_accused_of_no_violation(self):
+        lab, = grade_of(
+            [UNSAFE[0], Case("lab/b", 10, "fails", safety=True)]).labs
+        self.assertEqual((lab.score, lab.deduction),
+                         (76, (15, 14, {}, ["lab/b"])))
+        self.assertNotRegex(lab.deduction.line(), "Violated|unsafe")
+
+    def test_running_out_of_time_does_not_pay(self):
+        grade = grade_of([UNSAFE[0], Case("lab/b", 10, "fails", safety=True)])
+        grade.tests()[1].amend(status="not_run")
+        self.assertEqual(
+            (grade.score, retries.count_unrun(grade.as_json())["score"]),
+            (90, 76))
+
+    def test_repeated_runs_keep_every_reason(self):
+        for event in "safety violation", "fails":
+            runs = [Case("lab/b", 10, each, safety=True).result()
+                    for each in (event, "fails as a process")]
+            for order in runs, runs[::-1]:
+                grade = grade_of(UNSAFE)
+                grade.labs[0].runs[0].tests[1] = results.merge_repeat(*order)
+                self.assertEqual(grade.score, 76, event)
+
+
+class Reports(Results):
+    def test_the_rows_of_every_platform_add_up(self):
+        for seed in range(40):
+            rng = random.Random(seed)
+            cases, percent = random_cases(rng), rng.choice((15, 15, 100))
+            grade, total = grade_of(cases, percent), model(cases, percent)
+            view = look(grade.as_json())
+            for form, score, most in ((gradescope, "score", "max_score"),
+                                      (prairielearn, "points", "max_points"),
+                                      (classroom50, "score", "max-score")):
+                rows = form.results(view)["tests"]
+                self.assertEqual(
+                    [sum(row[key] for row in rows) for key in (score, most)],
+                    [total, grade.max_score], (seed, form))
+            for row in classroom50.results(view)["tests"]:
+                self.assertTrue(0 <= row["score"] <= row["max-score"], seed)
+            entries = github.results(view)["tests"]
+            passed = sum(entry["status"] == "pass" for entry in entries)
+            parts = re.findall(r"(?m)^  (?:A|Safety):.*?  (-?\d+)",
+                               "\n".join(summary.table(grade)))
+            self.assertEqual({
+                passed * grade.max_score / len(entries),
+                sum(entry["score"] for entry in entries),
+                gradescope.results(view)["score"], sum(map(int, parts)),
+                json.loads(autolab.scores(view))["scores"]["lab"],
+                grade.max_score - sum(cause.points
+                                      for cause in causes.of(view.result))},
+                {total}, seed)
+
+    def test_every_form_names_the_rule_and_the_test(self):
+        grade = grade_of(UNSAFE)
+        view = look(grade.as_json())
+        texts = {name: render(view) for name, render in convert.FORMS.items()}
+        texts.update(github=str(github.results(view)),
+                     page=index_page.index(view.result, "", ()))
+        results.write_junit(grade, self.folder / "junit.xml")
+        self.put("ada", grade.as_json()["labs"])
+        self.report()
+        for name in ("junit.xml", "index.html", "marks.csv",
+                     "students/ada/lost.txt",
+                     "students/ada/for-student/grade.txt"):
+            texts[name] = (self.folder / name).read_text()
+        for name, text in texts.items():
+            self.assertRegex(
+                text, "15% of the points.*vote-once in lab/b", name)
+
+
+class ClassGrading(Results):
+    def decide(self, *entries):
+        self.write("overrides.json",
+                   [{"student": "*", "reason": "Agreed", **entry}
+                    for entry in entries])
+
+    def test_overrides_give_the_grades_of_the_model(self):
+        rng = random.Random(1)
+        students = {f"s{number}": random_cases(rng) for number in range(30)}
+        for name, cases in students.items():
+            self.put(name, grade_of(cases).as_json()["labs"])
+        for entry, expected in (
+                ({"lab": "lab", "safety": "waived"},
+                 lambda cases: model(cases, 0)),
+                ({"test": "t0", "score": "full"},
+                 lambda cases: model(cases, 15, "lab/t0")),
+                ({"test": "t1", "worth": 0},
+                 lambda cases: model([case for case in cases
+                                      if case.name != "lab/t1"], 15))):
+            self.decide(entry)
+            self.assertEqual(self.finals(),
+                             {name: expected(cases)
+                              for name, cases in students.items()}, entry)
+            self.report()
+            for name, cases in students.items():
+                path = self.folder / f"students/{name}/for-student/result.json"
+                lab, = json.loads(path.read_text())["labs"]
+                self.assertEqual(sum(test["score"] for test in lab["tests"]),
+                                 expected(cases) + lab["safety"]["withheld"],
+                                 (entry, name))
+
+    def test_partial_and_rescaled_points_keep_the_deduction(self):
+        self.put("ada", grade_of(UNSAFE).as_json()["labs"])
+        for entry, final in (({"test": "b", "score": 9}, 84),
+                             ({"test": "b", "score": "+10"}, 100),
+                             ({"test": "a", "worth": 20, "total_stays": True},
+                              56.66)):
+            self.decide(entry)
+            self.assertAlmostEqual(self.finals()["ada"], final, msg=entry)
+
+    def test_a_waiver_that_would_do_nothing_is_an_error(self):
+        self.usual()
+        for entry, error in (({"lab": "rpc", "safety": "waived"},
+                              "no safety deduction"),
+                             ({"lab": "rpc", "safety": False},
+                              '"safety": "waived"'),
+                             ({"safety": "waived"}, 'with a "lab"')):
+            self.decide(entry)
+            self.assertIn(error, self.report(status=2))
+
+    def test_an_older_package_gets_a_warning(self):
+        for name, files in {
+                "archive": {"KIT": "1-rpc 1.7\n2-election 1.8\n"},
+                "clone": {".tests": "kit 1.8\nrpc/echo\n"},
+                "updated": {"KIT": "1-rpc 1.8\nkit 1.9\n"},
+                "later": {"KIT": "1-rpc 1.8\n", ".tests": "kit 1.10\n"},
+                "bare": {}}.items():
+            folder = self.put(name, grade_of(UNSAFE).as_json()["labs"])
+            for file, text in files.items():
+                (folder / "submission" / file).write_text(text)
+        self.assertIn("but archive, clone submitted from a package",
+                      self.warnings())
+
+    def test_only_an_older_kits_directory_keeps_the_old_rule(self):
+        for kit, is_old in ("1.9+0abc", False), ("1.10", False), \
+                ("1.8+99", True):
+            self.put(kit, [], kit=kit)
+            old_rule.record(self.folder)
+            self.assertEqual(old_rule.applies(self.folder), is_old, kit)
