@@ -11,7 +11,7 @@ from typing import Iterator, List, Tuple
 
 from conclave.common import c_source
 from conclave.common.tracebacks import place
-from conclave.course import contracts, discover, tasks
+from conclave.course import contracts, discover, hints_format, tasks
 from conclave.course.discover import Course
 from conclave.demo import lab as demo
 from conclave.language.cluster import Cluster
@@ -26,6 +26,8 @@ def _text(path: pathlib.Path) -> str:
 def _matches(path: pathlib.Path, pattern: str
              ) -> Iterator[Tuple[str, re.Match[str]]]:
     text = _text(path)
+    if path.name == tasks.HINTS:
+        text = hints_format.normalized(text)
     for found in re.finditer(pattern, text, re.MULTILINE):
         yield place(path, text.count("\n", 0, found.start()) + 1), found
 
@@ -118,6 +120,14 @@ def _labels(directory: pathlib.Path) -> Iterator[str]:
                          *_matches(directory / tasks.HINTS, r"^## Task (.*)")):
         if found[1] not in labels:
             yield f"{where}: README.md has no step with the label {found[1]}"
+    by_position = {str(position): task.label for position, task in enumerate(
+        (task for task in every if not task.optional), 1)}
+    hints = directory / tasks.HINTS
+    for number, line in enumerate(_text(hints).split("\n"), 1):
+        step = re.fullmatch(r"(?i)##? *step *(\d+)\b[^/]*", line)
+        if step and by_position.get(step[1], step[1]) != step[1]:
+            yield (f"{place(hints, number)}: step {step[1]} has the label "
+                   f"{by_position[step[1]]}; write '## Task LABEL'")
     lines = _text(readme).split("\n")
     for task, end in zip(every, [*(one.line for one in every[1:]), None]):
         where = place(readme, task.line)

@@ -1,7 +1,7 @@
 """Finds slips in a lab's step headings, goals, hints and recipes.
 
-A lab whose tasks all have the bold titles of kit 1.7 is not held to these
-rules.
+A lab whose tasks all have the bold titles of kit 1.7 is held only to the rules
+for its hints.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Iterator, List, Tuple
 
 from basics.lab_names import name_of
 from conclave.common.tracebacks import place
-from conclave.course import tasks
+from conclave.course import hints_format, tasks
 
 _BOLD_TASK = re.compile(r"^\*\*Task \d", re.MULTILINE)
 _NAMES_STEP = re.compile(r"(?i)#+ *(?:optional )?(?:step|task)\b *(?:\d|:)")
@@ -34,7 +34,7 @@ def problems(directory: pathlib.Path) -> List[str]:
         if not tasks.STEP_HEADING.match(line) and not is_older
         and (_HAS_LABEL.fullmatch(line) or _NAMES_STEP.match(line))]
     if malformed or not has_headings:
-        return malformed
+        return malformed or list(_help(directory / tasks.HINTS))
     return [*_headings(directory, text), *_help(directory / tasks.HINTS), *(
         f"{where}: move the recipe below the step's hints in {tasks.HINTS}; "
         "students see all of README.md at every level of guidance"
@@ -45,6 +45,8 @@ def _lines(path: pathlib.Path) -> Iterator[Tuple[str, str]]:
     """Yields "FILE:LINE" and the text of each line outside code blocks."""
     is_code = False
     text = path.read_text(errors="replace") if path.is_file() else ""
+    if path.name == tasks.HINTS:
+        text = hints_format.normalized(text)
     for number, line in enumerate(text.split("\n"), 1):
         is_code ^= line.lstrip().startswith("```")
         if not is_code and line.strip():
@@ -85,16 +87,13 @@ def _help(path: pathlib.Path) -> Iterator[str]:
                 yield f"{empty_recipe}: this recipe has no text"
             if where and not re.fullmatch(rf"## Task {tasks.LABEL}", line):
                 yield (f"{where}: write this heading as '## Task LABEL', such "
-                       "as '## Task 2a', with nothing after the label")
+                       "as '## Task 2a'")
             elif line in seen:
                 yield f"{where}: this task already has a section"
             seen.append(line)
             state, empty_recipe = "task", ""
         elif is_recipe:
-            if line != tasks.RECIPE_HEADING:
-                yield (f"{where}: write this heading as "
-                       f"'{tasks.RECIPE_HEADING}', with nothing after it")
-            elif state in ("preamble", "recipe"):
+            if state in ("preamble", "recipe"):
                 yield (f"{where}: each recipe must be in its own section "
                        "'## Task LABEL'")
             state, empty_recipe = "recipe", where

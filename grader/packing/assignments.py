@@ -113,8 +113,13 @@ def with_official_points(text: str, original: Course, graded: Course) -> str:
             for part, number in points.items() for label, subject in [rows.get(
                 part, (part, literal(graded.lab.parts.get(part, ""))))])
 
+    # If a test's points were edited, the page still has the old total.
+    totals = {Maximum.of(original).total, *(
+        int(number) for start, number in _TOTAL.findall(text)
+        if start != "Its")}
+
     def total(found: re.Match[str]) -> str:
-        if int(found[2]) != Maximum.of(original).total:
+        if int(found[2]) not in totals:
             return found[0]
         return f"{found[1]} {Maximum.of(graded).text('points')}"
 

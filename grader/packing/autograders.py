@@ -22,7 +22,7 @@ from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.spec import HUNTING
 
-from . import hunting
+from . import forks, hunting
 from .archive import Entry, Files, tar_bytes, tar_gz_bytes
 from .course import files as course_files
 from .course import graded
@@ -163,6 +163,9 @@ def tree(root: pathlib.Path, asked: Asked, minutes: float) -> Dict[str, Entry]:
                 course.tests[0].kind == HUNTING:
             hunting.add(files, root, course, has_hidden=asked.secret is not None)
     files[SETTINGS] = _settings(asked, minutes)
+    files["ORIGIN"] = Entry(forks.origin(
+        asked.plan.path.name if asked.plan.path else "",
+        [course.lab.name for course in asked.graded()]).encode() + b"\n")
     stamp(files)  # Students see the version, so it must not depend on the secret.
     if asked.secret is not None:
         files[SECRET] = Entry(asked.secret + b"\n")

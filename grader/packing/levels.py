@@ -17,7 +17,7 @@ import re
 from typing import Callable, Dict, List, Sequence
 
 from basics.manifest import OPEN_LABS
-from conclave.course import contracts, guidance, starters, tasks
+from conclave.course import contracts, guidance, hints_format, starters, tasks
 from conclave.course.course_file import CourseFile
 
 from .archive import Entry
@@ -90,6 +90,7 @@ def _keep_recipes(files: Dict[str, Entry], folder: str) -> bool:
     recipe."""
     name = f"labs/{folder}/{tasks.HINTS}"
     text = files[name].content.decode() if name in files else ""
+    text = "\n" + hints_format.normalized(text)
     heading = f"\n{tasks.RECIPE_HEADING}\n"
     kept = [f"\n## {one.splitlines()[0]}\n{heading}"
             f"{one.partition(heading)[2].rstrip()}\n"

@@ -249,6 +249,10 @@ def _read_reported(results: pathlib.Path) -> _Reported:
                       "delete it") from None
 
 
+def accepted_rows(results: pathlib.Path) -> List[Row]:
+    return _read_accepted(results / store.ACCEPTED) or []
+
+
 def _read_accepted(path: pathlib.Path) -> Optional[List[Row]]:
     if not path.exists():
         return None

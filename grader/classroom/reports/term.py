@@ -6,7 +6,8 @@
 Each lab counts as a percentage of its points, times its weight. A student who
 submitted nothing has 0 there, and the total of an excused student leaves the
 lab out. A student who is not graded yet, or who cannot be told from a
-namesake, is an error: the table has no provisional rows.
+namesake, is an error: the table has no provisional rows. A student with a held
+grade has no total.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from conclave.course.course_file import CourseFile
 from ..common import sheet
 from ..common.notice import notice
 from ..common.trouble import Trouble
-from ..marks.overrides import EXCUSED
+from ..marks.overrides import EXCUSED, HELD
 from ..results import store
 from ..results.store import Graded
 from ..roster import across_labs, identity
@@ -40,6 +41,7 @@ class _Row:
     who: Graded  # with the names and ids from all labs so far
     # Percent by lab; None if the student is excused.
     shares: Dict[int, Optional[float]] = field(default_factory=dict)
+    held: List[int] = field(default_factory=list)  # labs
 
 
 def check(labs: Sequence[Lab], drop: int, out: pathlib.Path) -> None:
@@ -86,14 +88,14 @@ def labs_of(words: Sequence[str], plan: CourseFile
 
 def read(results: pathlib.Path, plan: CourseFile,
          table_format: Tuple[str, str], reviewed: Sequence[str]) -> Class:
-    """One lab's grades. Trouble if a student is pending."""
+    """One lab's grades. Trouble if a student is pending but not held."""
     try:
         inputs = Inputs(results, plan, table_format)
         inputs.sources.expect_reviews(reviewed)
         told = standing.read(results, inputs.read())
     except Trouble as error:
         raise Trouble(f"{results.name}: {error}") from None
-    if told.pending:
+    if not all(told.mark_of(row.student).is_held for row in told.pending):
         raise Trouble(
             f"{results.name} is not completely graded, so no table was "
             "written. Finish grading it, or set these students' \"total\" in "
@@ -114,12 +116,16 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
         shares = [row.shares.get(at, 0.0) for at in range(len(labs))]
         counted = {at: share for at, share in enumerate(shares)
                    if share is not None}
-        dropped = _dropped(counted, weights, drop) if counted else []
+        dropped: List[int] = []
+        total: object = HELD if row.held else EXCUSED
+        if counted and not row.held:
+            dropped = _dropped(counted, weights, drop)
+            total = _total(counted, weights, dropped)
         table.append([
             identity.real_name(row.who), first[1].get(line),
-            *(counted.get(at, EXCUSED) for at in range(len(labs))),
-            ", ".join(labs[at][0].name for at in dropped),
-            _total(counted, weights, dropped) if counted else EXCUSED,
+            *(HELD if at in row.held else counted.get(at, EXCUSED)
+              for at in range(len(labs))),
+            ", ".join(labs[at][0].name for at in dropped), total,
             *(cells.get(line) for _, cells in others)])
     return table
 
@@ -160,12 +166,12 @@ def _lab(word: str) -> Lab:
 
 def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
     """Puts each grade of one lab into its student's row."""
-    same, doubts = across_labs.pair(told.graded, [row.who for row in rows],
+    same, doubts = across_labs.pair(told.rows, [row.who for row in rows],
                                     "an earlier lab")
     if doubts:
         raise Trouble(f"{name}: " + "\n  ".join(doubts))
     by_student = {id(row.who): row for row in rows}
-    for one in told.graded:
+    for one in told.rows:
         if one.student in same:
             row = by_student[id(same[one.student])]
         else:
@@ -179,6 +185,8 @@ def _enter(at: int, told: Class, rows: List[_Row], name: str) -> None:
             ids=[*identity.ids_of(row.who), *across_labs.lasting_ids(one)],
             names=[*identity.names_of(row.who), *identity.names_of(one)])
         mark = told.mark_of(one.student)
+        if mark.is_held:
+            row.held.append(at)
         row.shares[at] = None if mark.excused else \
             round(100 * mark.final / mark.max_score, 2) \
             if mark.max_score else 0.0

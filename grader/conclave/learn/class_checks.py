@@ -107,7 +107,7 @@ class CheckedGrading(Grading):
             task.id: [] for task in tasks.of_lab(directory)}
         for test in self._tests(Course(lab, lab.with_checks(course.tests))):
             task = tasks.checked_by(directory, test.name, test.part)
-            if not test.hidden:
+            if not (test.hidden or task and task.optional):
                 found.setdefault(task.id if task else "", []).append(test)
         return [tests for step, tests in found.items() if step not in skipped]
 

@@ -65,6 +65,7 @@ def _first_text(options: argparse.Namespace, session: Session) -> str:
     if options.tour:
         texts = {**session.tours, **{name: one.text for name, one
                                      in catalog.puzzles().items()}}
+        texts.update(session.challenges)
         return texts[syntax.choose(options.tour, texts, "tour")]
     if options.puzzle:
         return puzzles.named(options.puzzle).text

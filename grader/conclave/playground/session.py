@@ -6,6 +6,7 @@ from its start. Undo, reloading and new code therefore need no state here.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
 import shlex
@@ -70,6 +71,9 @@ class Session:
         self._solved: Set[str] = set()  # puzzles, since the server started
         self.tours = {name: tours.text_of(name) for name, tour
                       in tours.TOURS.items() if tour.lab in runner.labs}
+        self.challenges = {  # a course's own
+            path.stem: syntax.read(path) for path in sorted(
+                runner.root.glob(f"solution/challenges/*{syntax.SUFFIX}"))}
 
     def page(self, text: str) -> str:
         """The playground, opened on a scenario."""
@@ -81,6 +85,10 @@ class Session:
                          for one in self.tours.values()}
         menu["Challenges" if self.runner.is_reference else "Puzzles"] = {
             one.title: one.text for one in puzzles.started(self.runner)}
+        for name, challenge in self.challenges.items():
+            with contextlib.suppress(BadScenario):  # It is shown when opened.
+                name = syntax.parse(challenge).title or name
+            menu.setdefault("Challenges", {})[name] = challenge
         return document.html({"text": text, "menu": {
             group: texts for group, texts in menu.items() if texts}})
 

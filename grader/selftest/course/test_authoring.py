@@ -1,12 +1,13 @@
 """Each slip in a new lab's files is reported with its file and line."""
 
+import itertools
 import pathlib
 import re
 import shutil
 import tempfile
 import unittest
 
-from authoring import consistency, new_lab
+from authoring import consistency, new_lab, steps
 from authoring.partial import Partial
 from conclave.bugs import planted
 from conclave.command import names
@@ -25,12 +26,10 @@ SLIPS = (
     (LAB + "tasks.ini", "get_u64", "get_u63", "no header declares"),
     (LAB + "tasks.ini", "[2]", "[3]", "no step with the label 3"),
     (LAB + "hints.md", "Task 2", "Task 4", "no step with the label 4"),
-    (LAB + "hints.md", "## Task 2", "## Step 2", "as '## Task LABEL'"),
-    (LAB + "hints.md", "## Task 2", "### Task 2", "as '## Task LABEL'"),
+    (LAB + "hints.md", "## Task 2", "## Step 4", "no step with the label 4"),
+    (LAB + "hints.md", "## Task 2", "## Second", "as '## Task LABEL'"),
     (LAB + "hints.md", "## Task 2", "## Task 1", "already has a section"),
-    (LAB + "hints.md", "1. The node", "- The node", "numbered list"),
-    (LAB + "hints.md", "### Recipe", "## Recipe", "as '### Recipe'"),
-    (LAB + "hints.md", "### Recipe", "**Recipe:**", "as '### Recipe'"),
+    (LAB + "hints.md", "1. The node", "The node", "numbered list"),
     (LAB + "hints.md", "### Recipe", "### Recipe\n## Task 3", "has no text"),
     (LAB + "hints.md", "2. If the", "### Recipe\n2. If", "its own section"),
     (LAB + "README.md", "A peer may", "### Recipe\nA", "move the recipe"),
@@ -102,6 +101,28 @@ class NewLab(unittest.TestCase):
                     "\n".join(one for one in found if message in one),
                     rf"{name}:{line}\b")
             path.write_text(text)
+
+    def test_hints_are_read_as_people_type_them(self):
+        def read():
+            return [(tasks.hints(lab, task), tasks.recipe(lab, task))
+                    for task in tasks.of_lab(lab)]
+
+        lab = self.root / LAB
+        text, wanted = (lab / "hints.md").read_text(), read()
+        self.assertTrue(all(hints for hints, _ in wanted))
+        habits = {
+            r"## Task (.)": [r"## Step \1", r"### task \1:", r"##Task \1: Ask",
+                             r"## Step 9 of 9: Ask (bids/\1)"],
+            "### Recipe": ["## Recipe", "**Recipe:**", "#### recipe"],
+            r"(?m)^(\d)\. ": ["- ", "* ", r"\1) ", r" \1.  "],
+            "\n": [" \n", "\r\n"]}
+        for choices in itertools.product(*habits.values()):
+            typed = text
+            for pattern, new in zip(habits, choices):
+                typed = re.sub(pattern, new, typed)
+            (lab / "hints.md").write_text(typed)
+            self.assertEqual((read(), steps.problems(lab)), (wanted, []),
+                             choices)
 
     def edit(self, name, pattern, new):
         path = self.root / name

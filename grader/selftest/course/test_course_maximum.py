@@ -5,6 +5,7 @@ import shutil
 import tempfile
 import unittest
 
+from classroom.marks import lab_doubts
 from conclave.course import course_file, discover
 from packing import autograders, course, files
 from paths import ROOT
@@ -42,7 +43,8 @@ class HiddenParts(WithPlan):
         plan = self.plan(f"[course]\nhidden = more\n[lab election]\n{lab}",
                          more)
         courses = course.graded(ROOT, plan, self.courses)
-        return courses[-1], "\n".join(course.describe(plan, courses))
+        return courses[-1], "\n".join(
+            lab_doubts.warnings(plan, self.courses, courses, ()))
 
     def test_a_hidden_test_is_dropped_with_its_part(self):
         for lab in "parts = A", "drop = B C":
@@ -58,9 +60,9 @@ class HiddenParts(WithPlan):
             self.graded("drop = leader_cut_off", more)[0].find("unseen"))
 
     def test_a_hidden_test_without_a_part_gets_a_warning(self):
-        self.assertIn("warning: the hidden test unseen",
+        self.assertIn("the hidden test unseen",
                       self.graded("parts = A")[1])
-        self.assertNotIn("warning", self.graded("due = 2027-01-01")[1])
+        self.assertEqual("", self.graded("due = 2027-01-01")[1])
 
     def test_every_hidden_test_of_the_kit_has_a_part(self):
         courses = course.graded(ROOT, course_file.CourseFile(),

@@ -10,6 +10,7 @@ from unittest import mock
 from class_results import Results, one_lab, one_test
 from classroom import cli
 from classroom.grading import cache, grading
+from classroom.marks import lab_doubts
 from classroom.reports import similarity
 from classroom.results import history
 from conclave.course import kit
@@ -32,6 +33,7 @@ class InstantClass(Results):
                 (cli, "parser", functools.cache(cli.parser)),
                 (grading, "stages", functools.cache(grading.stages)),
                 (kit, "version", lambda _: "1.6"),
+                (lab_doubts, "before_grading", lambda *_: []),
                 (similarity, "find", lambda *_: [])):
             patch = mock.patch.object(module, name, value)
             patch.start()

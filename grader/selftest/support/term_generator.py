@@ -316,13 +316,18 @@ class Term:
     def term(self, _):
         wanted = self.wanted()
         words = "--term", "--out", self.top / "term.csv"
-        if PENDING in wanted.values():
+        held = {(lab, student) for lab, student in wanted
+                if (student, HELD) in self.facts.labs[lab].overrides}
+        if any(wanted[key] == PENDING for key in wanted.keys() - held):
             self.checked(*words, statuses=[2])
             return
         self.checked(*words)
         rows = self.test.table("term.csv", "name")
         self.test.assertFalse(self.dropped & set(rows))
         for student in set(self.facts.students) - self.dropped:
+            if any((lab, student) in held for lab in self.facts.labs):
+                self.test.assertEqual(rows[student]["total, %"], HELD)
+                continue
             total = model.term_percent(self.facts, wanted, student)
             if total == EXCUSED:
                 self.test.assertEqual(rows[student]["total, %"], "EX")

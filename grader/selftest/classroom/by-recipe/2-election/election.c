@@ -153,7 +153,7 @@ static void ask_peer(void *arg)
 
     if (is_standing(campaign->args.term))
         granted = await_request(campaign, call->peer);
-    quorum_vote(&campaign->votes, granted);
+    quorum_vote(&campaign->votes, call->peer, granted);
     release(campaign);
     free(call);
 }
@@ -172,7 +172,7 @@ static void run_campaign(void *arg)
             campaign->references++;
             co_spawn("ask peer", ask_peer, call);
         }
-        quorum_vote(&campaign->votes, true);
+        quorum_vote(&campaign->votes, node_id(), true);
         if (await_quorum(&campaign->votes) == QUORUM_YES &&
             is_standing(campaign->args.term)) {
             set_role(LEADER, node_id());
@@ -195,7 +195,7 @@ static void start_campaign(void)
     campaign->args.last_log_index = store_last_index();
     campaign->args.last_log_term = store_term_at(store_last_index());
     campaign->references = 1;
-    quorum_init(&campaign->votes, voters, majority(voters));
+    quorum_init(&campaign->votes, "votes", voters, majority(voters));
     co_spawn("campaign", run_campaign, campaign);
 }
 

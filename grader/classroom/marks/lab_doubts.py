@@ -1,0 +1,112 @@
+"""Warnings about the tests and points that a course file selects. Each can
+change a grade, so both `make course` and class grading give them."""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Collection, Iterator, List, Sequence
+
+from basics import lab_names
+from conclave.common.failure import GraderError
+from conclave.course import (discover, kit, official, own_labs, releases,
+                             syllabus)
+from conclave.course.course_file import CourseFile
+from conclave.course.discover import Course
+from conclave.submissions import older
+from conclave.submissions.build import build_word
+
+from ..grading.grading import ROOT
+
+
+def warnings(plan: CourseFile, courses: Sequence[Course],
+             graded: Sequence[Course], lacking: Sequence[str]) -> List[str]:
+    """`courses` are the labs as their files define them. `graded` are those to
+    check, as official grading sees them. `lacking` is without_source()."""
+    defined = {course.lab.name: course for course in courses}
+    found = list(_unused_tests(plan, [course.lab.name for course in graded]))
+    for course in graded:
+        found += _overridden_points(
+            plan, defined.get(course.lab.name, course), course)
+        found += _hidden_without_part(plan, course)
+        found += [line.removeprefix("warning: ") for line in own_labs.warnings(
+            course.lab, [test.name for test in course.tests if test.own_labs],
+            lacking)]
+    return found
+
+
+def before_grading(plan: CourseFile, labs: Sequence[str]) -> List[str]:
+    """warnings() for these labs. The grader reports the course's errors."""
+    if not (plan.path or plan.kit):
+        return []
+    try:
+        courses = discover.load_all(ROOT / "labs", labs)
+        every = official.with_hidden(ROOT / "solution" / "hidden", courses) \
+            if plan.hidden else courses
+        graded = older.graded(ROOT, plan.kit, syllabus.apply(
+            plan, every, hidden=bool(plan.hidden)))
+    except (GraderError, official.BadOfficial, older.BadKit):
+        return []
+    return warnings(
+        plan, courses,
+        [course for course in graded if course.lab.name in labs or not labs],
+        without_source(plan, courses, ROOT / build_word() / "handout"))
+
+
+def without_source(plan: CourseFile, courses: Sequence[Course],
+                   out: pathlib.Path) -> List[str]:
+    """The labs of which students may have only objects: those that were packed
+    in that form, and those that the course omits, unless their source was
+    packed."""
+    def is_packed(course: Course, form: str) -> bool:
+        return plan.supply.get(course.lab.name) == form or any(out.glob(
+            f"conclave-reference-{course.lab.folder}-{form}-*"))
+
+    return [course.lab.name for course in courses
+            if not is_packed(course, "source")
+            and (is_packed(course, "objects")
+                 or plan.labs and course.lab.name not in plan.labs)]
+
+
+def _unused_tests(plan: CourseFile, labs: Collection[str]) -> Iterator[str]:
+    """Looks next to the course file, and at the top of the kit."""
+    if plan.path is None:
+        return
+    used = [path.resolve() for path in (plan.tests, plan.hidden) if path]
+    for directory in sorted({*plan.path.resolve().parent.glob("*/"),
+                             *ROOT.glob("*/")}):
+        if directory.resolve() in used or directory.name == "my-tests":
+            continue
+        for path in discover.test_files(directory):
+            folder = path.relative_to(directory).parts[0]
+            if lab_names.name_of(folder) in labs and \
+                    not (directory / folder / "lab.mk").exists():
+                yield (f"the tests in {directory / folder} are not graded, "
+                       f"because neither `hidden` nor `tests` in "
+                       f"{plan.path.name} names {directory.name}")
+
+
+def _overridden_points(plan: CourseFile, defined: Course, graded: Course
+                       ) -> Iterator[str]:
+    """Finds points that were edited in a test's file, but come from `kit`."""
+    if not plan.kit:
+        return
+    shipped = dict(line.split() for line in releases.read(
+        ROOT / "solution" / "released", kit.number(ROOT), "points"))
+    for test in defined.tests:
+        name = discover.test_id(defined.lab, test)
+        counted = graded.find(test.name)
+        if counted and not counted.from_course and test.points not in (
+                counted.points, int(shipped.get(name, test.points))):
+            yield (f"{name} was edited to {test.points} points, but kit = "
+                   f"{plan.kit} gives it {counted.points}; to keep the edit, "
+                   f"write 'points = {test.name}: {test.points}' in "
+                   f"[lab {defined.lab.name}]")
+
+
+def _hidden_without_part(plan: CourseFile, course: Course) -> Iterator[str]:
+    lab = plan.labs.get(course.lab.name)
+    for test in course.tests if lab and (lab.parts or lab.drop) else ():
+        if test.hidden and not test.tested_part:
+            yield (f"the hidden test {test.name} of lab {course.lab.name} "
+                   "names no part, so it may need a part that is not graded; "
+                   "give it part=, or list it in drop_hidden")

@@ -1,0 +1,42 @@
+"""Rewrites a hints.md, as people type it, in the form that the kit reads."""
+
+from __future__ import annotations
+
+import functools
+import re
+
+RECIPE_HEADING = "### Recipe"
+# A recipe may have its own "### Step 1".
+_TASK = re.compile(r"(?i)(?:#+ *task|##? *step) *(\d+[a-z]?)\b"
+                   r"(?:.*\([\w-]+/(\d+[a-z]?)\))?.*")
+_RECIPE = re.compile(r"(?i)#+ *recipes?\b.*|\*\*recipe\W*|recipe:?")
+_NUMBER = re.compile(r" {0,2}\d+[.)]\s+(?=\S)")
+_BULLET = re.compile(r" ?[-*+]\s+(?=\S)")
+
+
+@functools.lru_cache(maxsize=16)
+def normalized(text: str) -> str:
+    """No line moves. Bullets below a numbered hint are part of that hint."""
+    lines = []
+    is_code = in_hints = is_numbered = False
+    count = 0
+    for line in map(str.rstrip, text.removeprefix("\ufeff").split("\n")):
+        is_fence = line.lstrip().startswith("```")
+        is_code ^= is_fence
+        if is_code or is_fence or not line:
+            pass
+        elif task := _TASK.fullmatch(line.lstrip()):
+            line = f"## Task {(task[2] or task[1]).lower()}"
+            in_hints, is_numbered, count = True, False, 0
+        elif _RECIPE.fullmatch(line):
+            line, in_hints = RECIPE_HEADING, False
+        elif line.startswith("## "):
+            in_hints = False
+        elif in_hints:
+            is_numbered |= bool(_NUMBER.match(line))
+            marker = (_NUMBER if is_numbered else _BULLET).match(line)
+            if marker:
+                count += 1
+                line = f"{count}. {line[marker.end():]}"
+        lines.append(line)
+    return "\n".join(lines)

@@ -1,0 +1,165 @@
+"""A course survives a fork of the kit, an assistant's slips and a new term."""
+
+import dataclasses
+import pathlib
+import shutil
+import subprocess
+import unittest
+from unittest import mock
+
+import skeleton
+from class_results import Results
+from classroom.marks import lab_doubts
+from conclave.course import course_file, discover
+from conclave.playground import session
+from intake_class import IntakeClass
+from packing import assignments, course, forks
+from packing.tracked import Trouble
+from paths import ROOT
+
+BEFORE_GRADING = lab_doubts.before_grading
+COURSE = "[course]\nzone = UTC\n[lab rpc]\n"
+HIDDEN = '''from conclave import test
+@test("Unseen", points=1)
+async def unseen(c):
+    """It has no part."""
+'''
+
+
+class Terms(IntakeClass):
+    def accept(self, more=""):
+        self.write("course.ini", COURSE + more)
+        self.download("old", 5, "ann", "bob", "cem")
+        self.do("old --lab rpc", None)
+        self.do("--report rpc-results --accept", None)
+
+    def download(self, top, score, *students):
+        for student in students:
+            self.code(f"{top}/{student}/1-rpc/a.c", score)
+
+    def assert_stops(self, top):
+        def files():
+            return {path: path.read_bytes() for path
+                    in pathlib.Path("rpc-results").rglob("*")
+                    if path.is_file()}
+
+        before = files()
+        self.assertIn("another term", self.do(f"{top} --lab rpc", 2))
+        self.assertEqual(files(), before)
+
+    def test_another_class_is_stopped_even_with_a_repeating_student(self):
+        self.accept()
+        self.download("new", 7, "ann", "dan", "eve")
+        self.assert_stops("new")
+        self.do("new --lab rpc --reassign", 1)
+
+    def test_a_much_later_deadline_stops_new_work_only(self):
+        self.accept("due = 2025-10-01\n")
+        self.write("course.ini", COURSE + "due = 2026-10-01\n")
+        self.download("new", 7, "ann")
+        self.assert_stops("new")
+        self.do("old --lab rpc", 1)
+
+    def test_resubmissions_and_a_latecomer_are_graded(self):
+        self.accept()
+        self.download("again", 7, "ann", "bob", "cem")
+        self.download("late", 8, "dan")
+        for top in "again", "late":
+            self.do(f"{top} --lab rpc", 1)
+        self.assertEqual(self.finals(), ["7", "7", "7", "8"])
+
+    def test_a_held_grade_leaves_only_its_own_total_open(self):
+        self.accept()
+        self.write("rpc-results/overrides.json",
+                   [{"student": "bob", "total": "held", "reason": "Review"}])
+        self.do("--report rpc-results", 1)
+        self.do("--report rpc-results --accept", 1)
+        self.assertIn("bob: held back", self.do("--term --out term.csv", 1))
+        self.assertEqual([row["total, %"] for row in self.table(
+            "term.csv", "name").values()], ["", "50", "held", "50"])
+
+    @mock.patch.dict("sys.modules")
+    def test_grading_and_reports_repeat_the_warnings_about_tests(self):
+        self.download("d", 5, "ann")
+        pathlib.Path("ours/1-rpc").mkdir(parents=True)
+        self.write("ours/1-rpc/tests.py", HIDDEN)
+        for key, warning in (("", "ours/1-rpc are not graded"),
+                             ("hidden = ours", "unseen of lab rpc names no")):
+            self.write("course.ini", f"[course]\n{key}\n[lab rpc]\nparts = A")
+            with mock.patch.object(lab_doubts, "before_grading",
+                                   BEFORE_GRADING):
+                self.assertIn(warning, self.do("d --lab rpc", 1))
+            self.assertIn(warning, self.do("--report rpc-results", 1))
+
+
+class Edits(Results):
+    def plan(self, text):
+        return course_file.read(self.write("course.ini", text), ROOT)
+
+    def test_edited_points_give_one_maximum_or_a_warning(self):
+        lab = discover.load_all(ROOT / "labs", ["election"])[-1]
+        edited = discover.Course(lab.lab, tuple(
+            dataclasses.replace(test, points=test.points + 20)
+            if test.name == "one_vote_a_term" else test for test in lab.tests))
+        self.assertIn("is worth 120 points", assignments.with_official_points(
+            (ROOT / "labs/2-election/README.md").read_text(), edited, edited))
+        for more, count in ("", 1), ("points = one_vote_a_term: 24", 0):
+            plan = self.plan(f"[course]\nkit = 1.7\n[lab election]\n{more}")
+            graded = course.graded(ROOT, plan, [edited], hidden=False)
+            self.assertEqual(
+                len(lab_doubts.warnings(plan, [edited], graded, ())), count)
+
+    def test_the_points_of_the_kit_itself_are_no_edits(self):
+        self.assertEqual(
+            BEFORE_GRADING(self.plan("[course]\nkit = 1.8"), []), [],
+            "run python3 solution/released/keep.py --lists")
+
+    def test_a_challenge_of_the_course_is_in_the_menu(self):
+        (self.folder / "solution/challenges").mkdir(parents=True)
+        self.write("solution/challenges/ours.scenario", "title Week five\n")
+        self.write("solution/challenges/draft.scenario", "no such move\n")
+        with mock.patch.object(session.puzzles, "started", lambda _: []):
+            page = session.Session(
+                mock.Mock(root=self.folder, labs={})).page("")
+        self.assertRegex(page, '"Challenges".*"draft".*"Week five"')
+
+
+@unittest.skipUnless(shutil.which("git"), "needs git")
+class Merges(Results):
+    def git(self, *args):
+        return subprocess.run(["git", *args], cwd=self.folder, check=True,
+                              capture_output=True, text=True).stdout
+
+    def test_conflict_markers_and_a_committed_secret_are_found(self):
+        plan = course_file.CourseFile(secret=self.write("secret", "x"))
+        self.write("a.md", "Title\n=======\n")
+        self.git("init")
+        self.assertEqual(forks.tracked_secret(plan), [])
+        self.git("add", ".")
+        self.assertEqual(len(forks.tracked_secret(plan)), 1)
+        forks.refuse_conflicts(self.folder, plan)
+        for marker in "<<<<<<< HEAD\r\n", ">>>>>>>":
+            self.write("a.md", f"Title\n{marker}")
+            self.assertRaisesRegex(Trouble, "a.md:2", forks.refuse_conflicts,
+                                   self.folder, plan)
+
+    def test_an_own_lab_merges_with_a_kit_that_changes_every_skeleton(self):
+        skeletons = skeleton.Skeletons(ROOT)
+        skeletons.labs, names = self.folder, list(skeletons.made)
+
+        def record(text, *more):
+            skeletons.made = dict.fromkeys([*names, *more], text)
+            skeletons.write_record()
+            self.assertEqual(set(skeletons.read_record().values()),
+                             {skeleton.digest(text)})
+            return (self.folder / skeleton.RECORD).read_text()
+
+        own, fixed = "50-bids/bids.c", skeleton.FIXED_LINES
+        forked = [(record("now"), record("now", own))]
+        for above, below in fixed[:2], fixed[2:]:  # kits 1.7 and 1.8
+            forked.append((f"a\n{above}\n{below}\nz\n",
+                           f"a\n{above}\n0  {own}\n{below}\nz\n"))
+        for base, ours in forked:
+            self.assertIn(own, self.git(
+                "merge-file", "-p", self.write("ours", ours),
+                self.write("base", base), self.write("next", record("next"))))
