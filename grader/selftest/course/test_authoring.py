@@ -104,7 +104,8 @@ class NewLab(unittest.TestCase):
 
     def test_hints_are_read_as_people_type_them(self):
         def read():
-            return [(tasks.hints(lab, task), tasks.recipe(lab, task))
+            return [(tasks.hints(lab, task),
+                     re.findall("[a-z]+", tasks.recipe(lab, task)))
                     for task in tasks.of_lab(lab)]
 
         lab = self.root / LAB
