@@ -141,7 +141,7 @@ class Skeletons:
         self.root = root
         self.labs = root / "labs"
         self.made: Dict[str, str] = {}  # "1-rpc/rpc.c" -> its text
-        for master in sorted((root / "solution").glob("[0-9]*/*.c")):
+        for master in sorted((root / "solution").glob("[0-9]*/[!.#]*.c")):
             name = master.relative_to(root / "solution").as_posix()
             self.made[name] = make_skeleton(
                 master.read_text(encoding="utf-8"), f"solution/{name}")

@@ -19,10 +19,11 @@ import shlex
 from typing import (Collection, Dict, List, Mapping, NamedTuple, Optional,
                     Sequence, Set)
 
+from basics.atomic import replace_file
+
 from ..common import contents
 from ..course import guidance, inputs, syllabus, tasks
 from ..course.course_file import CourseFile
-from ..course.results import replace_file
 from ..submissions.build import build_word
 from . import route
 from .code import LabCode, digest
@@ -53,19 +54,13 @@ class Progress:
         self._by_lab: Dict[str, List[Step]] = {}
         for step in self.steps:
             self._by_lab.setdefault(step.folder, []).append(step)
-        self.skipped: Set[str] = set()
+        self.skipped = self._read_skipped()
         self._path = root / build_word() / "learn" / \
             f"{digest(submission.resolve())}.json"
         self._code: Dict[str, LabCode] = {}
         self._keys: Dict[str, str] = {}  # by directory
         self._verdicts: Dict[str, Verdict] = {}
         self._opened = "", ""  # a task, and its code when it was first shown
-        with contextlib.suppress(OSError, ValueError):
-            self.skipped = set((submission / SKIPPED).read_text().split())
-        # A task that was skipped may since have been split into letters.
-        split = {one.id: whole for one in self.steps if (
-            whole := f"{one.lab}/{one.task.number}") in self.skipped}
-        self.skipped = self.skipped - set(split.values()) | set(split)
         with contextlib.suppress(OSError, ValueError, TypeError,
                                  AttributeError):
             verdicts, (task, code) = json.loads(self._path.read_text())
@@ -214,12 +209,25 @@ class Progress:
         if news:
             self._save()
 
+    def _read_skipped(self) -> Set[str]:
+        skipped: Set[str] = set()
+        with contextlib.suppress(OSError, ValueError):
+            skipped = set((self.submission / SKIPPED).read_text().split())
+        # A task that was skipped may since have been split into letters.
+        split = {one.id: whole for one in self.steps if (
+            whole := f"{one.lab}/{one.task.number}") in skipped}
+        return skipped - set(split.values()) | set(split)
+
     def set_skipped(self, step: Step, is_skipped: bool) -> None:
         """Raises OSError."""
         if is_skipped != (step.id in self.skipped):
             self.skipped ^= {step.id}
+            # Another terminal may have skipped other steps.
+            stored = self._read_skipped() - {step.id}
+            if is_skipped:
+                stored.add(step.id)
             replace_file(self.submission / SKIPPED,
-                         "".join(f"{one}\n" for one in sorted(self.skipped)))
+                         "".join(f"{one}\n" for one in sorted(stored)))
 
     def _key(self, step: Step) -> str:
         if step.folder not in self._keys:

@@ -147,7 +147,7 @@ class Session:
             "solved": [one.title for one in catalog.puzzles().values()
                        if one.name in self._solved
                        or not self.runner.is_reference
-                       and one.solution_path(self.runner.root).exists()],
+                       and one.is_solved(self.runner.root)],
             "stuck": bool(outcome.failure or line in outcome.impossible),
             "recording": next((name for name, tour in self.tours.items()
                                if tour == text and step["alerts"]), "")}}
@@ -160,7 +160,8 @@ class Session:
             return []
         path = puzzle.solution_path(self.runner.root)
         try:
-            if not path.exists():
+            if not puzzle.is_solved(self.runner.root):
+                path.unlink(missing_ok=True)
                 self.save(scenario, line, puzzle.test_name, False)
         except (BadScenario, own_tests.BadOwnTest, OSError) as error:
             return [["note", "Not saved", str(error)]]

@@ -10,6 +10,8 @@ import shutil
 import tempfile
 from typing import Iterator, Optional
 
+from basics.sources import glob
+
 from ..course.spec import Lab
 from ..submissions.build import Builder
 from .search import Build
@@ -37,10 +39,10 @@ def relinker(builder: Builder, lab: Lab, changed: Lab) -> Iterator[Build]:
             if variable.startswith("STAGE_"):
                 sources = builder.root / value
                 (top / sources.name).mkdir()
-                for path in sources.glob("*.c"):
+                for path in glob(sources, "*.c"):
                     shutil.copy(recipe.out / "obj" / sources.name
                                 / f"{path.name}.o", top / sources.name)
-                if any(sources.glob("*.c")):  # Otherwise it has only objects.
+                if glob(sources, "*.c"):  # Otherwise it has only objects.
                     word = f"{variable}={shown / sources.name}"
             words.append(word)
         folder, node = top / changed.folder, f"{lab.binary}.so"

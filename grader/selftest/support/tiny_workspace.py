@@ -82,7 +82,8 @@ def full_disk(size):
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (size, limits[1]))
     try:
-        yield
+        with mock.patch("sys.dont_write_bytecode", True):  # It would be cut.
+            yield
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
 
