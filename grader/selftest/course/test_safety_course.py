@@ -1,4 +1,4 @@
-"""Where the safety deduction applies, in a course with its own marked tests."""
+"""Where the safety deduction applies, in a course that marks its tests."""
 
 import json
 import os
