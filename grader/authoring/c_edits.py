@@ -144,7 +144,7 @@ class Item(NamedTuple):
     def mentions(self) -> Set[str]:
         """A name after "." or "->" is ".name"."""
         return {f"{before} {word}" if before in _TAGS else
-                "." * (before in (".", "->")) + word
+                ("." if before in (".", "->") else "") + word
                 for before, word in zip(("", *self.code), self.code)}
 
 

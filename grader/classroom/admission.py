@@ -119,6 +119,7 @@ def _save_replaced(results: pathlib.Path, entries: Sequence[Entry],
             record = history.record_of(records, old)
             if not record.times:  # No report of this kit has recorded it.
                 when = old.meta.get("when", "")
-                record.times = [when] * bool(when) if "upload" in old.meta \
-                    else [reported.get(old.student, when)]
+                record.times = (
+                    ([when] if when else []) if "upload" in old.meta
+                    else [reported.get(old.student, when)])
         history.write(results, records)

@@ -65,8 +65,12 @@ def _report() -> List[str]:
 
 def _pass() -> List[str]:
     """The lab's row of the score table, without the time that it took."""
-    return [row[0] for line in grade(PROVIDED, TEST)
-            for row in [re.match(r"Lab 2: .* \d+/\d+", line)] if row]
+    rows = []
+    for line in grade(PROVIDED, TEST):
+        row = re.match(r"Lab 2: .* \d+/\d+", line)
+        if row:
+            rows.append(row[0])
+    return rows
 
 
 def step(name: str, _: str) -> str:

@@ -79,8 +79,13 @@ def why_open(plan: CourseFile, lab: str) -> str:
 
 def warnings(plan: CourseFile, labs: Sequence[str], what: str) -> List[str]:
     """A warning for each of `labs` whose `what` would be published early."""
-    return [f"warning: {why}; do not publish its {what} while students can "
-            "submit" for lab in labs for why in [why_open(plan, lab)] if why]
+    texts = []
+    for lab in labs:
+        why = why_open(plan, lab)
+        if why:
+            texts.append(f"warning: {why}; do not publish its {what} while "
+                         "students can submit")
+    return texts
 
 
 def past_labs(plan: CourseFile) -> List[str]:

@@ -157,7 +157,7 @@ class Book:
                                    lab.name) == guidance.GUIDED
         folds = [("", f"Hint {number}", hint)
                  for number, hint in enumerate(tasks.hints(lab, task), 1)]
-        folds.append((" open" * is_guided, "Recipe: one way to do it",
+        folds.append((" open" if is_guided else "", "Recipe: one way to do it",
                       tasks.recipe(lab, task)))
         return "".join(
             f"\n\n<details{state}><summary>{title}</summary>\n\n{text}\n\n"

@@ -108,9 +108,10 @@ def main(words: Optional[Sequence[str]] = None) -> int:
             theirs = kit / "grader" / "update.py"
             if theirs.is_file() and kit.resolve() != ROOT and \
                     not is_older(kit, args.into):
-                return subprocess.call([
-                    sys.executable, "-B", str(theirs), str(kit), "--into",
-                    str(args.into), *["--no-check"] * args.no_check])
+                return subprocess.call(
+                    [sys.executable, "-B", str(theirs), str(kit), "--into",
+                     str(args.into),
+                     *(["--no-check"] if args.no_check else [])])
             lay_over(kit, args.into, not args.no_check)
             return 0
     except KeyboardInterrupt:

@@ -109,7 +109,7 @@ class News:
         has_recipes = f"labs/{lab}/hints.md" in self._update.new
         return ["The lab keeps the files that you started from. This level of "
                 "guidance has other starting files"
-                + ", which its recipes assume" * has_recipes
+                + (", which its recipes assume" if has_recipes else "")
                 + f". To get them, move the C files out of labs/{lab}/ and "
                 "run this command again."]
 

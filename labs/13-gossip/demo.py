@@ -10,9 +10,10 @@ from conclave.demo.overview import NodeReport, Overview, Panel
 
 
 def _overview(reports: Mapping[int, NodeReport]) -> Overview:
-    rows = [[str(node), str(counter), " ".join(map(str, members))]
-            for node, report in sorted(reports.items())
-            for [[_, counter], members] in [report.replies]]
+    rows = []
+    for node, report in sorted(reports.items()):
+        [[_, counter], members] = report.replies
+        rows.append([str(node), str(counter), " ".join(map(str, members))])
     return Overview([Panel(["node", "counter", "live members"], rows)])
 
 

@@ -21,11 +21,11 @@ _PLAIN = ("staticmethod", "contextmanager")
 
 def _parameters(args: ast.arguments) -> List[str]:
     required = len(args.args) - len(args.defaults)
-    keywords = [one.arg + "=" * (default is not None)
+    keywords = [one.arg + ("=" if default is not None else "")
                 for one, default in zip(args.kwonlyargs, args.kw_defaults)]
-    return [one.arg + "=" * (at >= required)
+    return [one.arg + ("=" if at >= required else "")
             for at, one in enumerate(args.args)] + \
-        ["*", *keywords] * bool(keywords)
+        (["*", *keywords] if keywords else [])
 
 
 def defined(body: Sequence[ast.stmt], prefix: str) -> Iterator[str]:

@@ -194,9 +194,11 @@ class BakeOff:
                 [name for name in self._names if name != REFERENCE
                  and not self._met[name, name].loops], 2)])
         blame = judge(self._met, self._names, self._look_again)
-        command = " ".join(["grader/bake-off", shlex.quote(
-            str(self._options.submissions)), "--lab", self._options.lab,
-            *["--allow-weak-sandbox"] * self._options.allow_weak_sandbox])
+        command = " ".join(
+            ["grader/bake-off", shlex.quote(str(self._options.submissions)),
+             "--lab", self._options.lab,
+             *(["--allow-weak-sandbox"]
+               if self._options.allow_weak_sandbox else [])])
         test = self._bench.test
         size = test.size or ("2 to 5" if test.plan == "election" else "3 or 5")
         about = (f"{len(self._names)} authors; each pair runs {seeds} seeds, "

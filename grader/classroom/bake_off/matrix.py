@@ -103,9 +103,9 @@ def head(quarrel: Quarrel, count: int) -> str:
     if quarrel.others == [quarrel.culprit]:
         return f"{quarrel.culprit}, alone"
     others = [one for one in quarrel.others if one != quarrel.culprit]
-    with_whom = "everyone" if len(others) == count - 1 > 1 else \
-        ", ".join(others[:5]) + f" and {len(others) - 5} more" * (
-            len(others) > 5)
+    with_whom = ("everyone" if len(others) == count - 1 > 1
+                 else ", ".join(others[:5])
+                 + (f" and {len(others) - 5} more" if len(others) > 5 else ""))
     return f"{quarrel.culprit}, with {with_whom}"
 
 
@@ -160,7 +160,9 @@ def _table(matrix: Matrix) -> str:
         for column, other in enumerate(matrix.names):
             sign = matrix.cells[row][column]
             blamed = matrix.blamed[row][column]
-            kind = _KINDS[sign] + " own" * (name in blamed)
+            kind = _KINDS[sign]
+            if name in blamed:
+                kind += " own"
             why = f"{name} + {other}: {_LEGEND[sign]}" + (
                 f" ({', '.join(blamed)})" if blamed else "")
             key = blamed[0] if blamed else "+".join(pair_of(name, other))
@@ -185,7 +187,7 @@ def _legend(matrix: Matrix) -> str:
     own = " (filled if the author in that row is at fault)"
     return "".join(
         f'<span><i class="{_KINDS[sign]} own"></i>{_e(words)}'
-        f"{own * (sign == BROKEN)}</span>"
+        f"{own if sign == BROKEN else ''}</span>"
         for sign, words in _LEGEND.items() if sign in used)
 
 

@@ -122,7 +122,8 @@ class _Workbook:
                 raise too_large(self._name, MAX_CELLS, "cells")
             if size > MAX_BYTES:
                 raise too_large(self._name, MAX_BYTES >> 20, "MiB of text")
-            rows += [(number, cells)] * bool(cells)
+            if cells:
+                rows.append((number, cells))
         return ([(1, []), *rows, (number + 1, [])],
                 [one.get("name", "") for one in sheets])
 
@@ -158,4 +159,4 @@ class _Workbook:
                 return when.time().isoformat()
             return when.isoformat(" ") if "h" in code or number % 1 else \
                 when.date().isoformat()
-        return f"{number:.15g}".zfill(len(code) * (set(code) == {"0"}))
+        return f"{number:.15g}".zfill(len(code) if set(code) == {"0"} else 0)

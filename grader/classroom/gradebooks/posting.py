@@ -125,7 +125,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
         if mark.pending:
             there = person.row.value(column)
             waiting.append(
-                label(one) + f", whose cell has {there}" * bool(there))
+                label(one) + (f", whose cell has {there}" if there else ""))
         elif mark.is_missing:
             absent.append(person)
         elif mark.excused and roster.kind == CANVAS:
@@ -163,7 +163,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
     is_scaled = request.scale and any(mark.max_score != most
                                       for mark in told.present())
     filled.posting = Posting(
-        roster.headings()[column] * (roster.kind == CANVAS),
+        roster.headings()[column] if roster.kind == CANVAS else "",
         most if is_scaled else None,
         request.missing if any(map(enrollment.is_student, absent)) else None)
     filled.cells = {student: person.row.value(column)
@@ -241,12 +241,17 @@ def _check_maximum(filled: Filled, platform: str, most: Optional[float],
             "here; add --scale, or change the maximum in {}", most, platform,
             worth, platform))
     else:
-        fewer = [label(one) for one in told.graded
-                 for mark in [told.mark_of(one.student)]
-                 if mark.final and not mark.excused and mark.max_score < worth]
-        filled.warnings += [notice(
-            "smaller-maximum", "the maximum of {} is less than {:g} points; "
-            "add --scale", "; ".join(fewer), worth)] * bool(fewer)
+        fewer = []
+        for row in told.graded:
+            mark = told.mark_of(row.student)
+            if mark.final and not mark.excused and mark.max_score < worth:
+                fewer.append(label(row))
+        if fewer:
+            filled.warnings.append(
+                notice("smaller-maximum",
+                       "the maximum of {} is less than {:g} points; "
+                       "add --scale",
+                       "; ".join(fewer), worth))
 
 
 class _Cells:

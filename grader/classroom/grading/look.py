@@ -37,9 +37,9 @@ def look(found: Sequence[Entry], labs: Sequence[str]
                 texts, ignored = answers.find(files, names, graded,
                                               grading.ROOT)
                 top, more = written.gather(files, names, graded, grading.ROOT)
-                held = ", ".join(name + " (with answers)" * (name in texts)
-                                 for name in names
-                                 if (top / name).is_dir())
+                held = ", ".join(
+                    name + (" (with answers)" if name in texts else "")
+                    for name in names if (top / name).is_dir())
                 lines += _told(f"{entry.student}: {held}",
                                notes + more + ignored)
             except Refused as error:

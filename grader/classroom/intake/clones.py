@@ -113,14 +113,17 @@ def tagged(clone: pathlib.Path, tags: Sequence[Tuple[str, str]]
            ) -> Tuple[Attempt, ...]:
     """The attempts for pairs of a time and a tag. A student can move a tag, so
     a commit id in the tag's name comes first."""
-    names = [named[1] if named else f"refs/tags/{''.join(tag.split())}"
-             for _, tag in tags for named in [_TAGGED_COMMIT.fullmatch(tag)]]
+    names = []
+    for _, tag_name in tags:
+        named = _TAGGED_COMMIT.fullmatch(tag_name)
+        names.append(named[1] if named
+                     else f"refs/tags/{''.join(tag_name.split())}")
     try:
         found = _git(clone, "cat-file", "--batch-check=%(objectname)", lines=[
             f"{name}^{{commit}}" for name in names]).decode().splitlines()
     except Broken:
         found = [""] * len(tags)
-    return tuple(Attempt(TAG, commit * commit.isalnum(), when)
+    return tuple(Attempt(TAG, commit if commit.isalnum() else "", when)
                  for (when, _), commit in zip(tags, found))
 
 

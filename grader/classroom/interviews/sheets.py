@@ -69,8 +69,8 @@ def write(folder: pathlib.Path, told: Class, saved: Mapping[str, Saved],
                   f"{title}: {label(one)}", body)
         _page(folder / f"{kind}.html", title, "".join(bodies))
     for name, is_key in ("quiz", False), ("quiz-keys", True):
-        _page(folder / f"{name}.html", "Quiz" + " keys" * is_key, "".join(
-            _quiz(one, saved[one.student], is_key) for one in rows))
+        _page(folder / f"{name}.html", "Quiz" + (" keys" if is_key else ""),
+              "".join(_quiz(one, saved[one.student], is_key) for one in rows))
     _page(folder / "index.html", "Interviews", _index(rows, saved, warnings))
     store.write_json(folder / _MADE,
                      {one.student: one.meta["sha256"] for one in rows})
@@ -86,12 +86,12 @@ def outdated(results: pathlib.Path, rows: Sequence[Graded]) -> List[str]:
              and made.get(one.student, one.meta["sha256"])
              != one.meta["sha256"]]
     return [f"the interview sheets of {'; '.join(names)} show an earlier "
-            f"submission; run --interviews {results}"] * bool(names)
+            f"submission; run --interviews {results}"] if names else []
 
 
 def _e(text: str) -> str:
     return html.escape(printable(text[:_MAX_CHARACTERS].replace("\n", " "))
-                       + "..." * (len(text) > _MAX_CHARACTERS))
+                       + ("..." if len(text) > _MAX_CHARACTERS else ""))
 
 
 def _page(path: pathlib.Path, title: str, body: str) -> None:
@@ -141,12 +141,14 @@ def _quiz(row: Graded, saved: Saved, is_key: bool) -> str:
         for lab, found in saved.labs.items())) for one in turn if one),
         key=lambda one: not one[1].task)[:_QUIZ_QUESTIONS]
     parts = [f'<article class="{"keys" if is_key else "quiz"}"><h1>Quiz'
-             f'{" key (staff only)" * is_key}: {_e(label(row))}</h1>'
+             f'{" key (staff only)" if is_key else ""}: {_e(label(row))}</h1>'
              f"<p>{_QUIZ_KEY if is_key else _QUIZ}</p>"]
     for number, (lab, one) in enumerate(questions, 1):
         task = one.task or "List events in which the changed code misbehaves."
-        asks = [f"What does {one.function} do? (1 point)"] * (number == 1) + [
-            "What is the changed line for? (1 point)", f"{task} (2 points)"]
+        asks = (([f"What does {one.function} do? (1 point)"]
+                 if number == 1 else [])
+                + ["What is the changed line for? (1 point)",
+                   f"{task} (2 points)"])
         parts.append(_section(row, number, lab, one, is_key, "".join(
             f'<p class="write">{_e(ask)}</p>' for ask in asks), _QUIZ_CONTEXT))
     return "\n".join(parts) + "</article>\n"

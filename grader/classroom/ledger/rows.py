@@ -96,13 +96,13 @@ def of_class(grades: Class) -> List[Row]:
                 if name in grades.policy.manual
                 and (column.score or column.max_score)),
             lateness=penalty.days and
-            f"{penalty.days} day{'s' * (penalty.days != 1)}, "
-            + f"{penalty.free_days} free, " * bool(penalty.free_days)
+            f"{penalty.days} day{'s' if penalty.days != 1 else ''}, "
+            + (f"{penalty.free_days} free, " if penalty.free_days else "")
             + f"{penalty.percent:g} % off",
             decisions=_entries(map(_decision, (
                 *decisions.get(EVERYBODY, ()),
                 *decisions.get(one.student, ())))),
-            gradebook=mark.excused * mark.is_excused_by_gradebook,
+            gradebook=mark.excused if mark.is_excused_by_gradebook else "",
             options=one.labs and f"{one.meta.get('options')}, grader "
                                  f"{one.meta.get('grader')}",
             submitted=late and lateness.submitted(one, late),
@@ -149,11 +149,15 @@ def _decision(over: Override) -> Tuple[str, str]:
     if over.what == SAFETY:
         return f"{over.name} {SAFETY}", f"{WAIVED} ({over.reason})"
     if over.worth is not None:
-        value = f"worth {over.worth:g}" + ", total stays" * over.total_stays
+        value = f"worth {over.worth:g}"
+        if over.total_stays:
+            value += ", total stays"
     elif score.is_held:
         value = HELD
     elif score.is_relative:
-        value = f"{score.points:+g}" + " %" * score.is_share
+        value = f"{score.points:+g}"
+        if score.is_share:
+            value += " %"
     else:
         value = EXCUSED if score.is_excused else "full" if score.is_full \
             else f"{score.points:g}"

@@ -58,13 +58,15 @@ class Attempts:
     def _saved(self, student: str, one: Graded, time: Time) -> List[Attempt]:
         """The attempts of earlier downloads, newest first. A table may have
         had the last attempt's time before that attempt was downloaded."""
-        return [
-            Attempt(SAVED, old.work, own[-1], old.is_late)
-            for old in reversed(self._history.get(student, ()))
-            for own in [[at for at in old.times if at != time.isoformat()]]
-            if own and (old.upload != one.meta.get("upload")
+        saved = []
+        for old in reversed(self._history.get(student, ())):
+            own = [at for at in old.times if at != time.isoformat()]
+            is_other = (old.upload != one.meta.get("upload")
                         or one.meta.get("offered"))
-            and history.files_of(self._results, student, old.work).is_dir()]
+            if own and is_other and history.files_of(
+                    self._results, student, old.work).is_dir():
+                saved.append(Attempt(SAVED, old.work, own[-1], old.is_late))
+        return saved
 
     @staticmethod
     def _last_open(one: Graded, late: Late, attempts: Sequence[Attempt]
@@ -198,7 +200,8 @@ def explanation(one: Graded, late: Optional[Late]) -> str:
         limit = "extended deadline" if _follows_extension(
             one, late) else "submission time"
         return (f"commit {attempt.id[:10]} was graded, because later commits "
-                f"came after the {limit}") * (attempt.kind == COMMIT)
+                f"came after the {limit}"
+                if attempt.kind == COMMIT else "")
     which = f"the submission of {times.from_iso(attempt.when)}" \
         if attempt.when else "an earlier submission"
     return f"{which} was graded, because the last came after the lab closed"

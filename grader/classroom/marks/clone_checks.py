@@ -55,7 +55,7 @@ def _left_out(
     attempt = graded_in(one.meta)
     is_tagged = attempt is not None and attempt.kind == TAG
     cutoff = attempts.cutoff(one, late)
-    limits = [cutoff] * bool(cutoff) + [
+    limits = ([cutoff] if cutoff else []) + [
         lateness.deadline_of(each, late) for each in team if late and cutoff]
     limit = max(filter(None, limits), default=None)
     graded = max((when for when in map(_moment, changes.get(CHECKED_OUT, ()))

@@ -38,7 +38,8 @@ def _deadline_after(moment: datetime.datetime, one: Graded,
                                   datetime.timezone.utc), 0
     else:
         return ""
-    return f"{due:%Y-%m-%d %H:%M}" * (moment - due <= grace * lateness.MINUTE)
+    return (f"{due:%Y-%m-%d %H:%M}"
+            if moment - due <= grace * lateness.MINUTE else "")
 
 
 def _has_no_work(one: Graded) -> bool:

@@ -29,7 +29,7 @@ def about_policy(late: Late) -> List[str]:
 
 
 def _about_times(late: Late) -> Iterator[str]:
-    name = getattr(late.zone, "key", "") * late.has_zone
+    name = getattr(late.zone, "key", "") if late.has_zone else ""
     if _FIXED_ZONE.fullmatch(name):
         yield notice(
             "fixed-zone", "the zone {} is UTC{:%z} all year, without summer "
@@ -173,4 +173,5 @@ def _unknown(directory: identity.Directory, names: Iterable[str], where: str
 
 
 def _where(plan: CourseFile, lab: str) -> str:
-    return (plan.path.name if plan.path else "") + f": [lab {lab}]" * bool(lab)
+    return ((plan.path.name if plan.path else "")
+            + (f": [lab {lab}]" if lab else ""))

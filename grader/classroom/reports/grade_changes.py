@@ -69,8 +69,8 @@ def _why(before: store.Graded, now: store.Graded) -> str:
 
 
 def headline(changes: List[Change]) -> str:
-    return (f"{len(changes)} result{'s' * (len(changes) != 1)} changed in the "
-            "last regrade")
+    return (f"{len(changes)} result{'s' if len(changes) != 1 else ''} changed "
+            "in the last regrade")
 
 
 def text(changes: List[Change]) -> str:
@@ -93,8 +93,9 @@ class Difference:
 
     def lines(self) -> List[str]:
         return [f"{self.what}: {len(self.moved)} "
-                f"grade{'s' * (len(self.moved) != 1)} changed; the median "
-                f"went from {self.median[0]:.1f} % to {self.median[1]:.1f} %",
+                f"grade{'s' if len(self.moved) != 1 else ''} changed; the "
+                f"median went from {self.median[0]:.1f} % to "
+                f"{self.median[1]:.1f} %",
                 *(f"    {student}: {before} -> {after}"
                   for student, before, after in self.moved)]
 

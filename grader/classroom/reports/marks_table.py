@@ -51,10 +51,12 @@ def _is_edited(results: pathlib.Path, digest: str) -> bool:
     if (results / _DIGEST).exists():
         return (results / _DIGEST).read_text() != digest
     # Kits up to 1.6 kept no digest.
-    return any(
-        grade and cells.number(row.get("final", "")) != grade.get("final")
-        for student, row in _rows(results).items() for grade in [
-            store.read_json(results / store.STUDENTS / student / store.GRADE)])
+    for student, row in _rows(results).items():
+        grade = store.read_json(
+            results / store.STUDENTS / student / store.GRADE)
+        if grade and cells.number(row.get("final", "")) != grade.get("final"):
+            return True
+    return False
 
 
 def save_edits(results: pathlib.Path) -> List[str]:

@@ -81,14 +81,20 @@ class Term:
 
     def _derive(self, results: pathlib.Path) -> List[lateness.Spent]:
         folders = sorted((results / store.STUDENTS).iterdir())
-        own = pending.with_pending(results, [
-            Graded(path.name, path, meta) for path in folders
-            for meta in [store.read_json(path / store.META)] if meta])
+        students = []
+        for path in folders:
+            meta = store.read_json(path / store.META)
+            if meta:
+                students.append(Graded(path.name, path, meta))
+        own = pending.with_pending(results, students)
         if not own:  # an archive that has only the grades
-            return [(Graded(path.name, path, grade.get("identity", {})),
-                     lateness.Penalty(free_days=grade.get("free_days", 0)))
-                    for path in folders
-                    for grade in [store.read_json(path / store.GRADE) or {}]]
+            charged = []
+            for path in folders:
+                grade = store.read_json(path / store.GRADE) or {}
+                charged.append(
+                    (Graded(path.name, path, grade.get("identity", {})),
+                     lateness.Penalty(free_days=grade.get("free_days", 0))))
+            return charged
         first = next((one for one in store.each(results) if one.labs), None)
         labs = [lab["name"] for lab in first.labs] if first else []
         inputs = self.inputs(results)
@@ -186,6 +192,7 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
             "own-deadline", "the late policy and extensions in {} were "
             "ignored, because {} has its own deadline; to use both files, "
             'remove its "due"', plan.path.name, whole[0]))
-    files = [*[(where, course)] * bool(course and not whole), *inputs.late]
+    files = [*([(where, course)] if course and not whole else []),
+             *inputs.late]
     return lateness.combined(files, plan.zone) \
         if whole or course or files and labs else None

@@ -19,8 +19,11 @@ def _latest(results: pathlib.Path) -> Optional[store.Graded]:
     """The newest result in which tests ran."""
     paths = sorted(results.glob(f"{store.STUDENTS}/*/{store.RESULT}"),
                    key=_written, reverse=True)
-    return next((one for path in paths for one in [store.read(path.parent)]
-                 if one and one.labs), None)
+    for path in paths:
+        graded = store.read(path.parent)
+        if graded and graded.labs:
+            return graded
+    return None
 
 
 def _written(path: pathlib.Path) -> float:

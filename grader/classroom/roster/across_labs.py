@@ -23,7 +23,7 @@ def lasting_ids(one: Graded) -> List[str]:
 
 def canvas_ids(one: Graded) -> List[str]:
     ids = [*one.meta.get("numbers", ()),
-           number_of(one) * (platform_of(one) == CANVAS)]
+           number_of(one) if platform_of(one) == CANVAS else ""]
     return [key for key in ids if key]
 
 

@@ -115,7 +115,7 @@ def find(sheet: Sheet, chosen: Mapping[str, str]
     _check_times(sheet, headings, roles, cells)
     warnings = [_warning(sheet, headings[at], roles, roles[at], cells[at])
                 for at in range(len(roles)) if known[at] not in chosen]
-    return header, [role * (role != IGNORE) for role in roles], \
+    return header, [role if role != IGNORE else "" for role in roles], \
         list(filter(None, warnings))
 
 

@@ -33,7 +33,7 @@ def former(current: Sequence[Person], lists: Iterable[Sequence[Record]]
         for at, one in enumerate((*current, *found)):
             key = (one.name, *one.ids)
             present.add(key)
-            index.add(at, [one.name] * (key not in known), one.ids)
+            index.add(at, [one.name] if key not in known else [], one.ids)
         found += [Person(**one) for one in earlier
                   if (one["name"], *one["ids"]) not in present
                   and not any(map(index.by_id, one["ids"]))

@@ -113,7 +113,7 @@ def with_people(results: pathlib.Path, graded: Sequence[Graded],
     for roster in reversed(rosters):
         rows = _with_members(results, rows, roster)
     # One list may supply the id by which another list finds the student.
-    for roster in rosters * (len(rosters) > 1):
+    for roster in rosters if len(rosters) > 1 else []:
         people = match(roster, rows).people
         for one in rows:
             if one.student in people:
@@ -171,7 +171,7 @@ def _mixed_up(rows: Sequence[Graded],
             continue
         # Without a platform, the directory's name may be a login.
         known = [*sorted(one.meta.get("names", ())),
-                 *[bare_name(one)] * bool(platform_of(one))]
+                 *([bare_name(one)] if platform_of(one) else [])]
         other = [name for name in known
                  if not name_keys(name) & name_keys(person.name)
                  and not all(word in "".join(words_of(name))
@@ -258,7 +258,8 @@ def _new_row(results: pathlib.Path, person: Person, roster: Roster,
     taken.add(name.lower())
     meta: Dict[str, Any] = {
         "student": name, "name": person.name, "ids": person.ids,
-        "id": person.number, "platform": roster.kind * (roster.kind != PLAIN),
+        "id": person.number,
+        "platform": roster.kind if roster.kind != PLAIN else "",
         "sha256": "", "findings": [], "absent": True, "refused": ABSENT,
         "trouble": "", "submission": ""}
     return Graded(name, results / store.STUDENTS / name, meta,

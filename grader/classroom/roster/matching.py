@@ -142,9 +142,13 @@ class _Matcher:
             return self._numbers.get(number, set()), True
         named = {at for name in names_of(one)
                  for at in self._index.by_name(name)}
-        by_id = [found for found in map(self._index.by_id, (
-            one.student, *ids_of(one), *one.meta.get("numbers", ())
-            * (self._roster.kind == PLAIN))) if found]
+        by_id = [found
+                 for found in map(
+                     self._index.by_id,
+                     (one.student, *ids_of(one),
+                      *(one.meta.get("numbers", ())
+                        if self._roster.kind == PLAIN else ())))
+                 if found]
         if by_id:
             return set.intersection(*by_id) or set.union(*by_id), True
         numbered = self._numbered(one, named)
@@ -168,8 +172,9 @@ class _Matcher:
 
     def _contradicts(self, one: Graded, person: Person) -> bool:
         """Whether ids show that two people of one name are not the same."""
-        ours = ids_of(one) + [number_of(one)] * (
-            self._has_canvas_ids and platform_of(one) == CANVAS)
+        ours = ids_of(one) + (
+            [number_of(one)]
+            if self._has_canvas_ids and platform_of(one) == CANVAS else [])
         return bool(id_shapes(ours) & id_shapes(person.ids))
 
 

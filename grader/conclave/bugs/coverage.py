@@ -178,7 +178,8 @@ def describe(findings: Sequence[Finding], total: int, quick: bool
               for one in findings for reason in one.unused])):
         lines += ["", heading, *rows] if rows else []
     count = len(explained) + len(unexplained)
-    return [*lines, "", f"{'At most ' * quick}{count} of {total} statements "
+    return [*lines, "",
+            f"{'At most ' if quick else ''}{count} of {total} statements "
             f"are not run, {len(unexplained)} of them without a reason."]
 
 

@@ -135,7 +135,8 @@ def rates(catches: Sequence[Catch]) -> Dict[str, Rate]:
             rate.grades += 1
             rate.seeds += max(1, one["seeds"])
             if one["status"] != PASSED:
-                stack = f":{ON_REFERENCE}" * (one["stack"] == ON_REFERENCE)
+                stack = (f":{ON_REFERENCE}" if one["stack"] == ON_REFERENCE
+                         else "")
                 rate.failures.append(
                     (catch.bug.name, f"{one['seed']}{stack}", one["observed"]))
     return found
@@ -146,10 +147,13 @@ def table(found: Dict[str, Rate]) -> List[str]:
     width = max(map(len, found), default=0)
     order = sorted(found, key=lambda name: (
         len(found[name].failures) / found[name].grades, name))
-    return [f"{'test':<{width}}  grades    seeds  failed    rate", *(
-        f"{name:<{width}}  {rate.grades:6}  {rate.seeds:7}  "
-        f"{len(rate.failures):6}  {len(rate.failures) / rate.grades:6.1%}"
-        for name in order for rate in [found[name]])]
+    rows = []
+    for name in order:
+        rate = found[name]
+        rows.append(f"{name:<{width}}  {rate.grades:6}  {rate.seeds:7}  "
+                    f"{len(rate.failures):6}  "
+                    f"{len(rate.failures) / rate.grades:6.1%}")
+    return [f"{'test':<{width}}  grades    seeds  failed    rate", *rows]
 
 
 def _replays(found: Dict[str, Rate], folder: str) -> List[str]:

@@ -65,7 +65,7 @@ def unpack(path: pathlib.Path, build: pathlib.Path,
     stem = re.sub(r"[^\w-]+", "_", path.name.partition(".")[0])[:40]
     top = build / (_TRUSTED if is_trusted else _UNTRUSTED)
     top.mkdir(parents=True, exist_ok=True)
-    copies = (top / (f"{stem}-{digest}" + f"-{count}" * (count > 1))
+    copies = (top / (f"{stem}-{digest}" + (f"-{count}" if count > 1 else ""))
               for count in itertools.count(1))
     folder = next(one for one in copies
                   if not one.exists() or files_in(one) == files)

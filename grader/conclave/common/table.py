@@ -17,4 +17,4 @@ class Table:
         table = [self.header, *self.rows]
         widths = [max(map(len, column)) for column in zip(*table)]
         return ["  ".join(map(str.ljust, row, widths)).rstrip()
-                for row in table] + [self.note] * bool(self.note)
+                for row in table] + ([self.note] if self.note else [])

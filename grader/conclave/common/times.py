@@ -202,11 +202,13 @@ def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
                       "00:00 or 23:59")
     text = re.sub(r"\b(12(:00)? )?noon\b", "12:00", text)
     # Before the date, "am" is German for "on".
-    half = _HALF.search(text, 2 * text.startswith("am "))
+    half = _HALF.search(text, 2 if text.startswith("am ") else 0)
     if half is not None:
         text = f"{text[:half.start()]} {text[half.end():]}"
-    found = next(filter(None, (
-        one.search(text) for one in (*_CLOCKS, *[_HOUR] * bool(half)))), None)
+    found = next(filter(None,
+                        (one.search(text)
+                         for one in (*_CLOCKS, *([_HOUR] if half else [])))),
+                 None)
     if found is None:
         if half is not None:
             raise BadTime(f"'{half[0]}' has no hour; {_EXAMPLE}")
@@ -218,7 +220,7 @@ def _find_clock(text: str) -> Tuple[Optional[datetime.timedelta],
                                   else hour > 12):
         raise BadTime("there is no such time of day")
     if half is not None:
-        hour = hour % 12 + 12 * bool(half["late"])
+        hour = hour % 12 + (12 if half["late"] else 0)
     offset, after = _find_offset(text[found.end():])
     return (datetime.timedelta(hours=hour, minutes=minute, seconds=second),
             offset, f"{text[:found.start()]} {after}")
@@ -261,8 +263,10 @@ def _days(date: Dict[str, str], hints: Hints) -> Days:
     if "sign" in date:
         one, two = int(date["one"]), int(date["two"])
         order = DAY_FIRST if date["sign"] == "." else hints.order
-        readings += [(two, one, everywhere)] * (order != MONTH_FIRST)
-        readings += [(one, two, everywhere)] * (order != DAY_FIRST)
+        if order != MONTH_FIRST:
+            readings.append((two, one, everywhere))
+        if order != DAY_FIRST:
+            readings.append((one, two, everywhere))
     elif date["month"].isdigit():
         readings.append((int(date["month"]), int(date["day"]), everywhere))
     else:
@@ -270,7 +274,7 @@ def _days(date: Dict[str, str], hints: Hints) -> Days:
                      for language, months
                      in calendars.months(date["month"]).items()
                      for month in months]
-    year = int(date["year"]) + 2000 * (len(date["year"]) == 2)
+    year = int(date["year"]) + (2000 if len(date["year"]) == 2 else 0)
     days: Days = {}
     for month, day, languages in readings if year in _YEARS else ():
         try:
@@ -306,8 +310,8 @@ def _only_day(days: Days, words: List[str], hints: Hints,
     left = sorted(day for day in days if days[day] & hints.languages) or \
         sorted(days)
     if len(left) > 1:
-        raise BadTime(
-            f"it may be {left[0]:%d %B} or {left[1]:%d %B}; "
-            + "use --dates day or --dates month to say which comes first in a "
-              "table, or " * ("sign" in date) + _EXAMPLE)
+        raise BadTime(f"it may be {left[0]:%d %B} or {left[1]:%d %B}; "
+                      + ("use --dates day or --dates month to say which comes "
+                         "first in a table, or "
+                         if "sign" in date else "") + _EXAMPLE)
     return left[0]

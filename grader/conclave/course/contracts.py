@@ -55,8 +55,10 @@ def _read(path: pathlib.Path) -> str:
 @functools.lru_cache(maxsize=None)
 def _declarations(path: pathlib.Path) -> Dict[str, str]:
     source = c_source.without_comments(_read(path))
-    return {name: " ".join(text.split()).replace("( ", "(")
-            + ";" * (text[0] != "#") for pattern in (_FUNCTION, _TYPE)
+    return {name:
+            " ".join(text.split()).replace("( ", "(")
+            + (";" if text[0] != "#" else "")
+            for pattern in (_FUNCTION, _TYPE)
             for text, name in pattern.findall(source)}
 
 

@@ -45,11 +45,12 @@ def edited_kit(root: pathlib.Path, sources: Mapping[str, bytes]) -> List[str]:
         if users:
             warnings.append(
                 f"You edited the kit header {name}, and your code depends on "
-                f"it ({', '.join(users[:4])}{', ...' * (len(users) > 4)}). "
-                "Official grading uses the original header, so a file that "
-                "needs your edit will not compile, and the tests that use "
-                "that file will score 0. Move your declarations to a file in "
-                "your lab's directory, restore the header, and grade again.")
+                f"it ({', '.join(users[:4])}"
+                f"{', ...' if len(users) > 4 else ''}). Official grading uses "
+                "the original header, so a file that needs your edit will not "
+                "compile, and the tests that use that file will score 0. Move "
+                "your declarations to a file in your lab's directory, restore "
+                "the header, and grade again.")
         else:
             warnings.append(
                 f"You edited {name}, but official grading uses the original. "

@@ -24,7 +24,7 @@ class Maximum(NamedTuple):
     def text(self, unit: str = "") -> str:
         """For example, "110 points (10 hidden)"."""
         return f"{self.total} {unit}".strip() + \
-            f" ({self.hidden} hidden)" * bool(self.hidden)
+            (f" ({self.hidden} hidden)" if self.hidden else "")
 
 
 def record(courses: Iterable[Course]) -> str:

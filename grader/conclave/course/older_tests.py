@@ -59,16 +59,19 @@ class OlderTests:
             return list(tests)
         # A test that replaced several older ones was no prerequisite then.
         merged = set(self._successors.get(lab.name, {}).values())
-        return [dataclasses.replace(
-                    one.for_kit(number),
-                    points=one.points if is_kept else points[one.name],
-                    own_labs=one.own_labs and (
-                        is_kept or kit_order(number) >= kit_order("1.4")),
-                    needs=tuple(name for name in one.needs
-                                if name not in merged))
-                for one in tests for is_kept
-                in [one.hidden or one.from_course or not one.graded]
-                if is_kept or one.name in points]
+        older = []
+        for test in tests:
+            is_kept = test.hidden or test.from_course or not test.graded
+            if is_kept or test.name in points:
+                older.append(
+                    dataclasses.replace(
+                        test.for_kit(number),
+                        points=test.points if is_kept else points[test.name],
+                        own_labs=test.own_labs
+                        and (is_kept or kit_order(number) >= kit_order("1.4")),
+                        needs=tuple(name for name in test.needs
+                                    if name not in merged)))
+        return older
 
     def ordered(self, lab: Lab, tests: Sequence[Test]) -> List[Test]:
         """asked(), in the order that the kit had within each part. That order

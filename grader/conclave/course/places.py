@@ -49,7 +49,8 @@ def find(directory: pathlib.Path, functions: Sequence[Function]
                   and (one := _functions_in(text, headers).get(name))
                   and one.is_compiled]
         places = [one for one in places if one[0] == home] or places
-        found += places * (len(places) == 1)
+        if len(places) == 1:
+            found += places
     return found
 
 

@@ -85,10 +85,12 @@ class Bug:
     def parse(cls, text: str, sources: Sources) -> "Bug":
         """From the simulator's description of a crash or a leak."""
         head, *lines = sim_end.lines_of(text)
-        kind, defect = next(
-            ((found.expand(name), defect) for pattern, name, defect in _KINDS
-             for found in [re.search(pattern, head)] if found), ("",
-                                                                 Defect.NONE))
+        kind, defect = "", Defect.NONE
+        for pattern, name, its_defect in _KINDS:
+            matched = re.search(pattern, head)
+            if matched:
+                kind, defect = matched.expand(name), its_defect
+                break
         variable = _VARIABLE.search(head)
         bug = cls(kind, [], detail=_detail(head), defect=defect)
         for line in lines:
@@ -162,8 +164,8 @@ def _detail(head: str) -> str:
     offset, variable = _OFFSET.search(head), _VARIABLE.search(head)
     leaked = _LEAKED.match(head)
     if leaked:
-        return (f"{leaked[1]} block{'s' * (leaked[1] != '1')} never freed, "
-                f"{leaked[2]} bytes")
+        return (f"{leaked[1]} block{'s' if leaked[1] != '1' else ''} never "
+                f"freed, {leaked[2]} bytes")
     if variable and variable["name"] != "<unknown>":
         return f"'{variable['name']}'"
     return offset[0] if offset else ""
@@ -174,4 +176,4 @@ def show(label: str, place: Place, quotes: bool = True) -> List[str]:
     function = f" in {place.function}()" if place.function else ""
     code = textwrap.shorten(place.code, WIDTH - 4, placeholder=" ...")
     return [f"{label} {place}{function}",
-            *[f"    {code}"] * bool(quotes and code)]
+            *([f"    {code}"] if quotes and code else [])]

@@ -52,7 +52,8 @@ def first_that_fit(found: Sequence[Message], most: int, name: str
         fitting = [part for part in (message, message[:3], message[:2])
                    if rows(part) <= room]
         if not fitting and lines:
-            return [*lines, f"... and {left} more {name}{'s' * (left > 1)}"]
+            return [*lines,
+                    f"... and {left} more {name}{'s' if left > 1 else ''}"]
         lines += fitting[0] if fitting else message[:1]
     return lines
 

@@ -49,7 +49,9 @@ def locate(node: pathlib.Path, offsets: Collection[int]) -> Dict[int, Line]:
         ["addr2line", "-fe", str(node)], text=True, errors="replace",
         input="".join(f"{one - 1:x}\n" for one in offsets),
         capture_output=True).stdout.splitlines()
-    return {offset: Line(found["file"], function, int(found["line"]))
-            for offset, function, place in zip(offsets, output[::2],
-                                               output[1::2])
-            for found in [_LINE.match(place)] if found}
+    lines = {}
+    for offset, function, place in zip(offsets, output[::2], output[1::2]):
+        found = _LINE.match(place)
+        if found:
+            lines[offset] = Line(found["file"], function, int(found["line"]))
+    return lines

@@ -41,7 +41,7 @@ def explain(test: TestResult, sources: Sources) -> None:
     test.location = str(bug.stack[0])
     looping = bug.stack if test.verdict.ran_away else []
     loops = stacks.loops(looping, sources)
-    test.diagnosis = [*[bug.title] * recurses, *loops,
+    test.diagnosis = [*([bug.title] if recurses else []), *loops,
                       *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
                                  stacks.loop_heads(looping, sources))]
     if "node_fatal(" in "".join(test.diagnosis[:2]):
@@ -84,7 +84,7 @@ def warnings(bugs: Sequence[Bug], compiled: Sequence[compiler.Message],
              ) -> List[str]:
     """The warnings of a grade, in about so many rows."""
     last = [line for text in notices for line in _wrap(text)]
-    memory = _memory_warnings(bugs, most - 4 * bool(compiled) - len(last),
+    memory = _memory_warnings(bugs, most - (4 if compiled else 0) - len(last),
                               has_hint)
     if not compiled:
         return memory + last
@@ -103,12 +103,13 @@ def _memory_warnings(bugs: Sequence[Bug], most: int, has_hint: bool
     test = f", in {first.test}" if first.test else ""
     head = _wrap(f"Memory warning (it costs no points): {first.title}{test}")
     more = [f"  also: {bug.kind} at {bug.place}" for bug in others[:3]]
-    more += [f"  ... and {len(others) - 3} more"] * (len(others) > 3)
+    if len(others) > 3:
+        more.append(f"  ... and {len(others) - 3} more")
     room = max(3, most - len(head + more))
     lines = [f"  {line}" for line in first.lines(room)]
-    hint = _wrap(first.hint, "  ") * has_hint
+    hint = _wrap(first.hint, "  ") if has_hint else []
     fits = len(head + lines + hint + more) <= most
-    return head + lines + hint * fits + more
+    return head + lines + (hint if fits else []) + more
 
 
 def _wrap(text: str, indent: str = "") -> List[str]:

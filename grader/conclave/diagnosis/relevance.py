@@ -33,11 +33,13 @@ class Topic(NamedTuple):
 
 def weights(topic: Topic, sources: Mapping[str, str]) -> Dict[Name, float]:
     """A positive factor for each function in the sources."""
-    bodies = {(file, name): [line for line in lines[one.first - 1:one.last]
-                             if line.strip()]
-              for file, text in sources.items()
-              for lines in [code_of(text).split("\n")]
-              for name, one in functions_in(text).items()}
+    bodies = {}
+    for file, text in sources.items():
+        lines = code_of(text).split("\n")
+        for name, function in functions_in(text).items():
+            bodies[file, name] = [
+                line for line in lines[function.first - 1:function.last]
+                if line.strip()]
     identifiers = {name: set(re.findall(r"\w+", " ".join(lines)))
                    for name, lines in bodies.items()}
     shares = _task_shares(topic, identifiers)

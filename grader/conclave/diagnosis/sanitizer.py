@@ -33,7 +33,8 @@ class Sanitizer:
     def run(self, rerun: Rerun, zero_fill: bool = False) -> Output:
         """Stops at the first invalid access."""
         return rerun.run([str(self.simulator), "--findings",
-                          *["--zero-fill"] * zero_fill], self.node, _OPTIONS)
+                          *(["--zero-fill"] if zero_fill else [])],
+                         self.node, _OPTIONS)
 
 
 def bugs_in(output: Output, rerun: Rerun, sources: Sources) -> List[Bug]:

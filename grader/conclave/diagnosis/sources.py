@@ -82,11 +82,15 @@ class Sources:
                        if path == place.path)
         text = content.decode(errors="replace")
         lines = c_source.code_of(text).split("\n")
-        return {place._replace(line=number, code=_line(content, number)): found
-                for one in c_source.functions_in(text).values()
-                if one.first <= place.line <= one.last
-                for number in range(one.first, one.last + 1)
-                for found in [pattern.match(lines[number - 1])] if found}
+        matches = {}
+        for function in c_source.functions_in(text).values():
+            if function.first <= place.line <= function.last:
+                for number in range(function.first, function.last + 1):
+                    found = pattern.match(lines[number - 1])
+                    if found:
+                        code = _line(content, number)
+                        matches[place._replace(line=number, code=code)] = found
+        return matches
 
 
 def _line(content: bytes, number: int) -> str:

@@ -71,8 +71,12 @@ def _directory(place: Place) -> str:
 
 def loop_heads(stack: Sequence[Place], sources: Sources) -> List[Place]:
     """The loops that were running: the outermost one of each function."""
-    return [loop for place in stack for loop in [_loop_around(place, sources)]
-            if loop][:MAX_LOOPS]
+    loops = []
+    for place in stack:
+        loop = _loop_around(place, sources)
+        if loop:
+            loops.append(loop)
+    return loops[:MAX_LOOPS]
 
 
 def loops(stack: Sequence[Place], sources: Sources) -> List[str]:

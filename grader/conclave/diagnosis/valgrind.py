@@ -60,7 +60,7 @@ class Valgrind:
                 *_COMMAND, f"--xml-file={folder.replace('%', '%%')}/%p.xml",
                 *(["--track-origins=yes"] if explains else _QUICK),
                 str(self.simulator), "--no-fill",
-                *["--copies", folder] * explains], self.node, {})
+                *(["--copies", folder] if explains else [])], self.node, {})
             xml = "".join(path.read_text(errors="replace") for path
                           in sorted(pathlib.Path(folder).glob("*.xml")))
         from xml.etree import ElementTree

@@ -102,8 +102,8 @@ def _short(word: Word, quote: str = "") -> str:
 def _outcomes(word: Word) -> str:
     names = {str(number): name for number, name in OUTCOMES.items()}
     listed = [names.get(one) or _short(one) for one in _text(word).split(",")]
-    return ", ".join(listed[:4]) + f", ... ({len(listed)} in all)" * (
-        len(listed) > 4)
+    return (", ".join(listed[:4])
+            + (f", ... ({len(listed)} in all)" if len(listed) > 4 else ""))
 
 
 def _options(rest: Sequence[Word]) -> str:
@@ -139,7 +139,7 @@ def _filled(template: str, arguments: Sequence[Word]) -> str:
             return _RESTS[found[1]](arguments[count:])
         word = arguments[int(found[1])]
         return _outcomes(word) if found[2] == "o" else \
-            _short(word, '"' * (found[2] == "q"))
+            _short(word, '"' if found[2] == "q" else "")
 
     return _FIELD.sub(field, template).replace("(, ", "(") \
         if len(arguments) >= count else ""
@@ -147,9 +147,9 @@ def _filled(template: str, arguments: Sequence[Word]) -> str:
 
 def _chunks(chunks: Sequence[Word]) -> str:
     sizes = [str(len(one)) for one in chunks if isinstance(one, bytes)]
-    return (f"frame_next({'chunks of ' * (len(sizes) > 1)}"
+    return (f"frame_next({'chunks of ' if len(sizes) > 1 else ''}"
             + ", ".join(sizes[:_MAX_CHUNKS])
-            + ", ..." * (len(sizes) > _MAX_CHUNKS) + " bytes)")
+            + (", ..." if len(sizes) > _MAX_CHUNKS else "") + " bytes)")
 
 
 def _head(words: Sequence[Word]) -> List[str]:
@@ -178,14 +178,15 @@ def result_text(words: Sequence[Word], reply: Any) -> Optional[str]:
     the reply says nothing, and None if it needs no translation."""
     head = _head(words)
     if isinstance(reply, RespError):
-        for pattern, text in _VOTES * (head == ["TXN", "PREPARE"]):
+        for pattern, text in _VOTES if head == ["TXN", "PREPARE"] else ():
             if re.fullmatch(pattern, reply.text):
                 return re.sub(pattern, text, reply.text)
         name, _, rest = reply.text.partition(" ")
         if head[0] in _PROPOSALS:  # The text is the app's, for its clients.
             return f"error {_short(name)}"
         if name in OUTCOMES.values():
-            return name + " " * bool(rest) + _short(rest, '"' * bool(rest))
+            return (name + (" " if rest else "")
+                    + _short(rest, '"' if rest else ""))
     elif head[0] in _NO_RESULT:
         return ""
     elif reply == b"OK":

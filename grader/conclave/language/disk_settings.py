@@ -57,5 +57,6 @@ def setting_text(word: str) -> str:
         return "reads and writes take their usual time" if value == "0" \
             else f"a read or write takes {int(value) / 1000:g} ms"
     if name == "through":
-        return f"writes are {'not ' * (value == '0')}durable without a sync"
+        return (f"writes are {'not ' if value == '0' else ''}durable without "
+                "a sync")
     return {"room": f"{value} more bytes fit on the disk"}.get(name, word)

@@ -73,8 +73,9 @@ class Reply:
 def vote_request(name: str, is_up_to_date: bool) -> Request:
     """A RequestVote. An outdated one needs a node whose log has entries."""
     return Request(name, Method.REQUEST_VOTE,
-                   lambda term: {"last_log_index": term * is_up_to_date,
-                                 "last_log_term": term * is_up_to_date},
+                   lambda term:
+                   {"last_log_index": term if is_up_to_date else 0,
+                    "last_log_term": term if is_up_to_date else 0},
                    {"granted": is_up_to_date})
 
 

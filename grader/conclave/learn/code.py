@@ -67,11 +67,14 @@ def forget_skeletons() -> None:
 
 def stub_lines(root: pathlib.Path) -> List[str]:
     """A release's list of stubs, as "1-rpc/frame.c FUNCTION DIGEST"."""
-    return [f"{file} {name} {digest(code)}"
-            for path in root.glob("solution/[0-9]*/*.c")
-            for file in [f"{path.parent.name}/{path.name}"] for name, code
-            in definitions((root / "labs" / file).read_bytes()).items()
-            if name and code != definitions(path.read_bytes()).get(name)]
+    lines = []
+    for path in root.glob("solution/[0-9]*/*.c"):
+        file = f"{path.parent.name}/{path.name}"
+        for name, code in definitions(
+                (root / "labs" / file).read_bytes()).items():
+            if name and code != definitions(path.read_bytes()).get(name):
+                lines.append(f"{file} {name} {digest(code)}")
+    return lines
 
 
 def digest(value: object) -> str:

@@ -234,7 +234,7 @@ def _help(session: Session, options: argparse.Namespace, was_found: bool,
     more = "--recipe" if kind == hint_page.RECIPE else \
         " ".join(["--hint"] * (options.hint + 1))
     what = "a hint" if kind == hint_page.HINT else f"the {kind}"
-    more = "--check " * options.check + more
+    more = ("--check " if options.check else "") + more
     return [Line(f'For {what}, run: {command} ARGS="{more}"')]
 
 

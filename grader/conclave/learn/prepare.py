@@ -43,6 +43,6 @@ def build(root: pathlib.Path, directory: pathlib.Path, name: str,
         if os.environ.get(diagnose.SWITCH) == "0":
             return
         node = MemcheckBuild(builder, builder.recipes[name, stack], simulator)
-        for tool in [ASAN] + [VALGRIND] * valgrind.is_installed():
+        for tool in [ASAN] + ([VALGRIND] if valgrind.is_installed() else []):
             with contextlib.suppress(Unavailable):
                 node.make(tool)

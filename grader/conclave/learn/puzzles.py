@@ -103,7 +103,7 @@ def _command(progress: Progress, variable: str, name: str) -> str:
         not (progress.root / "solution").is_dir()
     directory = shlex.quote(short_path(progress.submission))
     return f"{_launcher() or 'make'} play {variable}={name}" + \
-        f" SUBMISSION={directory}" * (not is_default)
+        ("" if is_default else f" SUBMISSION={directory}")
 
 
 def _launcher() -> str:

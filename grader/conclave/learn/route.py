@@ -95,9 +95,12 @@ def _graded(root: pathlib.Path, plan: CourseFile) -> Optional[Set[str]]:
                             for one in plan.labs.values())):
         return None
     courses = syllabus.apply(plan, discover.load_all(root / "labs"))
-    return {task.id for course in older.graded(root, plan.kit, courses)
-            for directory in [root / "labs" / course.lab.folder]
-            for task in tasks.of_lab(directory)
-            if any(SIM in test.worlds for test
-                   in tasks.tests_of(directory, task,
-                                     course.lab.with_checks(course.tests)))}
+    checked = set()
+    for course in older.graded(root, plan.kit, courses):
+        directory = root / "labs" / course.lab.folder
+        for task in tasks.of_lab(directory):
+            if any(SIM in test.worlds
+                   for test in tasks.tests_of(
+                       directory, task, course.lab.with_checks(course.tests))):
+                checked.add(task.id)
+    return checked

@@ -34,10 +34,13 @@ class Line(NamedTuple):
 
 def fold(lines: Iterable[Line], width: int) -> List[Line]:
     """Wraps the lines that are too long, and removes control characters."""
-    return [Line(part, style) for raw, style in lines
-            for text in [printable(raw)]
-            for part in ([text] if len(text) <= width else textwrap.wrap(
-                text, width, subsequent_indent="  ", break_on_hyphens=False))]
+    wrapped = []
+    for raw, style in lines:
+        text = printable(raw)
+        for part in [text] if len(text) <= width else textwrap.wrap(
+                text, width, subsequent_indent="  ", break_on_hyphens=False):
+            wrapped.append(Line(part, style))
+    return wrapped
 
 
 def lab_title(progress: Progress, step: Step) -> str:
@@ -254,7 +257,7 @@ def _own_tests(session: Session) -> List[Line]:
     own = session.own_tests
     return [Line(
         f"Your own tests: {own.tally or 'they could not run'}."
-        + " The report is at the end of the page." * bool(own.problem),
+        + (" The report is at the end of the page." if own.problem else ""),
         YELLOW if own.problem else PLAIN)] if own else []
 
 
@@ -264,9 +267,10 @@ def _verdict(session: Session) -> Line:
     if outcome and not session.is_outdated:
         if session.is_done:
             has_earlier = bool(session.progress.earlier(session.step))
-            return Line(f"Done: {outcome.tally}"
-                        f"{', and so did the earlier steps' * has_earlier}.",
-                        GREEN)
+            return Line(
+                f"Done: {outcome.tally}"
+                f"{', and so did the earlier steps' if has_earlier else ''}.",
+                GREEN)
         for step in session.blockers():
             return Line(f"Not yet: {outcome.tally} here, but "
                         f"{called(session.progress, step)}, fails.", RED)
@@ -293,7 +297,7 @@ def names(steps: List[Step]) -> str:
 
 def _some(items: List[str], limit: int) -> str:
     more = len(items) - limit
-    return ", ".join(items[:limit]) + f" and {more} more" * (more > 0)
+    return ", ".join(items[:limit]) + (f" and {more} more" if more > 0 else "")
 
 
 def _milestone(session: Session) -> List[Line]:

@@ -40,7 +40,7 @@ class Job(NamedTuple):
         names = [f"{lab}/{own_tests.PART}"] if self.kind == OWN_TESTS else \
             [one.id for one in self.steps]
         names += ["--world", "sim"]
-        return names + ["--no-memory-checks"] * (self.kind != EXPLAIN)
+        return names + (["--no-memory-checks"] if self.kind != EXPLAIN else [])
 
 
 class Session:
@@ -220,10 +220,12 @@ class Session:
             last = progress.of_lab(self.step)[-1]
             count = min(count, progress.steps.index(last) + 1)
         # A later task that never passed is tried once, when this one is done.
-        later = [one for one in progress.of_lab(self.step)[
-            progress.position(self.step):] for known in [progress.verdict(one)]
+        later = []
+        for step in progress.of_lab(self.step)[progress.position(self.step):]:
+            known = progress.verdict(step)
             if not (known.has_ever_passed
-                    or self.is_done and known.passed is None)]
+                    or self.is_done and known.passed is None):
+                later.append(step)
         return sorted((
             one for one in progress.steps[:count]
             if one not in later and not progress.is_checked(one)

@@ -28,9 +28,9 @@ def lines(session: Session, width: int) -> List[Line]:
 
     skipped_lab_1 = not progress.code(step.stack[0]).is_started
     provided = list(_provided(progress, step))
-    prefaces = [prose(task.lesson * skipped_lab_1),
-                prose(f"{task.provided_text}\n\n{_OLDER}" * bool(provided))]
-    heading = [Line("Your task", BOLD)] * any(prefaces)
+    prefaces = [prose(task.lesson if skipped_lab_1 else ""),
+                prose(f"{task.provided_text}\n\n{_OLDER}" if provided else "")]
+    heading = [Line("Your task", BOLD)] if any(prefaces) else []
     recipe = prose(progress.recipe(step)) \
         if progress.level(step) == guidance.GUIDED else []
     blocks = [*prefaces, heading + prose(task.text),
@@ -80,7 +80,7 @@ def _contracts(progress: Progress, step: Step, width: int) -> Iterator[Line]:
         if len(names) > 1 and all(" " in name for name in used):
             continue  # The text is about the functions that take this type.
         # The text may describe its functions in order.
-        subject = f"{', '.join(names)}: " * (len(used) < len(names))
+        subject = f"{', '.join(names)}: " if len(used) < len(names) else ""
         for text in markdown.render(
                 f"{subject}{contract.text} ({contract.header})",
                 contracts.PAGE, width - 6) if contract.text else ():
@@ -92,10 +92,10 @@ def _links(progress: Progress, step: Step) -> Iterator[Line]:
     is_first = [one for one in progress.of_lab(step)
                 if one.task.number][:1] == [step]
     page = tasks.newest(progress.root / screen.readme(step))
-    yield Line(f"Assignment: {page.relative_to(progress.root)}:"
-               f"{step.task.line}"
-               + " (it begins with this lab's background)" * is_first,
-               BOLD if is_first else DIM)
+    yield Line(
+        f"Assignment: {page.relative_to(progress.root)}:" f"{step.task.line}"
+        + (" (it begins with this lab's background)" if is_first else ""),
+        BOLD if is_first else DIM)
     tour = screen.tour(progress, step)
     if tour:
         yield Line(f"Tour: {tour[0]} ({short_path(tour[1])})", DIM)

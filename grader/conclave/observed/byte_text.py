@@ -19,5 +19,5 @@ def _escape(found: re.Match[str]) -> str:
 @functools.lru_cache(maxsize=4096)
 def quoted(data: bytes, has_more: bool = False) -> str:
     """Like a C string. With `has_more`, the bytes are only a prefix."""
-    return f'"{_SPECIAL.sub(_escape, data.decode("latin-1"))}"' + "…" \
-        * has_more
+    return (f'"{_SPECIAL.sub(_escape, data.decode("latin-1"))}"'
+            + ("…" if has_more else ""))

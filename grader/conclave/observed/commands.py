@@ -101,4 +101,4 @@ def pipelined(data: bytes) -> List[Words]:
 def short(data: bytes, most: int = 24) -> str:
     """The beginning of a key or a value, with escapes for odd bytes."""
     return ascii(data[:most].decode("latin-1"))[1:-1] + \
-        "..." * (len(data) > most)
+        ("..." if len(data) > most else "")

@@ -46,10 +46,11 @@ class Exchange:
         elif answer is None:
             result = "no PONG" if first.type == "PING" else "no reply"
         else:
-            result = (fields_text(answer) or answer.type) + \
-                " (reply lost)" * bool(answer.lost)
+            result = fields_text(answer) or answer.type
+            if answer.lost:
+                result += " (reply lost)"
         return ("PING" if first.type == "PING" else method_name(first.method),
-                f" ({fields})" * bool(fields) + f" -> {result}")
+                (f" ({fields})" if fields else "") + f" -> {result}")
 
 
 def _exchanges(frames: Sequence[Frame]) -> List[Exchange]:
@@ -157,8 +158,8 @@ def _line(same: Sequence[Exchange]) -> str:
     nodes = sorted({one.first.to for one in same})
     return (f"{last.first.time_us / 1e6:.3f} s  node {last.first.frm} sends "
             f"{name} to {listed('node', nodes)}{rest}"
-            + f" (last of {len(same)})" * (len(same) > len(nodes))
-            + f" [frame{'s' * bool(last.answer)} "
+            + (f" (last of {len(same)})" if len(same) > len(nodes) else "")
+            + f" [frame{'s' if last.answer else ''} "
               f"{', '.join(map(str, last.numbers))}]")
 
 

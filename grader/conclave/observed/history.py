@@ -41,7 +41,7 @@ class Event:
         return (f"{self.time_us / 1e6:.3f} s  {self.text}"
                 + (f" (last of {self.count} since {self.first_us / 1e6:.3f} s)"
                    if self.count > 1 else "")
-                + f" [{frames}]" * bool(frames))
+                + (f" [{frames}]" if frames else ""))
 
 
 @dataclass(frozen=True)
@@ -62,9 +62,10 @@ class History:
     def lines(self) -> List[str]:
         """A heading, and a line for each event."""
         has_frames = any(event.frames for event in self.events)
-        return [f"of {self.subject}" + " [frames]" * has_frames + ":",
-                *[f"... {self.omitted} earlier events"] * bool(self.omitted),
-                *map(str, self.events)]
+        return [
+            f"of {self.subject}" + (" [frames]" if has_frames else "") + ":",
+            *([f"... {self.omitted} earlier events"] if self.omitted else []),
+            *map(str, self.events)]
 
 
 def first_copy(lines: Sequence[str]) -> Optional[int]:
@@ -106,4 +107,4 @@ def history_of(subject: Subject, events: Iterable[Event],
 def listed(noun: str, names: Iterable[object]) -> str:
     """"node 1", or "nodes 1, 2"."""
     texts = list(map(str, names))
-    return f"{noun}{'s' * (len(texts) > 1)} {', '.join(texts)}"
+    return f"{noun}{'s' if len(texts) > 1 else ''} {', '.join(texts)}"

@@ -77,7 +77,7 @@ def _pipelined_keys(run: FailedRun) -> Words:
 
 
 def key_subject(keys: Collection[bytes]) -> Subject:
-    return Subject("key" + "s" * (len(keys) > 1),
+    return Subject("key" + ("s" if len(keys) > 1 else ""),
                    ", ".join(f'"{short(key)}"' for key in keys))
 
 
@@ -128,8 +128,8 @@ def _text(command: Command) -> str:
     text += f"error {command.error}" if command.error \
         else _cut(command.reply, _MAX_TEXT // 2)
     took_us = command.ended_us - command.began_us
-    return text + f" (sent at {command.began_us / 1e6:.3f} s)" * (
-        took_us >= 20_000)
+    return text + (f" (sent at {command.began_us / 1e6:.3f} s)"
+                   if took_us >= 20_000 else "")
 
 
 def _cut(text: str, most: int) -> str:

@@ -67,8 +67,9 @@ def _ring(view: View) -> List[str]:
     sides = {node: chr(ord("A") + number)
              for number, side in enumerate(view["sides"]) for node in side}
     arrows, labels = _messages(view["messages"], places)
-    legend = "Dashed: in flight. Solid: delivered." + " Bar: election timer." \
-        * any(one["timer"] for one in view["nodes"])
+    legend = "Dashed: in flight. Solid: delivered."
+    if any(one["timer"] for one in view["nodes"]):
+        legend += " Bar: election timer."
     return [*_wires(view, places, sides), *arrows,
             *(_node(one, places[one["id"]], sides.get(one["id"], ""))
               for one in view["nodes"]), *labels,
@@ -120,22 +121,22 @@ def _labels(messages: Sequence[MessageView]
     def styles(one: MessageView) -> List[str]:
         is_negative = one["label"] in ("refused", "rejected", "error")
         return [one["kind"], one["fate"], one["mark"],
-                "negative" * is_negative]
+                "negative" if is_negative else ""]
 
     marked = []
     links: Dict[Tuple[int, ...], List[MessageView]] = {}
     for one in sorted(messages, key=lambda one: (one["late"], one["link"])):
         if one["mark"] in ("named", "cited"):
             marked.append(tuple(one["link"]))
-            yield one["link"], styles(one), \
-                one["label"] + " (lost)" * (one["fate"] == "lost"), 1
+            lost = " (lost)" if one["fate"] == "lost" else ""
+            yield one["link"], styles(one), one["label"] + lost, 1
         else:
             links.setdefault(tuple(one["link"]), []).append(one)
     for link, held in links.items():
         top = min(reversed(held), key=lambda one: (
             bool(one["mark"]), one["routine"], one["late"]))
         is_notable = not (top["mark"] or top["late"] and top["routine"])
-        label = "late " * top["late"] + top["label"]
+        label = ("late " if top["late"] else "") + top["label"]
         if is_notable and not all(one["late"] for one in held):
             yield link, styles(top), label, len(held)
         elif link in marked:
@@ -180,7 +181,7 @@ def _messages(messages: Sequence[MessageView],
         labels.append(button(
             f"message {style}", f"{sender}>{receiver}",
             f"from node {sender} to node {receiver}: {label}"
-            + f" (one of {count} messages)" * (count > 1),
+            + (f" (one of {count} messages)" if count > 1 else ""),
             [box.rect(int(size.imag / 2)),
              text(box.center, label, "small" if is_faint else "bold")]))
         if count > 1:

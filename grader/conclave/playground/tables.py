@@ -62,8 +62,9 @@ def _logs(view: View) -> Iterator[_Row]:
               for index, x in zip(node["indexes"], _INDEX_XS)), "</g>"])
     yield 24, text(0, "Entries show term and command. Solid: committed.",
                    "left dim small")
-    yield 18, text(0, f"next, match: derived from node {view['leader']}'s "
-                   "messages.", "left dim small") * bool(names)
+    yield 18, text(
+        0, f"next, match: derived from node {view['leader']}'s " "messages.",
+        "left dim small") if names else ""
     yield 14, ""
 
 
@@ -85,10 +86,10 @@ def _log(node: NodeView, columns: Dict[int, float],
         if command == "no-op" and most < len(command):
             command = "–"
         yield (f'<g class="cell term{term % _TERM_COLORS}'
-               f'{" committed" * (index <= node["commit"])}">'
+               f'{" committed" if index <= node["commit"] else ""}">'
                + Box(x, size).rect(6)
-               + text(x - 9j * bool(command), term, "large bold")
-               + text(x + 10j, command, "small", most) * bool(command)
+               + text(x - (9j if command else 0j), term, "large bold")
+               + (text(x + 10j, command, "small", most) if command else "")
                + "</g>")
     covered = [x for index, x in columns.items() if index <= node["base"]]
     if covered:

@@ -67,14 +67,16 @@ def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
         one, name = net.sent[number], ""
         late = fate == "flying" and net.is_late(one)
         if fate == "flying":
-            name = "{}>{} {} t{}".format(*one.link, one.kind, one.term) \
-                + " late" * late
+            name = "{}>{} {} t{}".format(*one.link, one.kind, one.term)
+            if late:
+                name += " late"
             seen[name] += 1
-            name += f" #{seen[name]}" * (seen[name] > 1)
-        mark = marks.pop((number, fate), "dimmed" * (named is not None))
+            if seen[name] > 1:
+                name += f" #{seen[name]}"
+        mark = marks.pop((number, fate), "dimmed" if named is not None else "")
         messages.append(MessageView(
             link=one.link, name=name, kind=one.kind, fields=one.fields_text,
-            label=f"frame {number}: " * (mark == "cited") + one.label,
+            label=(f"frame {number}: " if mark == "cited" else "") + one.label,
             late=late, fate=fate, mark=mark,
             routine=one.label in _ROUTINE or late and not one.is_request))
     return messages
@@ -89,7 +91,7 @@ def _lines(player: Player, node: int, columns: Dict[str, str]) -> List[str]:
     vote = "no vote" if state.vote < 0 else f"voted for {state.vote}"
     if state.role != "follower" and state.vote == node:
         votes = player.net.progress.votes(state.term, node)
-        vote = f"{votes} vote{'s' * (votes > 1)}"
+        vote = f"{votes} vote{'s' if votes > 1 else ''}"
     spec = player.c.spec
     return [f"term {state.term}",
             f"group {spec.members[node].group}" if spec.groups else vote]
@@ -131,7 +133,7 @@ async def view_of(player: Player,
         sides=player.sides, cuts=sorted(player.cuts), clients=clients,
         delivered=sorted({"{}>{}".format(*one.link)
                           for one in player.delivered}),
-        panels=[[one.header, *one.rows, *[[one.note]] * bool(one.note)]
+        panels=[[one.header, *one.rows, *([[one.note]] if one.note else [])]
                 for one in overview.panels],
         has_logs=has_logs, leader=leader,
         has_tables=bool(has_logs or clients or scenario.profile.demo.commands))

@@ -170,7 +170,7 @@ class _File:
         elif before in (";", "{", "}", "else", ")") and token.isidentifier() \
                 and token not in _KEYWORDS and not self._one_line(at - 1, at):
             end, after = self._reach(at, 1, (";",)) + 1, self.tokens[at + 1]
-            new = ";" * (before in ("else", ")"))
+            new = ";" if before in ("else", ")") else ""
             if self.tokens[end] != ";":
                 return
             if after == "(" and self.mate[at + 1] == end - 1:

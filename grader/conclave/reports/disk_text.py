@@ -122,7 +122,8 @@ def _changes(losses: Iterable[Loss], mentions_sync: bool) -> str:
     if len(texts) > MAX_GROUPS:
         rest = sum(map(len, list(groups.values())[MAX_GROUPS:]))
         texts[MAX_GROUPS:] = [plural(rest, "more change")]
-    return ", ".join(texts[:-1]) + ", and " * (len(texts) > 1) + texts[-1]
+    return (", ".join(texts[:-1]) + (", and " if len(texts) > 1 else "")
+            + texts[-1])
 
 
 def _group(losses: Sequence[Loss], mentions_sync: bool) -> str:
@@ -131,8 +132,8 @@ def _group(losses: Sequence[Loss], mentions_sync: bool) -> str:
     if last.kind == "write":
         size = sum(one.change.size for one in losses)
         kept = sum(one.kept_bytes for one in losses)
-        text = (f"{f'{size - kept} of ' * bool(kept)}{plural(size, 'byte')} "
-                f"written to {last.name}")
+        text = (f"{f'{size - kept} of ' if kept else ''}"
+                f"{plural(size, 'byte')} written to {last.name}")
     elif last.kind in ("create", "remove") and len(losses) > 1:
         text = f"the {_operation(losses[0].change)} and " + (
             last.name if len(losses) == 2 else f"{len(losses) - 1} more files")
@@ -160,7 +161,7 @@ def summary(history: DiskHistory, ends: Sequence[End], culprit: Optional[int],
     site = stack_text(overdue) if overdue else ""
     for event, count in chosen:
         lines.append(f"{_time_of(event) / 1e6:.3f} s  {_sentence(event, ends)}"
-                     + f" (last of {count})" * (count > 1))
+                     + (f" (last of {count})" if count > 1 else ""))
         lines += [f"  {_MADE[loss.change.kind]} at {site}"
                   for loss in _losses(event)
                   if site and loss.change is overdue]

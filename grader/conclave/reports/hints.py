@@ -63,7 +63,8 @@ def consistent(hint: str, result: TestResult, is_own_rule: bool = True) -> str:
         return f"{_AFTER_FAILURE} If that is correct: {hint}"
     if not result.evidence.lost_nothing or result.verdict.defect:
         return hint
-    buffered = [BUFFERED] * (not result.evidence.has_own_files)
+    buffered = [] if result.evidence.has_own_files else [BUFFERED]
     if result.broken in _WITHOUT_LOSS:
         return " ".join([_UNWRITTEN, *buffered, _WITHOUT_LOSS[result.broken]])
-    return hint and " ".join([NOTHING_LOST, *buffered * is_own_rule, hint])
+    return hint and " ".join(
+        [NOTHING_LOST, *(buffered if is_own_rule else []), hint])

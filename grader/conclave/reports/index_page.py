@@ -51,7 +51,7 @@ def _causes(grade: Json, pages: Container[str]) -> str:
         lost = ", ".join(f"{_link(tests[name], pages)}&nbsp;({points:g})"
                          for name, points in cause.tests)
         rows = [*((label, escape(text)) for label, text in cause.details),
-                *[("tests", lost)] * bool(lost)]
+                *([("tests", lost)] if lost else [])]
         kind = "failed" if cause.points > 0 else "passed"
         blocks.append(
             f'<div class="cause"><b class="{kind}">'
@@ -59,14 +59,16 @@ def _causes(grade: Json, pages: Container[str]) -> str:
             + "".join(f"<dt>{label}<dd>{text}" for label, text in rows)
             + "</dl></div>\n")
     return (f"<section><h2>{causes.heading(found)}</h2>{''.join(blocks)}"
-            "</section>\n") * bool(found)
+            "</section>\n"
+            if found else "")
 
 
 def _adjustments(grade: Json) -> str:
     steps = grade.get("adjustments", {}).get("steps", ())
     items = "".join(f"<li>{escape(step)}" for step in steps)
     return (f"<section><h2>Adjustments by your instructor</h2><ul>{items}</ul>"
-            "</section>\n") * bool(items)
+            "</section>\n"
+            if items else "")
 
 
 def _lab(lab: Json, pages: Container[str]) -> str:
@@ -75,8 +77,8 @@ def _lab(lab: Json, pages: Container[str]) -> str:
             f"{lab['max_score']:g}</span></h2>"
             + _table(lab["tests"], pages, _safety_row(lab))
             + ("<details><summary>The other run, which does not count"
-               f"</summary>{_table(others, pages)}</details>") * bool(others)
-            + "</section>\n")
+               f"</summary>{_table(others, pages)}</details>"
+               if others else "") + "</section>\n")
 
 
 def _safety_row(lab: Json) -> str:
@@ -105,7 +107,8 @@ def _table(tests: Sequence[Json], pages: Container[str], last_row: str = ""
 
 def _link(test: Json, pages: Container[str]) -> str:
     name = escape(test["name"])
-    name += " (on the reference)" * (test["stack"] != OWN)
+    if test["stack"] != OWN:
+        name += " (on the reference)"
     page = next((one for one in names_of(test) if one in pages), None)
     return name if page is None else f'<a href="{escape(page)}">{name}</a>'
 

@@ -41,9 +41,12 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
     are shown only if a leader has sent entries.
     """
     extra = extra or {}
-    rows = [{**row, **{name: extra[name].get(node, "") for name in extra}}
-            for node in scene.ids for row in [_row(scene, moment, node)]
-            if row]
+    rows = []
+    for node in scene.ids:
+        row = _row(scene, moment, node)
+        if row:
+            rows.append(
+                {**row, **{name: extra[name].get(node, "") for name in extra}})
     if not any(row.get("term") for row in rows):
         return []
     used = {name for row in rows for name in row if row[name] not in _EMPTY}
@@ -64,7 +67,8 @@ def table(scene: Scene, moment: Moment, given: Mapping[int, Sequence[int]],
     widths = [max(map(len, column)) for column in zip(*cells)]
     lines = ["  ".join(map(str.ljust, line, widths)).rstrip()
              for line in cells]
-    lines[0] += _LEGEND * any("*" in line for line in lines)
+    if any("*" in line for line in lines):
+        lines[0] += _LEGEND
     return lines + _given_logs(given)
 
 
@@ -80,7 +84,8 @@ def _given_logs(given: Mapping[int, Sequence[int]]) -> List[str]:
                              []).append(str(node))
     lines: List[str] = []
     for log, ids in nodes.items():
-        text = f"node{'s' * (len(ids) > 1)} {', '.join(ids)}: {_short(log)}"
+        text = (f"node{'s' if len(ids) > 1 else ''} {', '.join(ids)}: "
+                f"{_short(log)}")
         if lines and len(lines[-1]) + len(text) + 2 <= WIDTH:
             lines[-1] += f"; {text}"
         else:
@@ -137,20 +142,22 @@ def _text(value: object) -> str:
 def _cell(seen: object, said: object) -> str:
     if seen == said:
         return _text(seen)
-    return f"{_text(seen)}, says " * (seen is not None) + f"{_text(said)}*"
+    return ((f"{_text(seen)}, says " if seen is not None else "")
+            + f"{_text(said)}*")
 
 
 def _runs(runs: Sequence[Run], first: Optional[int] = None) -> str:
     """The last runs: "1-3:t1 4:t2". `first` is where the whole log begins."""
     shown = runs[-_MAX_RUNS:]
     is_cut = shown[0].first > (runs[0].first if first is None else first)
-    return "... " * is_cut + " ".join(
-        f"{run.first}{f'-{run.last}' * (run.last > run.first)}:t{run.term}"
+    return ("... " if is_cut else "") + " ".join(
+        f"{run.first}{f'-{run.last}' if run.last > run.first else ''}:t"
+        f"{run.term}"
         for run in shown)
 
 
 def _own_log(said: RaftState) -> str:
-    parts = [f"snapshot to {said.base}"] * bool(said.base)
+    parts = [f"snapshot to {said.base}"] if said.base else []
     if said.log:
         parts.append(_runs(said.log, said.base + 1))
     return f"{', '.join(parts)}*" if parts else "empty*"
@@ -165,7 +172,8 @@ def _shown_log(seen: RaftState) -> str:
     if frame.type == "REPLY":
         text = f"acknowledged up to {seen.acknowledged}" if msg["success"] \
             else "rejected the last AppendEntries"
-        return text + f" in term {msg['term']}" * (msg["term"] != seen.term)
+        return text + (f" in term {msg['term']}"
+                       if msg["term"] != seen.term else "")
     if frame.method == Method.REQUEST_VOTE:
         return f"ends with {msg['last_log_index']}:t{msg['last_log_term']}" \
             if msg["last_log_index"] else "empty"

@@ -80,6 +80,8 @@ def load(path: pathlib.Path, lab: Lab) -> List[Test]:
     name = re.sub(r"\W", "_", path.stem.lower())
     paths = scenario.paths()
     hint = f"To watch it, run: make play SCENARIO={shlex.quote(file)}"
-    return [replace(test_of(scenario, name + f"_{number}" * (len(paths) > 1),
-                            moves), hint=hint)
+    return [replace(test_of(scenario,
+                            name + (f"_{number}" if len(paths) > 1 else ""),
+                            moves),
+                    hint=hint)
             for number, moves in enumerate(paths, 1)]

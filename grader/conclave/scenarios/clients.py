@@ -88,7 +88,7 @@ class Clients:
         request.sent_at = next(self._events)
         self.requests.append(request)
         self._tasks.append(asyncio.create_task(run()))
-        return "run " * bool(request.words) + request.text
+        return ("run " if request.words else "") + request.text
 
     async def collect(self) -> None:
         """Reads the replies that have arrived. An invalid one is a Failure."""

@@ -97,7 +97,8 @@ async def _sessions(requests: Sequence[Request], nodes: Sequence[int],
                 cells = ["none", "none"]
                 continue
             break
-        rows += [[str(node), str(session), *cells]] * bool(cells)
+        if cells:
+            rows.append([str(node), str(session), *cells])
     return Table(["node", "session", "last request", "stored reply"], rows)
 
 
@@ -114,7 +115,7 @@ async def _writers(requests: Sequence[Request], nodes: Sequence[int],
         return Table([], [])
     splits: Set[Tuple[int, ...]] = {(0,) * len(writers)}
     for writer, amount in amounts:
-        splits |= {tuple(part + amount * (one == writer)
+        splits |= {tuple(part + (amount if one == writer else 0)
                          for part, one in zip(split, writers))
                    for split in splits}
     rows = []
@@ -125,6 +126,8 @@ async def _writers(requests: Sequence[Request], nodes: Sequence[int],
                  for at in range(len(writers))]
         rows.append([str(node), *(str(*part) if len(part) == 1 else "?"
                                   for part in parts)])
-    return Table(["node", *(f"from {node}" + f", run {run}" * (run > 1)
-                            for node, run in writers)], rows,
+    return Table(["node",
+                  *(f"from {node}" + (f", run {run}" if run > 1 else "")
+                    for node, run in writers)],
+                 rows,
                  "Each writer's sum, derived from the node's counter.")

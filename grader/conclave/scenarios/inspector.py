@@ -63,8 +63,8 @@ class Inspector:
 
     def _command(self, term: int, data: bytes) -> str:
         if not data:  # Initial entries are empty too.
-            return "no-op" * all(term not in log
-                                 for log in self._c.spec.logs.values())
+            return "no-op" if all(
+                term not in log for log in self._c.spec.logs.values()) else ""
         if self._profile.has_ledger:
             return written_value(data)
         return ", ".join(text for text, _ in self._profile.demo.entry(data))
@@ -129,7 +129,7 @@ class Inspector:
                 term=state.term, commit=state.commit, snapshot=state.base,
                 vote="none" if state.vote == NO_VOTE else state.vote,
                 votes=self._net.progress.votes(state.term, node)
-                * (state.vote == node),
+                if state.vote == node else 0,
                 log=",".join(terms) or "none", last=last_index(state))
         return {name: compact(str(value)) for name, value in facts.items()}
 

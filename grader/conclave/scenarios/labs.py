@@ -42,7 +42,7 @@ class Profile:
         self.has_own_messages = "apps/messages/" in app  # students name them
         self.has_leases = "lease" in lab.stages
         self.is_linearizable = bool({"kv", "register"} & set(lab.stages))
-        methods = [*_RAFT * self.has_raft, *(
+        methods = [*(_RAFT if self.has_raft else ()), *(
             one for stage in stages[1:] or stages for one in stage.messages)]
         # The types of a method's request and reply.
         self.kinds: Dict[int, Sequence[str]] = {

@@ -98,9 +98,10 @@ class Message(NamedTuple):
         body.pop("client", "")
         sequence = body.pop("sequence", "")
         name, value = body.popitem() if body else ("ok", "")
-        return " ".join(filter(None, [
-            self.kind if self.is_request else name,
-            value * (len(value) <= _MAX_VALUE), sequence and f"#{sequence}"]))
+        return " ".join(filter(None,
+                               [self.kind if self.is_request else name,
+                                value if len(value) <= _MAX_VALUE else "",
+                                sequence and f"#{sequence}"]))
 
     def _body(self) -> Dict[str, str]:
         body = {}
@@ -111,7 +112,8 @@ class Message(NamedTuple):
                 continue
             if name == "entries" and self.indexes:
                 terms = [term for term, _ in value]
-                value = f"of term{'s' * (len(terms) > 1)} {listed(terms)}"
+                value = (f"of term{'s' if len(terms) > 1 else ''} "
+                         f"{listed(terms)}")
             elif value in ([], b""):
                 value = "none"
             elif name == "outcome":

@@ -76,5 +76,5 @@ def view_at(questions: Sequence[Question],
             line: int) -> Optional[QuestionView]:
     return next((QuestionView(
         text=one.text, answers=one.answers, is_asked=line == one.line,
-        key=one.key * (line == one.outcome_line))
+        key=one.key if line == one.outcome_line else 0)
         for one in questions if one.line <= line <= one.outcome_line), None)

@@ -92,7 +92,7 @@ def violations(player: Player) -> List[Violation]:
         0, one.frm, "match-true",
         "a follower acknowledges only entries that are in its log",
         f"node {one.frm} acknowledged an entry to node {one.to}"
-        + f" in frame {one.n}" * (watched != "match-true")
+        + (f" in frame {one.n}" if watched != "match-true" else "")
         + ", after a newer leader had replaced it")
         for one in player.net.false_replies[:1]]
     for rule in player.scenario.profile.lab.rules:

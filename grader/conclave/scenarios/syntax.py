@@ -312,7 +312,7 @@ class _Parser:
             raise ValueError("a partition needs at least two sides")
         if "|" in "".join(words):
             return sides + [[node] for node in rest]
-        return sides + [rest] * bool(rest)
+        return sides + ([rest] if rest else [])
 
     def _links(self, word: str) -> List[Tuple[int, int]]:
         senders, arrow, receivers = word.partition(">")
@@ -328,7 +328,8 @@ class _Parser:
         if len(words) != 2 - (">" in words[0]):
             raise ValueError("expected two nodes, or FROM>TO")
         links = self._links(">".join(words))
-        return links + [link[::-1] for link in links] * (len(words) == 2)
+        return (links
+                + ([link[::-1] for link in links] if len(words) == 2 else []))
 
     def _message(self, words: List[str]) -> Pattern:
         pattern = Pattern(() if words[0] == "all" else self._links(words[0]))
@@ -364,8 +365,8 @@ class _Parser:
 
     def _facts(self, words: List[str]) -> Dict[str, str]:
         profile = self.scenario.profile
-        roles = (*_RAFT_ROLES * profile.has_raft, "down")
-        names = (*roles, *_RAFT_FACTS * profile.has_raft, *_FACTS,
+        roles = (*(_RAFT_ROLES if profile.has_raft else ()), "down")
+        names = (*roles, *(_RAFT_FACTS if profile.has_raft else ()), *_FACTS,
                  *(one.name for one in profile.columns))
         facts: Dict[str, str] = {}
         for word in words:

@@ -68,7 +68,8 @@ class Encoder:
             before, _ = self._detailed.line_steps(pc)
             last, following = self._survey.line_steps(pc)
             for line in {self._program.line_at(pc),
-                         function.line * (function not in entered)} - {0}:
+                         function.line if function not in entered
+                         else 0} - {0}:
                 old = lines.get(line, (0, 0, 0))
                 first = min(old[2] or following, following or old[2])
                 lines[line] = max(old[0], before), max(old[1], last), first

@@ -55,7 +55,8 @@ class Probe(NamedTuple):
 
     @property
     def code(self) -> int:
-        return ord(self.kind) | _INVARIANT * self.is_invariant | self.size << 8
+        return (ord(self.kind) | (_INVARIANT if self.is_invariant else 0)
+                | self.size << 8)
 
     @property
     def is_invariant(self) -> bool:
@@ -65,7 +66,7 @@ class Probe(NamedTuple):
 
     @property
     def entry(self) -> str:
-        return "conclave_probe" + "_invariant" * self.is_invariant
+        return "conclave_probe" + ("_invariant" if self.is_invariant else "")
 
 
 class X86:
@@ -96,21 +97,22 @@ class X86:
             if string is None:
                 return []
             size = self._WIDTHS[string[2]] | _REPEATED
-            return [Probe(READ, size, "(%rsi)")] * (string[1] == "movs") \
-                + [Probe(WRITE, size, "(%rdi)")]
+            return ([Probe(READ, size, "(%rsi)")] if string[1] == "movs"
+                    else []) + [Probe(WRITE, size, "(%rdi)")]
         if not memory or memory.startswith((".L", "%st")):
             return []
         if name.startswith("lea"):
-            return [Probe(ADDRESS, 0, memory)] * memory.endswith("(%rbp)")
+            return ([Probe(ADDRESS, 0, memory)]
+                    if memory.endswith("(%rbp)") else [])
         size = self._size(name)
         if not size:
             return [Probe(CALL)]
         if not operands.endswith(memory) \
                 or re.match("cmp|test|push|i?mul|i?div", name):
             return [Probe(READ, size, memory)]
-        return [Probe(READ, size, memory)] \
-            * (not name.startswith(("mov", "set"))) \
-            + [Probe(WRITE, size, memory)]
+        return (([] if name.startswith(("mov", "set"))
+                 else [Probe(READ, size, memory)])
+                + [Probe(WRITE, size, memory)])
 
     def _size(self, name: str) -> int:
         sized = self._SIZED.fullmatch(name)
@@ -124,8 +126,9 @@ class X86:
         """A leaf function keeps its locals in 128 bytes below the stack."""
         address = ""
         if probe.kind in (READ, WRITE, ADDRESS, RETURN):
-            address = f"leaq {probe.operand}, %rdi\n" \
-                + "leaq 136(%rdi), %rdi\n" * ("(%rsp" in probe.operand)
+            address = f"leaq {probe.operand}, %rdi\n"
+            if "(%rsp" in probe.operand:
+                address += "leaq 136(%rdi), %rdi\n"
         call = (f"leaq -128(%rsp), %rsp\npushq %rdi\n{address}"
                 f"pushq ${probe.code}\ncall {probe.entry}\n{label}")
         if probe.kind not in (READ, ADDRESS):
@@ -149,10 +152,10 @@ class Arm:
         if name.startswith("ret"):
             return [Probe(RETURN, 0, "sp")]
         if name in ("bl", "blr"):
-            return [Probe(CALL, 0, operands * (name == "bl"))]
+            return [Probe(CALL, 0, operands if name == "bl" else "")]
         local = re.fullmatch(r"x\d+, (sp|x29), #?(\d+)", operands)
         if local and name in ("add", "sub"):
-            sign = "-" * (name == "sub")
+            sign = "-" if name == "sub" else ""
             return [Probe(ADDRESS, 0, f"{local[1]}, {sign}{local[2]}")]
         memory = re.search(r" \[(.*)\]", operands)
         if memory is None or re.search(":got|:tls|x30", operands):
@@ -169,11 +172,13 @@ class Arm:
             base, _, offset = probe.operand.partition(", ")
             if re.fullmatch(r"#?-?\d*", offset):
                 address, offset = f"mov x30, {offset or 0}\n", "x30"
-            address += f"add x0, {base}, {offset}\n" \
-                + "add x0, x0, 32\n" * (base == "sp")
+            address += f"add x0, {base}, {offset}\n"
+            if base == "sp":
+                address += "add x0, x0, 32\n"
         guard = ("adrp x30, conclave_is_recorded\n"
                  "ldrb w30, [x30, :lo12:conclave_is_recorded]\n"
-                 f"cbz w30, {_SKIP}f\n") * (probe.kind in (READ, ADDRESS))
+                 f"cbz w30, {_SKIP}f\n"
+                 if probe.kind in (READ, ADDRESS) else "")
         return (f"stp x0, x30, [sp, -32]!\n{guard}{address}"
                 f"mov x30, {probe.code}\n"
                 f"str x30, [sp, 16]\nbl {probe.entry}\n{label}"

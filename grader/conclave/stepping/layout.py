@@ -53,8 +53,8 @@ class Scalar(NamedTuple):
                 self.size >= 4 or self.type.encoding == _BOOLEAN):
             return fill
         # A small number may have the same bytes by chance.
-        return self._number(raw) + " (or uninitialized)" * (
-            fill == _FILLS[FRESH])
+        return (self._number(raw)
+                + (" (or uninitialized)" if fill == _FILLS[FRESH] else ""))
 
     def _number(self, raw: int) -> str:
         bits = self.bits or 8 * self.size
@@ -161,10 +161,13 @@ def scalars_within(kind: Optional[Die], offset: int,
 def fields(kind: Optional[Die]) -> Tuple[Tuple[str, Scalar], ...]:
     """The names and scalars of a summary, in which a span is only its text."""
     spans = {one.path.rpartition(".")[0] for one in scalars(kind) if one.span}
-    return tuple(((owner if one.span else one.path).lstrip("."), one)
-                 for one in scalars(kind)
-                 for owner in [one.path.rpartition(".")[0]]
-                 if one.span or owner not in spans)
+    named = []
+    for scalar in scalars(kind):
+        owner = scalar.path.rpartition(".")[0]
+        if scalar.span or owner not in spans:
+            named.append(((owner if scalar.span else scalar.path).lstrip("."),
+                          scalar))
+    return tuple(named)
 
 
 def _within(kind: Optional[Die], path: str, at: int, low: int, high: int,

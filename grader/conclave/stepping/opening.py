@@ -54,7 +54,7 @@ def choose(run: Dict[str, Any], lines: Sequence[Line],
         event = graph.opening("event" if own else "before", start[0])
     if run["why"] == "asked" or decided.get("crashed") and own:
         return [event]
-    past = graph.past(graph.senders(run["open"]) * (not own) + start)
+    past = graph.past(([] if own else graph.senders(run["open"])) + start)
     cause = next((graph.opening("cause", turn) for turn in past
                   if graph.decides(turn)), None)
     if run["why"] in ("waits", "last"):  # no message was wrong
@@ -65,7 +65,7 @@ def choose(run: Dict[str, Any], lines: Sequence[Line],
         turn[0] > run["open"], abs(turn[0] - run["open"])))
     found = (graph.find(line, past + others) for line in lines)
     named = next(filter(None, found), None)
-    order = [event] * event_first + [named, cause, event]
+    order = ([event] if event_first else []) + [named, cause, event]
     places = {one[1:]: one for one in order if one}
     return list(places.values())
 

@@ -127,11 +127,15 @@ def _stages(order: Order, lab: LabResult, test: TestResult,
 def _sources(builder: Builder, recipe: Recipe,
              stages: Sequence[str]) -> List[Source]:
     """Only files that were submitted, and compiled as they are."""
-    return [Source(folder / name, short_path(pathlib.Path(origin, name)),
-                   content.decode("utf-8-sig", errors="replace"))
-            for folder, compiled in recipe.copies.items()
-            if folder.name in stages
-            for origin, files in [builder.sources[folder.name]]
-            for name, content in sorted(files.items())
-            if name.endswith((".c", ".h")) and compiled.get(name) in (
-                content, content.removeprefix(codecs.BOM_UTF8))]
+    sources = []
+    for folder, compiled in recipe.copies.items():
+        if folder.name in stages:
+            origin, files = builder.sources[folder.name]
+            for name, content in sorted(files.items()):
+                if name.endswith((".c", ".h")) and compiled.get(name) in (
+                        content, content.removeprefix(codecs.BOM_UTF8)):
+                    sources.append(
+                        Source(folder / name,
+                               short_path(pathlib.Path(origin, name)),
+                               content.decode("utf-8-sig", errors="replace")))
+    return sources

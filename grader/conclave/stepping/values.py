@@ -63,8 +63,11 @@ class Memory:
             text = self._field(one, data[one.offset:])
             if text is not None:
                 parts.append(f"{name}: {text}")
-        return "{" + ", ".join(parts + ["…"] * (len(parts) < len(fields))) \
-            + "}" if parts else None
+        if not parts:
+            return None
+        if len(parts) < len(fields):
+            parts.append("…")
+        return "{" + ", ".join(parts) + "}"
 
     def target_text(self, pointer: Scalar, address: int, text: str) -> str:
         """Adds what a pointer leads to, if its own text does not show that."""
@@ -126,4 +129,4 @@ def _entries(data: bytes, size: int) -> str:
         at += _ENTRY_HEAD.size + length
         parts.append(f"term {term} "
                      + quoted(data[at - length:at], at > len(data)))
-    return "[" + ", ".join(parts + ["…"] * (at < size)) + "]"
+    return "[" + ", ".join(parts + (["…"] if at < size else [])) + "]"

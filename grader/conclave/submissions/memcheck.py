@@ -34,7 +34,7 @@ class MemcheckBuild:
         target = f"memcheck-{self.recipe.lab}"
         out = self.recipe.out.with_name(f"{self.recipe.out.name}.{tool}")
         files = [out / f"{target}.so",
-                 *[self.builder.folder / "sim-asan"] * (tool == ASAN)]
+                 *([self.builder.folder / "sim-asan"] if tool == ASAN else [])]
         text, made = self.builder.rebuild(
             self.recipe, [target, f"MEMCHECK={tool}"], out, files)
         if made:

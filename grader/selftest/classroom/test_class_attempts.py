@@ -38,9 +38,10 @@ class WithIntake(IntakeClass):
         return "d --lab rpc"
 
     def canvas(self, day, score):
-        self.code(f"d{day}/bob_{'LATE_' * (day > 1)}7_5{day}_a.c", score)
+        self.code(f"d{day}/bob_{'LATE_' if day > 1 else ''}7_5{day}_a.c",
+                  score)
         self.write("t.csv", f"id,submitted\n7,2026-10-0{day} 9:00\n")
-        return f"d{day} --lab rpc" + " --roster t.csv" * (day > 1)
+        return f"d{day} --lab rpc" + (" --roster t.csv" if day > 1 else "")
 
     def moodle(self, day, score):
         self.code(f"d{day}/bob_7_assignsubmission_file/a.c", score)

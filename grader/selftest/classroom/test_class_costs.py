@@ -56,7 +56,7 @@ class Costs(Results):
         path.write_bytes(data)
         ran = subprocess.run(
             [sys.executable, ROOT / "grader/grade-class", self.folder / source,
-             "--look", "--lab", "rpc", *[option, path] * bool(option)],
+             "--look", "--lab", "rpc", *([option, path] if option else [])],
             preexec_fn=cap, capture_output=True, text=True)
         self.assertIn(ran.returncode, (0, 1, 2), ran.stderr)
         self.assertNotIn("Traceback", ran.stderr)

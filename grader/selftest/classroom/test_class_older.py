@@ -125,7 +125,7 @@ class Older(Results):
                 cwd=top, capture_output=True, text=True, env={
                     "PATH": os.environ["PATH"], "HOME": str(top),
                     "CONCLAVE_COURSE":
-                    "course.ini" * (top / "course.ini").exists()})
+                    "course.ini" if (top / "course.ini").exists() else ""})
             self.assertEqual(done.stderr, "")
             self.said = done.stdout
             found.append((done.returncode, [

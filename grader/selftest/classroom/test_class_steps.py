@@ -47,12 +47,13 @@ class Steps(IntakeClass):
                                "2-election/election.c").read_text().split()[1]
 
         def results(tests):
-            return [one_test(
-                f"election/{test.name}", test.points * (test.name != failing),
-                test.points, "failed" if test.name == failing else "passed",
-                part=test.part,
-                observed=f"{args['--submission']}/x.c is wrong")
-                for test in tests]
+            return [one_test(f"election/{test.name}",
+                             test.points if test.name != failing else 0,
+                             test.points,
+                             "failed" if test.name == failing else "passed",
+                             part=test.part,
+                             observed=f"{args['--submission']}/x.c is wrong")
+                    for test in tests]
 
         lab = one_lab("election", results(self.course.tests))
         store.write_json(pathlib.Path(args["--checks-file"]), {

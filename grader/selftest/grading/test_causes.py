@@ -142,10 +142,12 @@ class Causes(unittest.TestCase):
 
     def test_the_causes_add_up_after_the_instructors_decisions(self):
         for rng, grade in random_grades():
-            tests = {test["name"]: (rng.uniform(0, 1) * most, most)
-                     for lab in grade["labs"] for test in lab["tests"]
-                     for most in [rng.choice((test["max_score"], 2.5))]
-                     if rng.random() < 0.3}
+            tests = {}
+            for lab in grade["labs"]:
+                for test in lab["tests"]:
+                    most = rng.choice((test["max_score"], 2.5))
+                    if rng.random() < 0.3:
+                        tests[test["name"]] = (rng.uniform(0, 1) * most, most)
             score, most = round(rng.uniform(0, 90), 2), 90
             total = f"{score:g} of {most} points"
             view = shown.look(for_student.adjusted(grade, for_student.Final(

@@ -106,7 +106,8 @@ class Export(unittest.TestCase):
             exported = [history.convert(text, form)[0] for text in texts]
             self.assertEqual(self.verdicts(exported, form),
                              ["linearizable"] * len(texts), form)
-            for line in "".join(exported).splitlines() * (form in LINES):
+            for line in ("".join(exported).splitlines()
+                         if form in LINES else []):
                 self.assertTrue(re.fullmatch(LINES[form], line), line)
 
     def test_violations_stay_violations(self):

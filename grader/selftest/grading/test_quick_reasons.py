@@ -21,8 +21,9 @@ class Floods(unittest.TestCase):
         limits, frames, found = flood.Flood(scripted), [], []
         for call in range(calls):
             for kind, frm, to in ("REQUEST", 1, 2), (answer, 2, 1):
-                frames.append(Frame(kind, 32, call, b"%d" % (call * varies),
-                                    len(frames) + 1, call * gap_us, frm, to))
+                frames.append(
+                    Frame(kind, 32, call, b"%d" % (call if varies else 0),
+                          len(frames) + 1, call * gap_us, frm, to))
                 found.append(limits.check(frames))
         return [one.node for one in found if one]
 

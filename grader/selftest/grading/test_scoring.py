@@ -115,8 +115,8 @@ class Properties(unittest.TestCase):
         for _, tests in random_labs():
             before = lab_of(tests).score
             for at, one in enumerate(tests):
-                for verdict in VERDICTS[1 + one.held:] * (one.passed
-                                                          or one.held):
+                for verdict in VERDICTS[
+                        1 + one.held:] if one.passed or one.held else ():
                     worse = dataclasses.replace(one, status="failed",
                                                 held=verdict == "held")
                     self.assertLessEqual(

@@ -279,7 +279,7 @@ class InBrowser(unittest.TestCase):
     def press(self, *keys):
         for key in keys:
             self.browser.do("Input.dispatchKeyEvent", type="keyDown", key=key,
-                            text="\r" * (key == "Enter"))
+                            text="\r" if key == "Enter" else "")
 
     def text(self, selector):
         return self.browser.run(
@@ -347,12 +347,13 @@ class Openings(InBrowser):
         """gcc gives the common exit of several returns the first one's line.
         """
         lines = [one["text"].split("\n") for one in run["files"]]
-        returns = [
-            (step["n"], call) for step in run["steps"]
-            for call, line in {tuple(one[:2])
-                               for one in step.get("visits", ())}
-            for file in [run["functions"][step["calls"][call][0]][1]]
-            if lines[file][line - 1].lstrip().startswith("return")]
+        returns = []
+        for step in run["steps"]:
+            for call, line in {
+                    tuple(one[:2]) for one in step.get("visits", ())}:
+                file = run["functions"][step["calls"][call][0]][1]
+                if lines[file][line - 1].lstrip().startswith("return"):
+                    returns.append((step["n"], call))
         self.assertGreater(len(returns), 100)
         self.assertEqual(len(returns), len(set(returns)))
 

@@ -94,8 +94,8 @@ class Verdicts(WithLabs):
             running = self.start(folder)
             for step in running.progress.of_lab(running.step):
                 shutil.rmtree(self.top / "build", ignore_errors=True)
-                for session in (running, self.start(folder)) * bool(
-                        step.task.code):
+                for session in (
+                        running, self.start(folder)) if step.task.code else ():
                     settle(session, passing)
                     self.assertEqual(session.step.id, step.id)
                     self.assertFalse(session.shows_failure, step.id)

@@ -44,9 +44,11 @@ RULE = "1 a.c in first: if (n > LIMIT)\n  { ... } =>\n"
 @functools.lru_cache(maxsize=None)
 def labs():
     """The cuts of each lab, and whether it is an elective."""
-    return [(cuts, one.lab.elective)
-            for one in discover.load_all(ROOT / "labs")
-            for cuts in [Tasks(ROOT / "solution" / one.lab.folder)]]
+    labs = []
+    for course in discover.load_all(ROOT / "labs"):
+        cuts = Tasks(ROOT / "solution" / course.lab.folder)
+        labs.append((cuts, course.lab.elective))
+    return labs
 
 
 class Labs(unittest.TestCase):

@@ -65,7 +65,8 @@ class LargeRun(Run):
     def load(self, prefix, count, value):
         """A new key is refused exactly if its shard has no space for it."""
         nodes = self.nodes
-        slack = RECORD_BYTES * (self.is_mixed or self.lab == "transactions")
+        slack = (RECORD_BYTES if self.is_mixed or self.lab == "transactions"
+                 else 0)
         by_shard = [[] for _ in range(16)]
         for key in (b"%s%05d" % (prefix, n) for n in range(count)):
             by_shard[shard_of(key)].append(key)

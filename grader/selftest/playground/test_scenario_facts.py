@@ -138,9 +138,11 @@ class InitialStates(unittest.TestCase):
             setup = checks = ""
             for number, one in facts.items():
                 term, vote, log = one["term"], one["vote"], one["log"]
-                setup += f"log {number} {log}\n" * (log != "none")
-                setup += f"term {number} {term} {vote}\n".replace("none", "") \
-                    * (term != "0")
+                if log != "none":
+                    setup += f"log {number} {log}\n"
+                if term != "0":
+                    setup += (
+                        f"term {number} {term} {vote}\n".replace("none", ""))
                 checks += f"expect {number} term={term} vote={vote} "
                 checks += f"log={log}\n"
             self.assertEqual(initial.warning(parse(setup)), "", setup)

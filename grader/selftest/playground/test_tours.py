@@ -183,5 +183,5 @@ class Challenges(unittest.TestCase):
             self.assertEqual(alarms(played(text)), [], commands)
             text = "bug retry-applied-twice\n" + text
             self.assertEqual([one.rule for one in alarms(played(text))],
-                             ["linearizability"] * is_wrong, commands)
+                             ["linearizability"] if is_wrong else [], commands)
             self.assertEqual(graded(text).passed, not is_wrong, commands)

@@ -156,9 +156,13 @@ class Text(InDirectory):
 class KitPackage(InDirectory):
     def test_every_page_gives_one_maximum_and_nothing_is_doubted(self):
         courses = discover.load_all(ROOT / "labs")
-        package = files.package(ROOT, courses, plan=self.plan("".join(
-            f"[lab {one.lab.name}]\n" + "parts = A B\npoints = A: 77\n" * (
-                one.lab.name == "election") for one in courses)))
+        package = files.package(
+            ROOT, courses,
+            plan=self.plan(
+                "".join(f"[lab {one.lab.name}]\n"
+                        + ("parts = A B\npoints = A: 77\n"
+                           if one.lab.name == "election" else "")
+                        for one in courses)))
         self.assertEqual(inspection.check(ROOT, package), [])
         archive.write_folder({maximum.RECORD: package[maximum.RECORD]},
                              self.root / "package")

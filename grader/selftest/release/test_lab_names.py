@@ -43,10 +43,13 @@ class LabNames(unittest.TestCase):
         discover.load_all(ROOT / "labs")
         promised = {"conclave_lab_4_persistence.steps.begin c * state="}.union(
             *released("signatures").values())
+        refused = []
+        for line in sorted(promised):
+            name, *args = line.split()
+            if not signatures.accepts(pkgutil.resolve_name(name), args):
+                refused.append(line)
         self.assertEqual(
-            [line for line in sorted(promised)
-             for name, *args in [line.split()]
-             if not signatures.accepts(pkgutil.resolve_name(name), args)],
+            refused,
             REDEFINED)
 
     def test_a_changed_parameter_is_noticed(self):

@@ -27,7 +27,7 @@ def simulate(command, plan, *words, schedule=None, options=()):
         file.flush()
         return subprocess.run(
             [sim, *options, command, code, f"plan={plan}", *words,
-             "without=" + "confirmed" * (lab == "membership"),
+             "without=" + ("confirmed" if lab == "membership" else ""),
              *([] if schedule is None else [f"schedule={file.name}"])],
             text=True, errors="replace", stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT).stdout

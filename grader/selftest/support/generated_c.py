@@ -111,8 +111,10 @@ def _block(rng, depth, extra, is_in_loop):
                      "«»break;", "case 1:", *inner(),
                      "default:", *inner(), "}"]
         elif kind == 6:
-            lines = ["if («@ > 6»)", rng.choice(
-                ["return «@»;", *["«»break;", "«»continue;"] * is_in_loop])]
+            lines = ["if («@ > 6»)",
+                     rng.choice(["return «@»;",
+                                 *(["«»break;", "«»continue;"]
+                                   if is_in_loop else [])])]
         else:
             lines = [f"«{rng.choice(_SIMPLE)}»;"]
         yield from (_fill(rng, line, extra) for line in lines)
@@ -213,8 +215,9 @@ def _print(name):
     pointer = re.match(r"[(*]*(p|q|w\d|key)\b", name)
     if pointer is None:
         return f'PRINT("{name}", {name});'
-    guard = f"IS_SET({pointer[1].replace('key', 'key.data')})" \
-        + f" || !{name}" * (name in ("w0", "w1"))
+    guard = f"IS_SET({pointer[1].replace('key', 'key.data')})"
+    if name in ("w0", "w1"):
+        guard += f" || !{name}"
     return f'if ({guard}) PRINT("{name}", {name});'
 
 
@@ -238,7 +241,8 @@ def observe(functions, names, directory):
         errors="replace")
     for line in output.split("\n")[1:]:
         if line.startswith("@"):
-            runs += [[]] * (line == "@0")
+            if line == "@0":
+                runs.append([])
             runs[-1].append(State(int(line[1:]), texts, addresses))
             texts, addresses = {}, {}
         else:

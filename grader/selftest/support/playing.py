@@ -127,7 +127,8 @@ class Page(Browser):
             code = {"Enter": 13, "Tab": 9, "Escape": 27}.get(key, 0)
             for kind in "keyDown", "keyUp":
                 self.do("Input.dispatchKeyEvent", type=kind, key=key,
-                        windowsVirtualKeyCode=code, text="\r" * (code == 13))
+                        windowsVirtualKeyCode=code,
+                        text="\r" if code == 13 else "")
             self.settle()
 
     def fill(self, name, text):

@@ -77,7 +77,7 @@ class Machine:
         """Runs a program there: its exit status, and what it printed."""
         confine = pathlib.Path(cwd) / ".confine"
         shutil.copy2(CONFINE, confine)
-        lines = [_LOOPBACK] * (not self.network)  # the kit may lie in /tmp
+        lines = [] if self.network else [_LOOPBACK]  # the kit may lie in /tmp
         lines.append(f"mount -t tmpfs -o {self.tmp} tmpfs /tmp")
         for one in self.read_only:
             name = shlex.quote(str(one))
@@ -92,7 +92,8 @@ class Machine:
         kinds = ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
         before = _children_s()
         done = subprocess.run(
-            ["unshare", *kinds, *["--net"] * (not self.network), "sh", "-ec",
+            ["unshare", *kinds, *([] if self.network else ["--net"]), "sh",
+             "-ec",
              "\n".join(lines)],
             cwd=cwd, env={**ENV, **self.env}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)

@@ -97,7 +97,7 @@ class Checker:
             if not left:
                 return None
             found = self._run(files, left + [one.name for one in also],
-                              ["-x"] * (not also))
+                              [] if also else ["-x"])
             known.update((self._keys[name], found[name]) for name in found)
             also = ()
             path.write_text(json.dumps(known))

@@ -153,7 +153,8 @@ class Commands:
                 continue
             _say(f"{one.step:<4}{one.name}:",
                  f"caught by {test}" if test else "MISSED")
-            caught += [one] * bool(test)
+            if test:
+                caught.append(one)
             if one.bug and self._options.record:
                 one.record(self._cuts, "Revealed by", "")
                 yield from () if test else self._reveal(one)

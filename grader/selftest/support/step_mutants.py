@@ -75,7 +75,7 @@ class Mutant(NamedTuple):
         path = planted.path_of(cuts.directory.parent, self.name)
         text = re.sub(rf"(?m)^{key}:.*\n", "", path.read_text())
         path.write_text(re.sub(r"(?m)^(?=diff --git |--- )",
-                               f"{key}: {value}\n" * bool(value), text, 1))
+                               f"{key}: {value}\n" if value else "", text, 1))
 
 
 def seeded(cuts: Tasks) -> List[Mutant]:

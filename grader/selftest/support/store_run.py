@@ -174,7 +174,8 @@ class Run:
                 self.oracle, [[b"exists", key], [b"strlen", key]])
             growth[shard_of(key)] += exists * size_of(key, bytes(length)) \
                 - self.nodes.sizes.get(key, 0)
-        limit = SHARD_BYTES - RECORD_BYTES * (self.lab == "transactions")
+        limit = (SHARD_BYTES
+                 - (RECORD_BYTES if self.lab == "transactions" else 0))
         self.test.assertTrue(any(
             more > 0 and self.nodes.shard_sizes[shard] + more > limit
             for shard, more in growth.items()), f"OOM, but {growth} fits")
@@ -212,10 +213,10 @@ class Run:
     def step(self):
         steps = {self.step_alone: 40, self.step_pipeline: 20,
                  self.step_session: 12, self.step_text: 5,
-                 self.step_multi: 15 * (b"multi" in self.table),
+                 self.step_multi: 15 if b"multi" in self.table else 0,
                  self.step_large_value: 4,
                  self.step_clear_shard: 5,
-                 self.step_fill_shard: 2 * self.nodes.is_sharded}
+                 self.step_fill_shard: 2 if self.nodes.is_sharded else 0}
         self.rng.choices(list(steps), steps.values())[0]()
 
     def execute(self, node, requests):
@@ -283,7 +284,8 @@ class Run:
         requests = [self.draw_among_others()
                     for _ in range(rng.choice((1, 2, 2, 5)))]
         watch = self.request(b"watch", self.generator.key(), TAGS[1] + b"a")
-        head = [watch] * (rng.random() < 0.3 and not watch.breaks_protocol)
+        head = ([watch] if rng.random() < 0.3 and not watch.breaks_protocol
+                else [])
         node, before = self.node_for(requests[0]), self.state(requests)
         *queued, reply = self.send(node, [
             *head, self.request(b"multi"), *requests, self.request(b"exec")])
@@ -316,7 +318,8 @@ class Run:
         words = [name, key]
         if name in (b"set", b"cas"):
             words.append(b"%d" % rng.choice((0, LONG_TTL, 1 << 51, 1 << 63)))
-            words += [b"%d" % before.get(key, (0, 0))[1]] * (name == b"cas")
+            if name == b"cas":
+                words.append(b"%d" % before.get(key, (0, 0))[1])
             words.append(b"%d\r\n%s" % (len(value), value))
         self.recent.append(f"text: {Request(None, words)}")
         port = self.nodes.port(rng.choice(list(self.nodes.binaries)), "text")

@@ -111,7 +111,10 @@ class Tasks(Partial):
                 r"(?<![\w.>])(\w+)\s*\(", c_source.code_of(text))
                 if name not in static]
 
-        return list(dict.fromkeys(
-            name for _, old, new in self._changes(label)
-            for before, after in [(calls(old), calls(new))] for name in after
-            if after.count(name) > before.count(name)))
+        added = []
+        for _, old, new in self._changes(label):
+            before, after = (calls(old), calls(new))
+            for name in after:
+                if after.count(name) > before.count(name):
+                    added.append(name)
+        return list(dict.fromkeys(added))

@@ -44,7 +44,7 @@ class CloneTerm:
                 *dates[:-1], dates[-1] + rng.choice((0.01, 0.01, 24, 200))]
             owner = f"group-{number}" if self.kind == "group" else who
             self.facts[f"ds-rpc-{owner}"] = Repository(
-                [who, *[f"{who}2"] * (self.kind == "group")],
+                [who, *([f"{who}2"] if self.kind == "group" else [])],
                 list(zip(dates, pushes, rng.sample(range(1, 10), 3))),
                 rng.choice((None, -60, -10, 20)))
         if self.kind != "plain":
@@ -97,7 +97,8 @@ class CloneTerm:
             "&& git fast-import --quiet && git reset -q --hard && git "
             "rev-list HEAD", shell=True, input=stream, text=True,
             env={"PATH": os.environ["PATH"]}).split()
-        link = f"https://github.com/o/{name}/compare/a...b" * self.has_links
+        link = (f"https://github.com/o/{name}/compare/a...b"
+                if self.has_links else "")
         return [
             f"{who},,,,,1,1,{at(date):%Y-%m-%dT%H:%M:%SZ},"
             f"submit/{at(push):%Y-%m-%dT%H-%M-%SZ}-{commit[:7]},,{link},,\n"
@@ -123,9 +124,10 @@ class CloneTerm:
             + "".join(f"  {who}: {at(24 * one.extension):%Y-%m-%d}\n"
                       for one in self.facts.values() if one.extension
                       for who in one.members))
-        said = test.do(
-            "d --lab rpc" + " --roster times.csv" * (self.kind == "plain"),
-            None)
+        said = test.do("d --lab rpc"
+                       + (" --roster times.csv" if self.kind == "plain"
+                          else ""),
+                       None)
         self.log.append(said)
         rows = test.table("rpc-results/marks.csv", "student")
         for one in self.facts.values():
@@ -141,7 +143,8 @@ class CloneTerm:
             for member in one.members:
                 test.assertEqual(
                     rows[member]["final"],
-                    f"{score * (10 - days) / 10 * (days <= 3):g}", member)
+                    f"{score * (10 - days) / 10 if days <= 3 else 0:g}",
+                    member)
             limit = max(24 * one.extension,
                         0 if self.kind == "plain" else push)
             # A later graded commit shows that the branch was abandoned.

@@ -101,6 +101,9 @@ def _grade(facts, lab, student, left):
 
 
 def term_percent(facts, found, student):
-    shares = [100 * grade[0] / grade[1] for name in facts.labs
-              for grade in [found[name, student]] if grade != EXCUSED]
+    shares = []
+    for name in facts.labs:
+        grade = found[name, student]
+        if grade != EXCUSED:
+            shares.append(100 * grade[0] / grade[1])
     return sum(shares) / len(shares) if shares else EXCUSED

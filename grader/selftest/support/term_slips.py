@@ -183,7 +183,8 @@ class SlipperyTerm(Term):
 
     def wrong_download(self, name):
         """Last week's download. It is refused if it has a platform's ids."""
-        download = [words[0] for other in [self.other_lab(name)]
+        other = self.other_lab(name)
+        download = [words[0]
                     for words in self.commands if words[2] == other][-1]
         is_known = self.is_from_canvas and \
             pathlib.Path("course.ini").read_text() == self.texts["course.ini"]
@@ -235,10 +236,12 @@ class SlipperyTerm(Term):
         status, said = super().command(*words)
         listed, before = listed_in(said), self.marks
         self.named.update(listed)
-        self.marks = {**before, **{
-            lab: self.test.table(path, "name") for lab in self.facts.labs
-            for path in [pathlib.Path(f"{lab}-results/marks.csv")]
-            if path.exists()}}
+        tables = {}
+        for lab in self.facts.labs:
+            path = pathlib.Path(f"{lab}-results/marks.csv")
+            if path.exists():
+                tables[lab] = self.test.table(path, "name")
+        self.marks = {**before, **tables}
         own = next((lab for lab in self.marks if f"{lab}-results" in words),
                    "")
         for lab in before:
@@ -248,7 +251,8 @@ class SlipperyTerm(Term):
         if status == 2:
             self.test.assertEqual(self.marks, before)
         else:
-            self.commands += [words] * (not self.is_slipping)
+            if not self.is_slipping:
+                self.commands.append(words)
             self.counted |= {
                 (own, pathlib.Path(file).read_bytes())
                 for option, file in zip(words, words[1:]) if option in OPTIONS}

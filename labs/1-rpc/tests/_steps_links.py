@@ -127,7 +127,7 @@ async def _check_pongs(c: Cluster, stream: Any, count: int) -> None:
                     if one.call_id in ids), None)
     c.note(f"node {stream.seat} sends "
            + ("a PING" if count == 1 else f"{count} PINGs at once")
-           + f" on a stream that node {dialler} dialled" * bool(dialler))
+           + (f" on a stream that node {dialler} dialled" if dialler else ""))
     for number, call_id in enumerate(ids, 1):
         with expecting(f"PING {number} of {count} is answered on its stream"):
             frame = await stream.recv(1)

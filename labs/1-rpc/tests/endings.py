@@ -71,7 +71,7 @@ async def start_call(c: Cluster, seat: Seat, kind: str, options: Any = (),
     name = f"call-{len(c.frames)}"
     before, behind = KINDS[kind]
     order = await begin(c, 1, *before, name, *behind,
-                        *[session or name] * ("SESSION" in behind),
+                        *([session or name] if "SESSION" in behind else []),
                         "NAME", name, *options)
     return Call(name, order, await request_of(seat, name))
 
@@ -303,7 +303,8 @@ async def start_too_late(c: Cluster, kind: str, state: str) -> None:
     before, behind = KINDS[kind]
     fired_ms = c.now_ms()
     order = await begin(c, 1, *before, "late", *behind,
-                        *["late"] * ("SESSION" in behind), "BEGIN", state)
+                        *(["late"] if "SESSION" in behind else []), "BEGIN",
+                        state)
     seen = await outcome_of(Call("late", order, None), kind)
     c.check(seen == wanted, observed=seen,
             expected=f"{kind} that starts {when} returns {wanted}",

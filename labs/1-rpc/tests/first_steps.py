@@ -29,8 +29,9 @@ async def check_read(c: Cluster, chunks: Sequence[bytes], wanted: List[Any],
     found = await c.cmd(1, "FRAME.READ", *chunks)
     c.check(found == wanted, observed=f"frame_next returned {short(found)}",
             expected=f"for {what}, frame_next returns {short(wanted)}"
-                     + ", with each frame as [type, method, call id, payload]"
-                     * any(isinstance(one, list) for one in wanted), hint=hint)
+            + (", with each frame as [type, method, call id, payload]"
+               if any(isinstance(one, list) for one in wanted) else ""),
+            hint=hint)
 
 
 async def _check_header(c: Cluster, kind: int, method: int, call_id: int,

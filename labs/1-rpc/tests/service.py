@@ -76,7 +76,8 @@ async def cancelled_makes_room(c):
                            "the handlers of four requests have started")
         if turn == 2:
             stream.reset()
-        for call in (calls[1::2] + calls[::2]) * (turn != 2):  # not in order
+        out_of_order = calls[1::2] + calls[::2] if turn != 2 else []
+        for call in out_of_order:
             await stream.send("CANCEL", Service.SLEEP, call)
         await until_served(c, 1, "sleep", 3 * [4 * turn],
                            "all four handlers are stopped")

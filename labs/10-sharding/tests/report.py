@@ -96,17 +96,23 @@ def shard_of_key(key: bytes) -> int:
 
 
 def history(run: FailedRun) -> Optional[History]:
-    named = [run.subject[1]] * (run.subject[0] == "shard")
+    named = [run.subject[1]] if run.subject[0] == "shard" else []
     keys = () if named else failed_keys(run)
     shards = named or sorted(set(map(shard_of_key, keys))) or \
         shards_named(failed_command(run))[:3]
     if not shards and is_idle(run):
-        shards = [move.shard for one in proposals(run)
-                  for move in [move_of(one.entry)] if move][-1:]
+        moved = []
+        for proposal in proposals(run):
+            move = move_of(proposal.entry)
+            if move:
+                moved.append(move.shard)
+        shards = moved[-1:]
     if not shards:
         return None
     events = [*key_events(run, keys), *move_events(run, shards)]
-    name = listed("shard", shards) + f", with {key_subject(keys)}" * bool(keys)
+    name = listed("shard", shards)
+    if keys:
+        name += f", with {key_subject(keys)}"
     return history_of(Subject(*name.split(" ", 1)), events,
                       run.faults({event.node for event in events}))
 
@@ -144,7 +150,7 @@ def group_rows(run: FailedRun) -> Iterator[Tuple[int, List[str]]]:
             for node in run.nodes_of(group)]
         if serving or frozen or not "".join(nodes).isdigit():
             yield group, [str(group), ", ".join(nodes), ranges(serving)
-                          + f"; frozen: {ranges(frozen)}" * bool(frozen)]
+                          + (f"; frozen: {ranges(frozen)}" if frozen else "")]
 
 
 HEADER = ("group", "nodes", "shards that it should serve")

@@ -39,11 +39,12 @@ async def cancelled_anywhere(c: Cluster) -> str:
         seen = await transact(c, c.rng.choice((4, 5)), ["GET", payer],
                               ["GET", payee])
         c.check(seen == [b"4", b"6"] or is_lost and seen == [b"5", b"5"],
-                expected="the balances are 4 and 6" + ", or 5 and 5" * is_lost,
+                expected="the balances are 4 and 6"
+                + (", or 5 and 5" if is_lost else ""),
                 observed=f"the transfer returned {reply!r}, and the balances "
                 f"are {seen!r}",
                 hint="A cancelled End may still reach the home shard. Send "
-                     "the other shards only what the home shard has decided.")
+                "the other shards only what the home shard has decided.")
         if not is_lost:
             break
     c.check(not is_lost, observed="it returned LOST",

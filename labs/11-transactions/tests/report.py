@@ -30,8 +30,13 @@ _READS = ("GET", "MGET", "EXISTS", "TTL")
 
 
 def _steps(run: FailedRun) -> Taken:
-    return [(one, step) for one in sharding.proposals(run)
-            if len(one.entry) >= 27 for step in [step_of(one.entry)] if step]
+    steps = []
+    for proposal in sharding.proposals(run):
+        if len(proposal.entry) >= 27:
+            step = step_of(proposal.entry)
+            if step:
+                steps.append((proposal, step))
+    return steps
 
 
 def _by_hand(command: Optional[Command]) -> Optional[Step]:
@@ -49,17 +54,22 @@ def _names(run: FailedRun, steps: Taken) -> Dict[Stamp, str]:
     """An ID that the test chose stays as it is in the test's commands."""
     chosen = {step.stamp for step in map(_by_hand, run.commands) if step}
     stamps = dict.fromkeys(step.stamp for _, step in steps)
-    return {stamp: text if len(text) <= _MAX_ID or stamp in chosen
-            else f"T{number}"
-            for number, stamp in enumerate(stamps, 1)
-            for text in [f"{stamp[0]}.{stamp[1]}"]}
+    labels = {}
+    for number, stamp in enumerate(stamps, 1):
+        text = f"{stamp[0]}.{stamp[1]}"
+        labels[stamp] = (text if len(text) <= _MAX_ID or stamp in chosen
+                         else f"T{number}")
+    return labels
 
 
 def _events(run: FailedRun, steps: Taken, stamps: Collection[Stamp]
             ) -> List[Event]:
     """A step that the test took by hand is shown as its command."""
-    by_hand = {one: step[:3] for one in run.commands
-               for step in [_by_hand(one)] if step and step.stamp in stamps}
+    by_hand = {}
+    for command in run.commands:
+        step = _by_hand(command)
+        if step and step.stamp in stamps:
+            by_hand[command] = step[:3]
     names, known = _names(run, steps), set(by_hand.values())
     latest: Dict[str, Event] = {}  # retries share a line
     for one, step in steps:
@@ -116,7 +126,7 @@ def history(run: FailedRun) -> Optional[History]:
         name = f"{step.stamp[0]}.{step.stamp[1]}"
         label = _names(run, steps).get(step.stamp, name)
         subject = Subject("transaction",
-                          name + f" ({label})" * (label != name))
+                          name + (f" ({label})" if label != name else ""))
         events = _events(run, steps, [step.stamp])
         shards = {step.shard}
         if all(event.is_command for event in events):
@@ -144,9 +154,10 @@ def state(run: FailedRun) -> Optional[Table]:
     votes = [(step[1:3], one.call.result["answer"][:2] == _VOTES_YES)
              for one, step in steps if step.act == PREPARE and one.call
              and one.call.result.get("answer", b"")[:2] >= _VOTES_YES]
-    votes += [(step[1:3], not one.error) for one in run.commands
-              for step in [_by_hand(one)]
-              if step and step.act == PREPARE and one.ended_us is not None]
+    for command in run.commands:
+        step = _by_hand(command)
+        if step and step.act == PREPARE and command.ended_us is not None:
+            votes.append((step[1:3], not command.error))
     refused = {place for place, _ in votes} - {
         place for place, is_yes in votes if is_yes}
     ended = {step[1:3] for one, step in steps if step.act == END and one.call
@@ -161,7 +172,7 @@ def state(run: FailedRun) -> Optional[Table]:
             for (shard, stamp), value in is_open.items()
             if value and (shard, stamp) not in refused | ended]
     return replace(table, note="prepared, and no End applied: " + (
-        ", ".join(held[-4:]) or "none") + ", ..." * (len(held) > 4))
+        ", ".join(held[-4:]) or "none") + (", ..." if len(held) > 4 else ""))
 
 
 REPORT = LabReport(history, state, entry=sharding.applied_text(entry_text))

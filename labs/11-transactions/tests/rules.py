@@ -115,7 +115,7 @@ def one_by_one(c: Cluster) -> Optional[Breach]:
                 if decided == UNTOLD else "it decided to "
                 f"{'commit' if decided else 'abort'}, so the other shards "
                 "receive that outcome")
-            hint = _OUTCOME_HINT * (decided not in (None, UNTOLD))
+            hint = _OUTCOME_HINT if decided not in (None, UNTOLD) else ""
         elif act == FORGET and decided == 1 and any(
                 told.get((END, at), UNTOLD) == UNTOLD
                 and (frame.frm, stamp, at) not in here for at in asked):

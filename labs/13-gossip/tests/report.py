@@ -15,7 +15,7 @@ def _event(frame: Frame, what: str) -> Event:
     return Event(frame.time_us, frame.frm,
                  f"node {frame.frm} sends node {frame.to} a "
                  f"{method_name(frame.method)} {frame.type.lower()}{what}"
-                 + " (lost)" * bool(frame.lost), (frame.n,))
+                 + (" (lost)" if frame.lost else ""), (frame.n,))
 
 
 def _history(run: FailedRun) -> Optional[History]:
@@ -32,7 +32,8 @@ def _history(run: FailedRun) -> Optional[History]:
     for frame in run.frames:
         has_it = any(element in frame.payload for element in elements)
         if frame.n in run.proof:
-            events += [*first.values(), _event(frame, " with it" * has_it)]
+            events += [*first.values(),
+                       _event(frame, " with it" if has_it else "")]
         elif has_it and frame.to not in first and \
                 max(frame.delivered_us, default=-1) > ends.get(frame.to, -1):
             first[frame.to] = _event(frame, " with it")

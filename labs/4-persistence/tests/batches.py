@@ -65,7 +65,7 @@ class History:
         await self.seat.give(self.term, prev, prev and self.log[prev - 1][0],
                              self.log[prev:])
         await self.locate(
-            f"{'the replacement of ' * bool(drop)}entry {prev + 1}")
+            f"{'the replacement of ' if drop else ''}entry {prev + 1}")
 
     async def new_term(self) -> None:
         self.term += 1

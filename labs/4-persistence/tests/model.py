@@ -48,7 +48,8 @@ class Model(Leader):
         start = self.has_bytes if it is self.under_way else 0
         if start == size or c.rng.random() < 0.3:
             start = c.rng.randrange(0, size, it.chunk_bytes)
-        end = min(size, start + it.chunk_bytes * (c.rng.random() < 0.9))
+        end = min(size,
+                  start + (it.chunk_bytes if c.rng.random() < 0.9 else 0))
         msg = await self.send_bytes(it, start, end)
         c.check(msg and msg["term"] == self.term, node=1, rule=STEP.format(1),
                 expected=f"a reply with term {self.term}",
@@ -59,9 +60,9 @@ class Model(Leader):
         wanted, step, why = self.foresee(it, start, end)
         c.check(min(msg["next_offset"], size) == wanted, node=1,
                 expected="next_offset "
-                         f"{wanted}{' or more' * (wanted == size)} after "
-                         f"bytes {start} to {end} of the snapshot from term "
-                         f"{it.term} up to entry {it.last}: {why}",
+                f"{wanted}{' or more' if wanted == size else ''} after "
+                f"bytes {start} to {end} of the snapshot from term "
+                f"{it.term} up to entry {it.last}: {why}",
                 observed=str(msg["next_offset"]), rule=STEP.format(step))
         if wanted == size and it.last > self.stored:
             self.stored, self.under_way = it.last, None

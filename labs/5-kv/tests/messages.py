@@ -70,7 +70,7 @@ def entry_text(entry: bytes) -> str:
 
 def commands_text(data: bytes) -> str:
     commands, is_cut = commands_of(data)
-    return _joined([*map(str, commands), *["..."] * is_cut])
+    return _joined([*map(str, commands), *(["..."] if is_cut else [])])
 
 
 def answers_text(data: bytes) -> str:

@@ -29,7 +29,7 @@ _NEWEST = ("labs/7-register/README.md, register/3a: a Get returns the "
 async def _give(c: Cluster, peers: Sequence[Replica], key: str, cell: Cell,
                 nodes: Sequence[int]) -> None:
     """Gives a copy to some of the nodes, which may include node 1."""
-    c.note(f"the copy of '{key}' at node{'s' * (len(nodes) > 1)} "
+    c.note(f"the copy of '{key}' at node{'s' if len(nodes) > 1 else ''} "
            f"{', '.join(map(str, nodes))} is {shown(cell)}")
     for peer in peers:
         if peer.id in nodes:
@@ -45,7 +45,7 @@ def _silence(c: Cluster, peers: Sequence[Replica], *methods: Any) -> None:
         peer.holds, peer.held = set(methods or _BOTH), []
     names = ", ".join(str(peer.id) for peer in peers)
     c.note(f"from now on, {methods[0].name if methods else 'a request'} gets "
-           f"no reply from node{'s' * (len(peers) > 1)} {names}")
+           f"no reply from node{'s' if len(peers) > 1 else ''} {names}")
 
 
 async def _check_ends(c: Cluster, asked: Asked, began_ms: float,

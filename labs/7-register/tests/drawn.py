@@ -61,11 +61,13 @@ async def requests_at_any_time(c):
         for key in sent:
             cell = await two.read(key)
             low = least[key] if is_cut else newest[key]
-            c.check(low <= cell.stamp <= newest[key] and
-                    cell.value == sent[key].get(cell.stamp), node=1,
+            c.check(low <= cell.stamp <= newest[key]
+                    and cell.value == sent[key].get(cell.stamp),
+                    node=1,
                     expected=f"the register '{key}' is "
                     + shown(Cell(low, sent[key].get(low, b"")))
-                    + ", or a newer value that was written" * is_cut,
+                    + (", or a newer value that was written"
+                       if is_cut else ""),
                     observed=shown(cell))
             least[key] = newest[key] = cell.stamp
 

@@ -81,7 +81,8 @@ def _event(calls: List[Call]) -> Event:
                         for text, nodes in outcomes.items())
     return Event(first.time_us, first.frm,
                  f"node {first.frm} sends {_request(calls[0])} -> {replies}"
-                 + f" ({len(calls)} requests)" * (len(calls) > len(last)),
+                 + (f" ({len(calls)} requests)"
+                    if len(calls) > len(last) else ""),
                  calls[0].frames)
 
 
@@ -107,7 +108,9 @@ def state(run: FailedRun) -> Optional[Table]:
     rows: Dict[str, Dict[str, int]] = {}
     for node, (cell, frame) in sorted(newest.items()):
         status = run.status(node)
-        name = str(node) + f" ({status})" * (status != "up")
+        name = str(node)
+        if status != "up":
+            name += f" ({status})"
         rows.setdefault(_cell(cell), {})[name] = frame
     return Table(
         ("replicas", f"newest {key_subject([calls[0].args['key']])} returned "

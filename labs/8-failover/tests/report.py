@@ -71,7 +71,8 @@ def state(run: FailedRun) -> Optional[Table]:
             updates[request.to] = \
                 f"{'took' if call.result['taken'] else 'refused'} {number}"
     monitors = {call.request.to for call in run.calls_of(Method.CHANGE)}
-    rows = [(str(node) + f" ({run.status(node)})" * (run.status(node) != "up"),
+    rows = [(str(node)
+             + (f" ({run.status(node)})" if run.status(node) != "up" else ""),
              "monitor" if node in monitors else _role(node, view),
              updates.get(node, ""), str(view))
             for node, view in sorted(views.items()) if view.number]

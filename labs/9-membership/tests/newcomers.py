@@ -54,7 +54,7 @@ async def _is_added_if_alive(c: Cluster, two: Follower, new: Follower,
         f"node {new.id} {stored}, and {state}", _HINTS[is_alive])
     changes = [one for _, data in two.log[since:] if (one := voters_in(data))]
     wanted = [1, 2, new.id] if is_alive else [1, 2]
-    c.check(changes == [set(wanted)] * is_alive
+    c.check(changes == ([set(wanted)] if is_alive else [])
             and await members(c, 1) == wanted,
             expected=f"the voters are {wanted}, after {int(is_alive)} new "
             "configuration entries", node=1,
