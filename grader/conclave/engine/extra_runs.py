@@ -83,7 +83,8 @@ def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
     steps = tasks.of_lab(directory)
     found = []
     for step in steps[:steps.index(own)] if own else ():
-        found += tasks.tests_of(directory, step, checks)
+        if not step.optional:
+            found += tasks.tests_of(directory, step, checks)
     return found
 
 

@@ -5,8 +5,11 @@
     # look: voted_for        a regular expression for that line
     # near: vote_reply       one for its function, or for a caller
     # unlike: own-disk       puzzles that the same change must not solve
-    # failures: vote-once    the rules and tests that this harm explains
+    # failures: vote-once    the failures that this harm explains
     # harm: A node that ...  what goes wrong without the line
+
+A failure is a violated rule, a violation in one test (RULE@TEST), or the name
+of a test, which stands for its checks inside failure.shows_harm().
 
 The patterns should use the kit's names, which all solutions share. They only
 select and order the changes that are tried.
@@ -22,7 +25,7 @@ from __future__ import annotations
 import functools
 import pathlib
 import re
-from typing import Dict, List, Sequence
+from typing import Dict, List
 
 from basics.sources import glob
 
@@ -112,13 +115,15 @@ def puzzles() -> Dict[str, Puzzle]:
     return {name: Puzzle(SCRIPTS / f"{name}.scenario") for name in _ORDER}
 
 
-def harm_of(reported: TestResult, tests: Sequence[TestResult]) -> str:
-    """The puzzle that shows the harm of a check's failure, or "". A test's
-    name counts only if it found a wrong answer, not a crash or a silence."""
-    is_wrong = reported.status == FAILED and not (
-        reported.at_start or reported.verdict.waited)
-    words = [reported.broken, reported.name * is_wrong,
-             *(one.broken for one in tests if not one.passed)]
+def harm_of(reported: TestResult) -> str:
+    """The puzzle that shows the harm of the reported rule or check, or ""."""
+    if reported.broken:
+        words = [f"{reported.broken}@{reported.name}", reported.broken]
+    elif reported.evidence.saw_harm and reported.status == FAILED \
+            and not reported.verdict.waited:
+        words = [reported.name]
+    else:
+        return ""
     lab = reported.name.partition("/")[0]
     nearest = sorted(puzzles().values(), key=lambda one: one.changes != lab)
     return next((one.name for word in words for one in nearest

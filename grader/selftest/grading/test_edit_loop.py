@@ -70,9 +70,7 @@ class EditLoop(unittest.TestCase):
         screen = "\n".join(text.splitlines()[-39:])
         self.assertRegex(screen, r"FAILED election/one_vote_a_term \(0/4\)")
         self.assertRegex(
-            screen, r"task +Step \d.*\s+labs/2-election/README.md:\d+")
-        self.assertRegex(
-            screen, r"this step:\s+labs/2-election/election.c:\d+")
+            screen, r"test of +Step \d.*\s+labs/2-election/README.md:\d+")
         page = re.search(r"timeline +(\S+)", screen)[1]
         self.assertTrue((self.home / page).is_file())
         self.write()

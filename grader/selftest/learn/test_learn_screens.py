@@ -301,8 +301,11 @@ class WayBack(WithLabs):
         self.edit()
         session.saved()
         session.finish(session.job(), FAILURE)
-        self.assertRegex(page(session),
-                         r"changed since election/1 was done: edit\d+$")
+        changed = r"changed since election/1 was done: edit\d+"
+        self.assertRegex(page(session), f"now fails. {changed} FAILED$")
+        session.outcome = Outcome({"election/2": False}, problem=["FAILED"],
+                                  test="election/grants_a_vote")
+        self.assertRegex(page(session), f"FAILED {changed}$")
 
     def test_a_file_that_cannot_be_saved_stops_the_restore(self):
         session = self.done(1)

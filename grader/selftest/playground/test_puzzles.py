@@ -155,7 +155,9 @@ class OnTheReference(unittest.TestCase):
                  for task in tasks.of_lab(ROOT / "labs" / one.lab.folder)}
         for puzzle in PUZZLES.values():
             self.assertIn(puzzle.after, steps)
-            self.assertEqual({*puzzle.failures} - known, set(), puzzle.name)
+            names = "@".join(puzzle.failures).split("@")
+            self.assertEqual({*filter(None, names)} - known, set(),
+                             puzzle.name)
 
 
 class OnOtherCode(unittest.TestCase):

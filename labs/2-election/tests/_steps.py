@@ -10,6 +10,7 @@ import functools
 from typing import Any
 
 from conclave import Cluster, Method
+from conclave.common.failure import shows_harm
 from conclave.common.tolerance import TOLERANCE_MS
 
 from . import compacted
@@ -50,9 +51,10 @@ async def _check_state(c: Cluster, hint: str, **wanted: Any) -> None:
     with c.story.quiet():
         state = dict(await c.status(1), voted_for=await c.cmd(1, "VOTEDFOR"))
     for name, value in wanted.items():
-        c.check(state[name] == value, node=1, hint=hint,
-                expected=f"{_FIELDS[name]} is {_value_text(name, value)}",
-                observed=f"it is {_value_text(name, state[name])}")
+        with shows_harm(value == "follower" and state[name] == "leader"):
+            c.check(state[name] == value, node=1, hint=hint,
+                    expected=f"{_FIELDS[name]} is {_value_text(name, value)}",
+                    observed=f"it is {_value_text(name, state[name])}")
 
 
 @_voter("Only a higher term resets the role and the vote", needs="adopts_term",

@@ -9,6 +9,7 @@ import asyncio
 import functools
 
 from conclave import Cluster, Method, Seat, follow, sit, test
+from conclave.common.failure import shows_harm
 
 from .follower import SLOW_STORE
 from .machine import RESTORED, _send_snapshot
@@ -130,8 +131,9 @@ async def heartbeats_compared(c: Cluster) -> None:
     await _check_entry(c, two, 2, 3, 2, False,
                        "Call follow only for a request of the current term.")
     for term, index, entry_term in (4, 3, 1), (5, 2, 3):
-        await _check_entry(c, two, term, index, entry_term, False,
-                           "Your entry at that index has a different term.")
+        with shows_harm():
+            await _check_entry(c, two, term, index, entry_term, False,
+                               "Your entry at that index has another term.")
 
 
 @_check("Only a conflict truncates the log", needs="stores_entries",

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any, List, Sequence, Tuple
 
 from conclave import Follower, follow, leads
+from conclave.common.failure import shows_harm
 from conclave.language._load import check_ends_under_load
 
 from ._incidental import _check_lost, _supply_no_op
@@ -254,13 +255,14 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
                   what="the restarted node 1 sends a RequestVote, which shows "
                        "where its log ends")
     last = two.vote_requests[start].msg["last_log_index"]
-    c.check(last >= made.index,
-            expected=f"node 1's log ends at index {made.index} or later, "
-                     "because it reported that entry as committed before the "
-                     "crash",
-            observed=f"node 1's log ends at index {last}", rule=DURABLE, node=1,
-            hint="Count the leader's own copy of an entry only after a sync in "
-                 "the current term has covered it.")
+    with shows_harm():
+        c.check(last >= made.index,
+                expected=f"node 1's log ends at index {made.index} or later, "
+                         "because it reported that entry as committed before the "
+                         "crash",
+                observed=f"node 1's log ends at index {last}", rule=DURABLE, node=1,
+                hint="Count the leader's own copy of an entry only after a sync in "
+                     "the current term has covered it.")
 
 
 # Leadership, confirmed

@@ -12,6 +12,7 @@ import struct
 from typing import Dict, List
 
 from conclave import Cluster, Method, test
+from conclave.common.failure import shows_harm
 
 from ._corruption import _overwritten, _replace_disk
 from .batches import _LONG_FILE, _damage_long_file
@@ -93,11 +94,13 @@ async def reply_waits_for_sync(c: Cluster) -> None:
                  "once if there is nothing to write.")
     c.may_give_up(1)
     await c.disk.set(1, fail=1)
-    c.check(not await _acknowledges(c, two, 1, b"second"),
-            expected="entry 2 is not acknowledged, because no sync succeeds",
-            observed="node 1 acknowledged it",
-            hint="Sync after the write, and pass the sync's result up to the "
-                 "caller of await_store_sync.")
+    with shows_harm():
+        c.check(not await _acknowledges(c, two, 1, b"second"),
+                expected="entry 2 is not acknowledged, because no sync "
+                         "succeeds",
+                observed="node 1 acknowledged it",
+                hint="Sync after the write, and pass the sync's result up to "
+                     "the caller of await_store_sync.")
 
 
 @_test("The sync comes after the write", config=CALM)

@@ -7,6 +7,7 @@ import itertools
 from typing import Any, Callable, List
 
 from conclave import Cluster, test
+from conclave.common.failure import shows_harm
 from conclave.common.resp import encode_command
 from conclave.language.client import describe_reply
 
@@ -374,8 +375,9 @@ async def lone_leader_waits(c: Cluster) -> None:
         await client.set("x", str(value))
     await c.restart(1)
     found = await client.get("x")
-    c.check(found == b"19", expected="GET x returns '19'",
-            observed=repr(found))
+    with shows_harm():
+        c.check(found == b"19", expected="GET x returns '19'",
+                observed=repr(found))
 
 
 @_step("10a", "D", "Only a write needs an open session",
