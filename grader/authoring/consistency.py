@@ -160,6 +160,9 @@ def _tasks(root: pathlib.Path, directory: pathlib.Path, course: Course
                   for file, name in task.code if (file, name) not in defined]
         wrong += [(name, f"no header declares {name}") for name in task.uses
                   if not contracts.find(root, directory.name, name)]
+        wrong += [(test.name, f"{test.name} needs graded=False, because task "
+                   f"{task.label} is optional") for test in course.tests
+                  if task.optional and step_of.get(test.name) == step]
         if not (wrong or task.optional or step in step_of.values()):
             wrong = [("", f"task {task.label} has no test; list one, or write "
                       "optional = yes")]

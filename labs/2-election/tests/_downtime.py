@@ -10,8 +10,7 @@ import os
 import re
 from typing import Dict, List, Optional, Sequence, Tuple
 
-from conclave import Cluster, Method, test
-from conclave.common.failure import GraderError
+from conclave import Cluster, Failure, Method, test
 from conclave.observed._measurement import (PERCENTS, Curve, Measurement,
                                             percentiles, recorded)
 
@@ -108,9 +107,10 @@ async def time_without_leader(c: Cluster) -> Measurement:
     40 ms. In the second half, another node is down as well."""
     chosen = _chosen_range()
     if chosen is None:
-        raise GraderError(
-            f"TIMEOUTS={os.environ['TIMEOUTS']} is not a range such as "
-            f"300-330; give two rising numbers from {_LEAST_MS} to {_MOST_MS}")
+        raise Failure(
+            "TIMEOUTS is a range such as 300-400: two rising numbers of "
+            f"milliseconds from {_LEAST_MS} to {_MOST_MS}",
+            f"TIMEOUTS is '{os.environ['TIMEOUTS']}'; your code was not run")
     times = await _downtimes(c)
     c.check(all(times.values()) or chosen != _THESIS_RANGE,
             "a majority elects a leader after the old leader falls silent",
@@ -130,8 +130,12 @@ async def time_without_leader(c: Cluster) -> Measurement:
                   _row(own, _shown(curve.own)),
                   _row(other, _shown(curve.reference)),
                   _row(thesis, published)]
+    result = "no leader was elected"
+    if curves[0].own:
+        median_ms = curves[0].own[PERCENTS.index(50)]
+        result = f"a new leader takes {median_ms:,.0f} ms at the median"
     return Measurement(
-        f"leaders elected: {sum(map(len, times.values()))}", lines,
+        f"with 1 node down, {result}", lines,
         "Time since the old leader's last heartbeat (ms)",
         "Trials with a new leader (%)", curves,
         series={curve.setting: curve.own for curve in curves},

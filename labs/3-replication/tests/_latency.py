@@ -123,7 +123,7 @@ def _table(*columns: Sequence[float]) -> List[str]:
     return lines
 
 
-@test("Busy local writes take less than 8 ms", part="C", points=0,
+@test("The latency of busy local writes", part="C", points=0,
       graded=False, config=_LOCAL, rule=_STEP + "10e")
 async def busy_writes(c: Cluster) -> Measurement:
     """2,000 writes arrive per second. A link takes 1 ms, and a sync 3 ms."""
@@ -132,7 +132,7 @@ async def busy_writes(c: Cluster) -> Measurement:
     return _measurement(c, network, writes, 8)
 
 
-@test("Writes across regions take less than 82 ms", part="C", points=0,
+@test("The latency of writes across regions", part="C", points=0,
       graded=False, config=_REGIONS, rule=_STEP + "10f")
 async def distant_writes(c: Cluster) -> Measurement:
     """1,000 writes arrive per second. The followers are 35 and 75 ms away."""
@@ -141,7 +141,7 @@ async def distant_writes(c: Cluster) -> Measurement:
     return _measurement(c, network, writes, 82)
 
 
-@test("Reads among writes take less than 4 ms", part="C", points=0,
+@test("The latency of reads among writes", part="C", points=0,
       graded=False, config=_LOCAL, rule=_STEP + "8f")
 async def reads_among_writes(c: Cluster) -> Measurement:
     """400 commands arrive per second, and half of them are CONFIRM. A link
