@@ -36,6 +36,7 @@ from ..course.spec import EXPLORATION, HUNTING, SIM, Test
 from ..engine import workers
 from ..engine.grading import Grading
 from ..engine.trial import Trial
+from ..language.cluster import Cluster
 from ..reports.report import Report
 from ..submissions.build import build_word
 from . import hunt
@@ -114,7 +115,7 @@ def _watched(trial: Trial, drawing: Set[str]) -> Trial:
         return trial
 
     @functools.wraps(trial.spec.function)
-    async def function(c: Any) -> Any:
+    async def function(c: Cluster) -> Any:
         before = c.rng.getstate()
         try:
             return await trial.spec.function(c)

@@ -32,6 +32,7 @@ from ..course import discover
 from ..course.results import OWN
 from ..course.spec import SIM, Lab, Test
 from ..engine import trial
+from ..language.cluster import Cluster
 from ..worlds.sim_process import Simulator
 from .guard import Guard, silence
 
@@ -133,7 +134,7 @@ def _play(order: Dict[str, Any], spec: Test, guard: Guard, pipes: List[int]
     pages = pathlib.Path(order["pages"]) if order.get("pages") else None
     ended_at: List[int] = []
 
-    async def traced(c: Any) -> None:
+    async def traced(c: Cluster) -> None:
         try:
             await spec.function(c)
         except Exception as error:

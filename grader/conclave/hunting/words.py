@@ -11,6 +11,7 @@ from typing import Any, Callable, List
 
 from ..common.resp import encode_command  # noqa: F401 - theirs, too
 from ..course.spec import SIM, test
+from ..language.cluster import Cluster
 from ..observed.frames import Frame
 
 _SMALL = {"segment_bytes": 16384}  # files that take little time to look at
@@ -39,7 +40,7 @@ def hunt(*function: Callable, **cluster: Any) -> Callable:
     return marked
 
 
-def requests(c: Any, method: int, frm: int = 0) -> List[Frame]:
+def requests(c: Cluster, method: int, frm: int = 0) -> List[Frame]:
     """The requests of a method that were sent so far, by all nodes or by
     one."""
     return [one for one in c.frames if one.type == "REQUEST"

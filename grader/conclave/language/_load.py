@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import asyncio
 from typing import Any, Awaitable, Callable, List, Optional
+from .cluster import Cluster
 
 _HEAD_START = 3  # requests that are under way before the wait begins
 
 
 async def check_ends_under_load(
-        c: Any, wait: Callable[[], Awaitable[Any]],
+        c: Cluster, wait: Callable[[], Awaitable[Any]],
         request: Callable[[int], Awaitable[Any]], every_ms: int, *,
         what: str, load: str, hint: str, limit_s: int = 4,
         rule: Optional[str] = None) -> None:

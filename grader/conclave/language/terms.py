@@ -15,6 +15,7 @@ from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence
 from ..common.failure import Failure
 from ..common.tolerance import TOLERANCE_MS
 from ..observed.frames import Frame, Method, method_name
+from .cluster import Cluster
 from .seat import Seat, sit
 
 Fields = Dict[str, Any]
@@ -87,7 +88,7 @@ APPEND_REPLY = Reply(Method.APPEND_ENTRIES, lambda request: {
 class Cases:
     """Node 1 among scripted peers."""
 
-    def __init__(self, c: Any, seats: Sequence[Seat]) -> None:
+    def __init__(self, c: Cluster, seats: Sequence[Seat]) -> None:
         self.c = c
         self.two, self.three, self.four = seats
         self.state = State(10)
@@ -263,7 +264,7 @@ def _listed(fields: Fields) -> str:
     return ", ".join(f"{name} {value}" for name, value in fields.items())
 
 
-async def check_every_role(c: Any, requests: Sequence[Request],
+async def check_every_role(c: Cluster, requests: Sequence[Request],
                            replies: Sequence[Reply]) -> None:
     """Runs all cases that Raft allows."""
     cases = Cases(c, await sit(c, 2, 3, 4))
@@ -283,8 +284,9 @@ async def check_every_role(c: Any, requests: Sequence[Request],
             await cases.reply("candidate", reply, step)
 
 
-async def check_alone(c: Any, work: Optional[Callable[[int], Awaitable[None]]]
-                      = None) -> None:
+async def check_alone(
+        c: Cluster,
+        work: Optional[Callable[[int], Awaitable[None]]] = None) -> None:
     """The only node of a cluster leads one new term after each start. `work`
     runs in each of these terms."""
     last = max(c.spec.logs.get(1, [0]))

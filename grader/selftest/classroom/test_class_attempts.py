@@ -97,6 +97,19 @@ class Downloads(WithIntake):
             self.now += datetime.timedelta(days=30)
             self.assertIn("after the lab closed", self.do(submit(9, 10)))
 
+    def test_a_student_is_pending_until_the_grace_period_ends(self):
+        due = datetime.datetime(2026, 10, 3, 12, tzinfo=datetime.timezone.utc)
+        self.write(
+            "course.ini",
+            COURSE.replace("[late]\n", "[late]\ngrace_minutes = 30\n")
+            + "extensions = bob: 2026-10-03 12:00")
+        self.code("d/bob_7_51_a.c", 0)
+        for minutes, is_pending in (-1, True), (29, True), (31, False):
+            self.now = due + datetime.timedelta(minutes=minutes)
+            output = self.do("d --lab rpc", None)
+            self.assertEqual("no test gives points so far" in output,
+                             is_pending, f"after {minutes} minutes: {output}")
+
     def test_an_older_kits_attempt_keeps_its_time_and_its_lab(self):
         for submit in self.each_platform():
             line = submit(2, 5)

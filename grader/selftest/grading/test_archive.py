@@ -20,6 +20,7 @@ from paths import ROOT
 FILES = {
     "2-election/election.c": (ROOT
                               / "solution/2-election/election.c").read_bytes(),
+    "KIT": b"2-election 1.7\n",
     ".skipped": b"election/1\n"}
 
 

@@ -173,15 +173,18 @@ class Time(unittest.TestCase):
     def test_who_shares_a_processor_is_kept_waiting(self):
         spin = (f"import os; os.sched_setaffinity(0, "
                 f"{{{min(os.sched_getaffinity(0))}}})\nwhile True: pass")
-        pair = [subprocess.Popen([sys.executable, "-c", spin])
-                for _ in range(2)]
-        try:
-            while reaper.kept_waiting_s(pair[0].pid) < 0.1:
-                time.sleep(0.02)
-        finally:
-            for one in pair:
-                one.kill()
-                one.wait()
+        began = time.monotonic()
+        spinners = [subprocess.Popen([sys.executable, "-c", spin]) for _ in range(4)]
+        for spinner in spinners:
+            self.addCleanup(spinner.wait)
+            self.addCleanup(spinner.kill)
+        pid = spinners[0].pid
+        while (ran_s := reaper.look_up(pid).cpu_s) < 0.3:
+            time.sleep(0.02)
+        # It waits about three times as long as it runs, and longer on a busy machine.
+        waited_s = reaper.kept_waiting_s(pid)
+        self.assertGreater(waited_s, 1.5 * ran_s)
+        self.assertLess(waited_s, time.monotonic() - began)
 
     def test_within_gives_the_value_or_times_out(self):
         async def both():

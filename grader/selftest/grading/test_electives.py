@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import io
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 from paths import ROOT
 
 
+from conclave import cli
 from conclave.command import names
 from conclave.course import discover
+from conclave.reports.report import Report
 
 COURSES = discover.load_all(ROOT / "labs")
 ELECTIVES = [one.lab for one in COURSES if one.lab.elective]
@@ -44,7 +48,17 @@ class Electives(unittest.TestCase):
         self.assertIn(f"  {lab.name}/", said)
         self.assertIn("  rpc/", said)
         self.assertNotIn("  kv/", said)
-        self.assertNotIn("counts apart", said)
+
+    def test_only_a_grade_of_the_whole_course_says_that_they_are_left_out(self):
+        def notes(*names):
+            report = Report(io.StringIO())
+            with mock.patch.object(cli, "grade_all", return_value=0):
+                self.assertEqual(cli.main([*names, "--solution"], report), 0)
+            return " ".join(report.notes)
+
+        command = "grader/grade " + " ".join(lab.name for lab in ELECTIVES)
+        self.assertIn(command, notes())
+        self.assertNotIn(command, notes(ELECTIVES[0].name, "rpc"))
 
     def test_a_pattern_with_the_name_is_enough(self):
         lab = ELECTIVES[0]

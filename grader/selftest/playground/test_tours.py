@@ -155,6 +155,10 @@ class Challenges(unittest.TestCase):
                     for step in steps)
                 self.assertRegex(styles, "^--+(good){1,2}$")
                 self.assertTrue(steps[-1]["live"]["puzzle"]["difference"])
+                live = steps[0]["live"]
+                self.assertIn(f"goal {scenario.goal[0]} {live['goal']}",
+                              scenario.lines)
+                self.assertIn(f"hint {live['hint']}", scenario.lines)
                 correct, = endings(replace(scenario, bug=""))
                 self.assertEqual(alarms(correct), [])
 

@@ -1,7 +1,7 @@
 """Runs every student's command in a real container, with Docker or Podman.
 
-Building the image takes minutes, so this needs CONCLAVE_REAL_CONTAINER=1, as
-in `make test-all`. The engine is rootful for root and rootless for another
+Building the image takes minutes, so this needs CONCLAVE_REAL_CONTAINER=1 or
+`make test-all`. The engine is rootful for root and rootless for another
 user. Root can test both, by naming such a user in CONCLAVE_ROOTLESS_USER.
 """
 

@@ -3,8 +3,8 @@ run, and that folders which its nodes have left open whole: keys, times to
 live, versions, sessions, also when the node is killed at once.
 
 solution/released/KIT/ holds both of each kit; nothing there is ever changed.
-CI opens every kit's data, but builds the labs of only the first two kits, which
-differ most from today's.
+CI opens every kit's data, but builds the labs of only the first two kits,
+which differ most from today's.
 """
 
 import os
