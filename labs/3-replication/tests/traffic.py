@@ -61,13 +61,14 @@ async def pipelines(c):
                        "entries. Up to append_window calls may be in flight "
                        "per peer.")
     last = two.held[-1].msg
-    c.check([data for _, data in last["entries"]] == [b"b"],
-            expected="the request carries only 'b', because 'a' is already in "
-                     "flight",
-            observed=f"the request carries {len(last['entries'])} entries "
-                     f"after index {last['prev_log_index']}",
-            hint="Advance nextIndex when you send entries, not when they are "
-                 "acknowledged.")
+    with c.aside():
+        c.check([data for _, data in last["entries"]] == [b"b"],
+                expected="the request carries only 'b', because 'a' is "
+                         "already in flight",
+                observed=f"the request carries {len(last['entries'])} entries "
+                         f"after index {last['prev_log_index']}",
+                hint="Advance nextIndex when you send entries, not when they "
+                     "are acknowledged.")
     await two.release()
     await three.release()
     made = await first + await second
@@ -183,10 +184,12 @@ async def batches(c):
             observed=f"{sum((not one.ok for one in made))} commands returned "
                      "an error")
     places = [index for index, _ in sent_entries(two, start)]
-    c.check(len(places) == len(set(places)),
-            expected="every entry is sent once, because no message was lost",
-            observed=f"{len(places)} entries were sent, of which "
-                     f"{len(set(places))} were distinct")
+    with c.aside():
+        c.check(len(places) == len(set(places)),
+                expected="every entry is sent once, because no message was "
+                         "lost",
+                observed=f"{len(places)} entries were sent, of which "
+                         f"{len(set(places))} were distinct")
     most = max(len(msg["entries"]) for msg in two.sent_since(start))
     c.check(most <= 1024, rule="docs/protocol.md, Raft's messages",
             expected="at most 1024 entries per AppendEntries",
