@@ -13,6 +13,7 @@ from typing import Sequence
 from conclave import Cluster, Follower, Frame, follow, leads
 from conclave.language._handover import hand_back
 
+from ._incidental import _supply_no_op
 from .causes import test
 from .commit import check_not_committed
 from .leader import OLD
@@ -80,6 +81,7 @@ async def _check_confirmation(c: Cluster, seats: Sequence[Follower],
     for seat in seats:
         seat.failing = False
         await seat.release()
+    await _supply_no_op(c, seats, max(seat.term for seat in seats))
     await quiet(c, *seats)
     for _ in range(3):  # The old leadership gets more calls than the new one.
         await c.log.confirm(1)
