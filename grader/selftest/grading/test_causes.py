@@ -19,11 +19,10 @@ STACKS = scoring.OWN, scoring.ON_REFERENCE
 
 
 def random_result(rng, lab, number, points, stack, is_hidden):
-    """Its `expected` starts with what truly costs its points."""
     earlier = f"{lab}/t{rng.randrange(number + 1)}"
     rule = rng.choice(("vote-once", "durable"))
     violation = {"status": "failed", "broken": rule, "expected": rule}
-    own = f"check {number % 4}"
+    own = f"check {'abcd'[number % 4]}"
     other = rng.choice(("crashed", "not_built", "not_run", "grader_error"))
     verdict = rng.choice([
         {"status": "passed"}, {"status": "passed"}, violation,
@@ -93,7 +92,7 @@ class Causes(unittest.TestCase):
                                gradescope.results(view)["output"]):
                     self.assertEqual(stated(report), points)
 
-    def test_the_stated_cause_is_the_failure_that_cost_the_points(self):
+    def test_the_stated_cause_is_the_violated_rule_or_else_the_check(self):
         for _, grade in random_grades():
             view = shown.look(grade, shown.STAFF)
             tests = {test["name"]: test for test in common.tests_of(view)}
@@ -102,7 +101,21 @@ class Causes(unittest.TestCase):
                     if test["status"] == "failed" and \
                             not (test["needs"] or test["symptom_of"]):
                         self.assertEqual(dict(cause.details)["expected"],
-                                         (test["check"] or test)["expected"])
+                                         test["expected"])
+
+    def test_a_common_violation_does_not_hide_a_failed_safety_test(self):
+        common_rule = {"status": "failed", "broken": "term-taken"}
+        own = Check("failed", "", "entry 2 is not applied", "it is")
+        tests = [results.TestResult(f"a/{name}", "", "A", "peer", "own", 1, 1,
+                                    "", **common_rule, **more)
+                 for name, more in (("held", {"held": True}),
+                                    ("terms", {"check": own}),
+                                    ("safe", {"check": own, "safety": True}))]
+        for chosen, examples in (tests, ["a/terms", "a/safe"]), (
+                tests[1:], ["a/terms"]):
+            lab = results.LabResult("a", "A", {}, [results.Run("own", chosen)])
+            found = causes.of({"labs": [lab.as_json()]})
+            self.assertEqual([cause.example for cause in found], examples)
 
     def test_no_cause_quotes_a_node_that_ran_on_the_reference(self):
         for _, grade in random_grades():

@@ -98,8 +98,9 @@ class ShownFailure(Planted):
             self.assertEqual(len(self.results["labs"][0]["tests"]), 2)
 
     def test_the_page_has_the_hint_of_the_diagnosis(self):
-        self.plant('static void planted(void) { char *volatile p = malloc(4);'
-                   ' free(p); if (p[0] != 77) node_fatal("bad"); }')
+        self.plant('static void bad(void *arg) { char *volatile p = malloc(4);'
+                   ' await_sleep(20); free(p); node_fatal("%d", p[0]); }',
+                   'co_spawn("bad", bad, NULL);')
         pages = self.folder.with_suffix(".pages")
         screen = self.grade("--only=stands", "--world=sim", "--html", pages)
         page = (pages / "election-stands-sim.html").read_text()
