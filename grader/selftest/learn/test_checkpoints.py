@@ -7,6 +7,8 @@ import os
 import pathlib
 import random
 import signal
+import subprocess
+import sys
 import tempfile
 import unittest
 from unittest import mock
@@ -167,6 +169,21 @@ class Writes(InWorkspace):
                 self.assertRaises(KeyboardInterrupt):
             atomic.replace_files(dict.fromkeys(paths, b"new"))
         self.assertEqual([path.read_bytes() for path in paths], [b"new"] * 2)
+
+    def test_a_command_starts_again_after_a_full_disk(self):
+        (self.top / "large.py").write_text(f"TEXT = '{'x' * 9000}'\n")
+        (self.top / "command.py").write_text(
+            "import sys\ndef main():\n"
+            "    sys.dont_write_bytecode = False\n    import large\n")
+        os.symlink(ROOT / "grader/launch.py", self.top / "launch.py")
+        args = [sys.executable, "-Bc", "import launch; launch.run('command')"]
+        options = dict(cwd=self.top, env={"PYTHONUTF8": "1"}, check=True,
+                       input=b"", capture_output=True)
+        with full_disk(1000):
+            subprocess.run(args, **options)
+        self.assertEqual(list(self.top.glob("__pycache__/*")), [])
+        subprocess.run(args, **options)
+        self.assertTrue(any(self.top.glob("__pycache__/large.*")))
 
     def test_a_puzzle_is_saved_after_a_failed_write(self):
         (self.top / "labs").symlink_to(ROOT / "labs")
