@@ -108,7 +108,7 @@ class Score(unittest.TestCase):
     def test_it_is_that_of_the_model_in_any_order(self):
         for seed in range(300):
             rng = random.Random(seed)
-            cases, percent = random_cases(rng), rng.choice((0, 15, 15, 40, 100))
+            cases, percent = random_cases(rng), rng.choice((0, 15, 40, 100))
             grade = grade_of(rng.sample(cases, len(cases)), percent)
             self.assertEqual(
                 {grade.score, grade.as_json()["labs"][0]["score"]},
