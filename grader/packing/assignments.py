@@ -108,10 +108,12 @@ def with_official_points(text: str, original: Course, graded: Course) -> str:
         rows = {part_named(label): (label, subject)
                 for label, subject in _PART_ROW.findall(found[2])}
         rows[HIDDEN_PART] = "Hidden", "tests that only official grading runs"
-        return found[1] + "".join(
-            f"| {label} | {number} | {subject} |\n"
-            for part, number in points.items() for label, subject in [rows.get(
-                part, (part, literal(graded.lab.parts.get(part, ""))))])
+        lines = []
+        for part, number in points.items():
+            label, subject = rows.get(
+                part, (part, literal(graded.lab.parts.get(part, ""))))
+            lines.append(f"| {label} | {number} | {subject} |\n")
+        return found[1] + "".join(lines)
 
     # If a test's points were edited, the page still has the old total.
     totals = {Maximum.of(original).total, *(

@@ -121,7 +121,7 @@ def _section(text: str, heading: str) -> str:
 def without_mentions(text: str, names: Sequence[str]) -> str:
     """Removes the sentences and table rows that contain one of the names."""
     named = re.compile("|".join(
-        r"(?<![\w-])" * name[0].isalpha() + re.escape(name) + r"\b"
+        (r"(?<![\w-])" if name[0].isalpha() else "") + re.escape(name) + r"\b"
         for name in names))
 
     def kept(block: re.Match[str]) -> str:

@@ -99,11 +99,11 @@ class Ledger:
         self._reposted += self._postings.differences(
             platform, posting, request, self._is_strict)
         if not self._postings.platforms:  # Kit 1.6 recorded only the values.
-            self._reposted += [
-                f"{row['name']} had {row['posted']} and would get {new}"
-                for row in self._accepted if row["posted"]
-                for new in [values.get(row["student"])]
-                if new and cells.number(new) != cells.number(row["posted"])]
+            for row in self._accepted:
+                old, new = row["posted"], values.get(row["student"])
+                if old and new and cells.number(new) != cells.number(old):
+                    self._reposted.append(
+                        f"{row['name']} had {old} and would get {new}")
 
     def decide(self, accept: bool, request: Request, has_warnings: bool
                ) -> None:
@@ -156,8 +156,8 @@ class Ledger:
         elif self._accepted is None:
             why = f"{store.ACCEPTED} is missing"
         else:
-            why = "; ".join(["some grades differ from the accepted ones"]
-                            * bool(self._unaccepted) + self._reposted)
+            why = "; ".join((["some grades differ from the accepted ones"]
+                             if self._unaccepted else []) + self._reposted)
         return found + [
             f"{why}. The lab's uploads and the term's table are withheld "
             + ("until you repeat this command with --accept"
@@ -173,7 +173,7 @@ class Ledger:
                  and not (after["grade"] == REMOVED
                           and before.get("work") in moved - {""})]
         return [f"the grade fell for {'; '.join(names)}, which this command "
-                "did not ask for; check the causes below"] * bool(names)
+                "did not ask for; check the causes below"] if names else []
 
     def _about_drops(self) -> List[str]:
         left = [one.after["label"] for one in self.unseen
@@ -182,7 +182,7 @@ class Ledger:
                   if not one.before and not one.after["work"]]
         return [f"{'; '.join(left)} left the roster, and {'; '.join(joined)} "
                 "joined it without a submission; check that they are "
-                "different students"] * bool(left and joined)
+                "different students"] if left and joined else []
 
     def record(self) -> None:
         if self.is_withheld:
@@ -193,8 +193,10 @@ class Ledger:
         histories = []
         for before, after in self._reported:
             history = self._history.get(before.get("student", ""), [])
-            after["posted"] = self._posted.get(after["student"], before.get(
-                "posted", "") * (before.get("grade") == after["grade"]))
+            after["posted"] = self._posted.get(
+                after["student"],
+                before.get("posted", "")
+                if before.get("grade") == after["grade"] else "")
             kept = history if rows.is_changed(before, after) else history[:-1]
             histories.append([*kept, after][-MAX_HISTORY:])
         if self._is_accepting or self._accepted and self._posted:

@@ -73,9 +73,11 @@ def table(labs: Sequence[Lab], classes: Sequence[Class], drop: int
     for at, (results, _) in enumerate(labs):
         names = [identity.label(row.who) for row in rows
                  if at not in row.shares]
-        warnings += [notice(
-            "no-row", "{} has no row for {}, who got 0 for that lab",
-            results.name, "; ".join(names))] * bool(names)
+        if names:
+            warnings.append(
+                notice("no-row",
+                       "{} has no row for {}, who got 0 for that lab",
+                       results.name, "; ".join(names)))
     return (sheet.table(_table(labs, rows, drop), classes[0].comma), len(rows),
             warnings)
 
@@ -142,10 +144,10 @@ def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
     left = [name for name, one in plan.labs.items() if one not in done]
     labs = [(one.results.resolve(), one.weight or 1.0) for one in done
             if one.weight != 0]
-    return labs, [notice(
-        "labs-left-out", "the table leaves out {}, which {} no results yet",
-        ", ".join(left), "has" if len(left) == 1 else "have")
-                  ] * bool(left)
+    return labs, [notice("labs-left-out",
+                         "the table leaves out {}, which {} no results yet",
+                         ", ".join(left),
+                         "has" if len(left) == 1 else "have")] if left else []
 
 
 def _lab(word: str) -> Lab:

@@ -292,7 +292,11 @@ class Progress:
 
     def broken(self) -> List[Step]:
         """The tasks that passed once, and fail on the current code."""
-        return [step for step in self.steps for one in [self.verdict(step)]
-                if one.has_ever_passed and not one.passed
-                and step.id not in self.skipped and self.is_checked(step)
-                and not step.task.optional]
+        steps = []
+        for step in self.steps:
+            verdict = self.verdict(step)
+            if verdict.has_ever_passed and not verdict.passed \
+                    and step.id not in self.skipped and self.is_checked(step) \
+                    and not step.task.optional:
+                steps.append(step)
+        return steps

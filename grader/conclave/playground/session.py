@@ -77,10 +77,11 @@ class Session:
 
     def page(self, text: str) -> str:
         """The playground, opened on a scenario."""
-        menu = {"Free play": {
-            lab.title + ", 5 nodes" * (nodes == 5): free_play(name, nodes)
-            for name, lab in self.runner.labs.items() for nodes in (3, 5)
-            if nodes == 3 or lab.stages[1:] and not lab.elective}}
+        menu = {"Free play":
+                {lab.title + (", 5 nodes" if nodes == 5 else ""):
+                 free_play(name, nodes)
+                 for name, lab in self.runner.labs.items() for nodes in (3, 5)
+                 if nodes == 3 or lab.stages[1:] and not lab.elective}}
         menu["Tours"] = {syntax.parse(one).title: one
                          for one in self.tours.values()}
         menu["Challenges" if self.runner.is_reference else "Puzzles"] = {
@@ -119,7 +120,8 @@ class Session:
         code = "the reference solution" \
             if scenario.bug or self.runner.is_reference \
             else f"the code in {short_path(self.runner.folder)}/"
-        return code + ", with one line changed" * scenario.is_changed
+        return (code
+                + (", with one line changed" if scenario.is_changed else ""))
 
     def step(self, scenario: Scenario, line: int) -> Json:
         outcome, = self.runner.run(scenario, line, has_films=True)
@@ -245,7 +247,7 @@ class Session:
                 one.name for one in scenario.profile.columns
                 if one.name.isidentifier())])
             for node, facts in outcome.facts.items():
-                role = "role=" * (not scenario.profile.has_raft) \
+                role = ("" if scenario.profile.has_raft else "role=") \
                     + facts["role"]
                 text += " ".join([f"expect {node}", role, *(
                     f"{key}={facts[key]}" for key in keys if key in facts)])
@@ -253,8 +255,8 @@ class Session:
         syntax.parse(text, scenario.lab)  # It may exceed a limit now.
         path.parent.mkdir(parents=True, exist_ok=True)
         replace_file(path, text)
-        flag = f" --submission {shlex.quote(short_path(self.runner.folder))}" \
-            * (self.runner.folder != self.runner.root / "labs")
+        flag = (f" --submission {shlex.quote(short_path(self.runner.folder))}"
+                if self.runner.folder != self.runner.root / "labs" else "")
         return {"text": f"{short_path(path)}. Run it with: "
                         f"grader/grade {scenario.lab}/{name}{flag}"}
 

@@ -88,7 +88,7 @@ class Code:
                         if re.search(puzzle.look, text)), None)
             if fit is not None:
                 ranks[one] = (
-                    2 * fit + 2 * self.is_starter(one)
+                    2 * fit + (2 if self.is_starter(one) else 0)
                     + distances.get(one.function, _FAR),
                     _OPERATORS.index(one.operator))
         distinct: Dict[Tuple[str, int, str], Mutant] = {}

@@ -29,7 +29,7 @@ _INSTRUCTIONS = {
 
 
 def nodes_text(nodes: Sequence[int]) -> str:
-    return f"node{'s' * (len(nodes) > 1)} {listed(nodes)}" if nodes \
+    return f"node{'s' if len(nodes) > 1 else ''} {listed(nodes)}" if nodes \
         else "no node"
 
 
@@ -41,7 +41,8 @@ def messages_text(messages: Sequence[Message]) -> str:
 
 
 def _pattern_text(pattern: Pattern) -> str:
-    words = ["the" if pattern.links else "every", "late" * pattern.is_late,
+    words = ["the" if pattern.links else "every",
+             "late" if pattern.is_late else "",
              " or ".join(pattern.kinds) or "message"]
     if pattern.term is not None:
         words.append(f"of term {pattern.term}")

@@ -317,7 +317,7 @@ class Player:
                                 lambda: self.states[node].role != "candidate")
             if self._leads(node):
                 return f"node {node} timed out" + \
-                    f" {count} times" * (count > 1)
+                    (f" {count} times" if count > 1 else "")
             votes = self.net.progress.votes(self.states[node].term, node)
             if votes > len(set(voters)):  # Another election would end alike.
                 raise Impossible(f"node {node} got {votes} votes, which were "
@@ -326,7 +326,7 @@ class Player:
                            if one.label == "refused"})
         raise Impossible(
             f"node {node} won none of {_MAX_ELECTIONS} elections"
-            + f"; {nodes_text(refusers)} refused it" * bool(refusers))
+            + (f"; {nodes_text(refusers)} refused it" if refusers else ""))
 
     async def _replicate(self, node: int, peers: Sequence[int],
                          index: int = 0) -> str:

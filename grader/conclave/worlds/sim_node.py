@@ -12,7 +12,6 @@ from ..language.node import (HOUSE_RULE, START_RULE, Node, at_its_start,
                              fatal_exit)
 from ..processes.process import LogLine
 from . import sim_end
-from .real_node import no_end_after_sigterm
 
 if TYPE_CHECKING:
     from .sim_world import SimWorld
@@ -111,6 +110,7 @@ class SimNode(Node):
 
     async def exited(self) -> int:
         """Waits for the end of a node that was told to stop; its status."""
+        from .real_node import no_end_after_sigterm
         try:
             return await within(PROGRESS_LIMIT_S,
                                 asyncio.shield(self.running().ended))

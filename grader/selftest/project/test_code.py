@@ -1,5 +1,5 @@
-"""Runs flake8 on Python files, mypy on those that are not tests, ESLint and
-the TypeScript compiler on JavaScript, and clang-format on C files.
+"""Runs flake8 on Python files, mypy on those that are not self-tests, ESLint
+and the TypeScript compiler on JavaScript, and clang-format on C files.
 grader/setup.cfg has the exemptions."""
 
 import configparser
@@ -7,7 +7,9 @@ import os
 import shutil
 import subprocess
 import unittest
+from unittest import mock
 
+from conclave.course.discover import package_of
 from paths import ROOT
 
 CONFIG = ROOT / "grader" / "setup.cfg"
@@ -52,6 +54,23 @@ class Code(unittest.TestCase):
     def test_mypy(self):
         self.check("mypy", f"--config-file={CONFIG}", files=[
             name for name in files("*.py") if not name.startswith(TESTS)])
+
+    def test_mypy_on_the_calls_of_lab_tests(self):
+        """Finds unknown methods and parameters, and a missing `await`. Tests
+        need not annotate their values, so value types are not checked."""
+        top = ROOT / "build" / "lab-packages"
+        shutil.rmtree(top, ignore_errors=True)
+        top.mkdir(parents=True)
+        modules, checked = [], set(files("*.py"))
+        for tests in ROOT.glob("labs/*/tests"):
+            package = top / package_of(tests.parent.name)
+            if package.name not in CONFIG.read_text():
+                continue  # An instructor added this lab.
+            package.symlink_to(tests)
+            modules += [package / path.name for path in tests.glob("*.py")
+                        if path.relative_to(ROOT).as_posix() in checked]
+        with mock.patch.dict(os.environ, MYPYPATH=str(top)):
+            self.check("mypy", f"--config-file={CONFIG}", files=modules)
 
     def check_javascript(self, tool, *arguments, files):
         program = ROOT / "build/javascript/node_modules/.bin" / tool

@@ -115,7 +115,7 @@ class Term:
 
     def pair(self, _, student):
         other = self.rng.choice(self.facts.students)
-        self.facts.team = (student, other) * (other != student)
+        self.facts.team = (student, other) if other != student else ()
 
     def enter_points(self, name, _):
         points, rng = self.facts.labs[name].points, self.rng
@@ -219,7 +219,7 @@ class Term:
     def command(self, *words):
         """The exit status, which must show any warning, and the output."""
         os.environ["CONCLAVE_COURSE"] = \
-            "course.ini" * os.path.exists("course.ini")
+            "course.ini" if os.path.exists("course.ini") else ""
         status, said = self.test.run_command(*words)
         self.log.append(f"$ {' '.join(map(str, words))}\n{said}")
         if status != 2:
@@ -252,8 +252,10 @@ class Term:
 
     def upload(self, download, name, student, score, hours):
         number = re.sub(r"\D", "", time(name, hours))
-        ids = f"_{'LATE_' * (hours > 0)}{NAMES.index(student) + 1}_{number}_a"
-        self.write(f"{download}/{student}{ids * self.is_from_canvas}.c",
+        ids = (f"_{'LATE_' if hours > 0 else ''}{NAMES.index(student) + 1}_"
+               f"{number}_a")
+        self.write(f"{download}/{student}"
+                   f"{ids if self.is_from_canvas else ''}.c",
                    f"{score} {hours} {student} {name}")
 
     def report(self, name):
@@ -281,7 +283,8 @@ class Term:
         self.rng.shuffle(options)
         self.in_force[name] = set(contents)
         options.append(("--column", name, "--canvas", self.export(name)))
-        options += [("--missing", self.missing)] * bool(self.missing)
+        if self.missing:
+            options.append(("--missing", self.missing))
         self.last = (*self.grade_or_report(name),
                      *(word for option in options for word in option))
         self.checked(*self.last)
@@ -294,9 +297,10 @@ class Term:
         excused = self.facts.labs[name].canvas_ex
         return self.write(
             f"{name}/export-{99 - len(self.log)}.csv",
-            f"Student,ID,SIS Login ID,Section,Quiz (2),{name} (1)\n" + "".join(
-                f"{who},{NAMES.index(who) + 1},{who},A,1,"
-                f"{'EX' * (who in excused)}\n" for who in self.facts.students))
+            f"Student,ID,SIS Login ID,Section,Quiz (2),{name} (1)\n"
+            + "".join(f"{who},{NAMES.index(who) + 1},{who},A,1,"
+                      f"{'EX' if who in excused else ''}\n"
+                      for who in self.facts.students))
 
     def repeat(self, _):
         words = list(self.last)

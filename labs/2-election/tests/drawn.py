@@ -155,7 +155,7 @@ class Model:
         """Some peers answer a campaign. Or all refuse it, just in time."""
         term, votes = self.term, 1
         is_lost = self.rng.random() < 0.25
-        await self.c.sleep(100 * is_lost)
+        await self.c.sleep(100 if is_lost else 0)
         for seat in self.rng.sample(self.seats,
                                     4 if is_lost else self.rng.randint(0, 4)):
             await self.c.sleep(self.rng.randint(2, 5 if is_lost else 30))

@@ -203,8 +203,8 @@ def _header_fault(image: Dict[str, bytes]) -> str:
             if not at and any(magic) and magic != b"CWL1":
                 return ""  # another format
             if magic != b"CWL1":
-                return f"{name} has no MAGIC at offset {at}" \
-                    + ", where the previous batch's length ends" * bool(at)
+                return f"{name} has no MAGIC at offset {at}" + (
+                    ", where the previous batch's length ends" if at else "")
             if not log or (f"wal.{segment:08}", batch) != (name, number):
                 return (f"batch {number}, at offset {at} of {name}, has log "
                         f"{log}, "

@@ -353,7 +353,7 @@ async def reads_while_keys_expire(c: Cluster) -> None:
     finally:
         renewing.cancel()
     if slowest_ms > 1000:
-        c.proxy.advice.append(
+        c.proxy.advice.append(  # type: ignore[attr-defined]
             f"a read took {slowest_ms / 1000:.1f} s while keys kept expiring. "
             "This costs no points, but one KV_TICK per read is enough: the "
             "read may show keys that expire while it waits")

@@ -336,7 +336,7 @@ class Monitor(Place):
                    for one in self.changes)
 
 
-async def around(c: Any, node: int, *seats: int) -> List[Place]:
+async def around(c: Any, node: int, *seats: int) -> List[Any]:
     """The test plays these nodes around one; node 1's place is the
     monitor's."""
     taken = [Monitor(c, one, node) if one == 1 else Place(c, one, node)
