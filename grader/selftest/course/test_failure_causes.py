@@ -44,12 +44,14 @@ class Causes(unittest.TestCase):
         for name, text in failures.items():
             self.assertIn(cause, text, name)
 
-    def test_a_missing_no_op_is_named_by_every_test_that_it_fails(self):
-        failures = self.failures("no-no-op", "replication", "*")
+    def test_a_missing_no_op_fails_only_its_own_tests_and_is_named(self):
+        failures = self.failures("no-no-op", "replication", "B")
         # It fails in a cluster of one, which sends nothing.
         self.assertIn("appends a no-op",
                       failures.pop("replication/append_terms"))
-        self.assert_all_say(failures, "did not send a no-op", at_least=9)
+        self.assert_all_say(failures, "did not send a no-op", at_least=1)
+        self.assertEqual(set(failures), {"replication/begins_with_no_op",
+                                         "replication/wide_numbers"})
 
     def test_stopped_heartbeats_are_named(self):
         failures = self.failures(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List, Sequence, Tuple
 
-from conclave import Follower, follow, leads
+from conclave import Cluster, Follower, follow, leads
 from conclave.common.failure import shows_harm
 from conclave.language._load import check_ends_under_load
 
@@ -121,6 +121,25 @@ async def figure_8(c):
     c.note("(d) node 5 is elected again, overwrites entry 2 and commits it")
     await until_applied(c, 1, 2)
     check_applied_are(c, 1, [(first, b""), (second, b"y")], rule=OLD_TERMS)
+    if c.kit_at_least("1.9") and any(len(request["entries"]) > 1
+                                     for request in three.sent_since(0, third)):
+        await _repeat_with_many_entries(c, seats, second)
+
+
+async def _repeat_with_many_entries(c: Cluster, seats: Sequence[Follower],
+                                    old_term: int) -> None:
+    """A leader that ignores append_max_bytes has sent entry 2 only together with its
+    no-op. It may still limit the number of entries in a request."""
+    two, three, _, five = seats
+    term = await take_over(c, five, 2, old_term, [(old_term, b"old")] * 1000)
+    await c.until(lambda: two.vote_requests[-1].msg["term"] > term,
+                  what="node 1 starts another election")
+    for seat in two, three:
+        seat.stop_at(two.vote_requests[-1].msg["last_log_index"])
+    term = await elect_again(c, (two, three), term)
+    await next_appends(c, two, 10)
+    check_not_committed(c, seats, 3, term, "no peer has acknowledged an entry of "
+                        f"term {term}", OLD_TERMS, OLD_HINT)
 
 
 @test("Entries commit as soon as they are safe (Figure 8)",
