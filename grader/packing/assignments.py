@@ -82,11 +82,12 @@ def safety_paragraph(course: Course) -> str:
         "Safety:", "**Safety:**").replace(
         "safety rule", "safety [rule](../../docs/rules.md)")
     for subject, marked in (
-            ("The safety tests", safety.tests_of(course)),
+            ("The safety tests",
+             [test.name for test in safety.tests_of(course)]),
             ("This lab's own safety rules",
-             [rule for rule in course.lab.rules if rule.safety])):
+             [rule.name for rule in course.lab.rules if rule.safety])):
         if marked:
-            names = ", ".join(f"`{item.name}`" for item in marked)
+            names = ", ".join(f"`{name}`" for name in marked)
             text += f" {subject}: {names}."
     return f"\n{textwrap.fill(text, 88, break_long_words=False)}\n"
 

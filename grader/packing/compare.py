@@ -48,7 +48,7 @@ def safety_lines(courses: Sequence[Course]) -> List[str]:
     labs: Dict[int, List[str]] = {}  # by percentage
     for lab in (course.lab for course in courses if course.lab.safety_percent):
         labs.setdefault(lab.safety_percent, []).append(str(lab.number))
-    return [f"Since kit {SAFETY_SINCE}, in lab {', '.join(numbers)}, "
+    return [f"Since kit {SAFETY_SINCE}, in lab {', '.join(numbers)}: "
             f"{scoring.SAFETY_RULE.format(percent)}. The course file's "
             "safety_percent changes this."
             for percent, numbers in labs.items()]
