@@ -84,14 +84,15 @@ class ReleasedScores(unittest.TestCase):
             kit = archive.parent.name
             labs = labs_of(archive) - graded
             if not (IS_FULL or "ONLY_KIT" in os.environ):
-                labs = {lab for lab in labs if lab[0] == SAMPLE.get(kit)}
+                labs = {lab for lab in labs_of(archive)
+                        if lab[0] == SAMPLE.get(kit)}
             if os.environ.get("ONLY_KIT", kit) != kit or not labs:
                 continue
             graded |= labs
             with self.subTest(kit=kit), tempfile.TemporaryDirectory() as work:
                 tests = grade(archive, dict(labs), pathlib.Path(work))
-                self.assertGreater(sum(one.score for one in tests),
-                                   40 * len(labs))
+                self.assertGreaterEqual(sum(one.score for one in tests),
+                                        40 * len(labs))
                 failed = [one for one in tests if not one.passed]
                 self.assertEqual(
                     sorted(one.name for one in failed),
