@@ -128,6 +128,7 @@ class Author:
                 "expected": [failure.expected],
                 "answer": [f"With the change: {failure.observed}"],
                 "example": steps,
+                "messages": failure.evidence.messages[-_MAX_STEPS:],
                 "test": [f"{failure.name}, which the unchanged code passes"]},
             key.rule, mutant.end)
 

@@ -89,6 +89,11 @@ def position_of(one: Graded) -> Position:
     stored = store.read_json((one.source or one.folder) / NAME)
     if stored:
         failure = stored["failure"]
+        if stored["state"] == UNTOUCHED and not failure:
+            # Kit 1.8 also said this of a student's own design.
+            found = locate(one.full(), stored["route"])
+            if found.step == stored["step"]:
+                return found
         if failure and "for_staff" not in failure and any(  # from kit 1.8
                 test["name"] == failure["name"] for _, test in one.tests()):
             stored["failure"] = summary.as_shown(one.full(), failure["name"])

@@ -297,7 +297,8 @@ class Session:
         else:  # If another lab does not build, its tasks do not pass.
             self.progress.record(outcome.passed
                                  or {one.id: False for one in job.steps})
-        self._remember()
+        if not self.is_review:
+            self._remember()
         if self._scope:
             self._show(self.progress.first_open(self._scope)
                        or self._scope[-1])

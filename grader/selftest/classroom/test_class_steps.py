@@ -92,6 +92,16 @@ class Steps(IntakeClass):
                       pathlib.Path("election-results/stuck.html").read_text())
         self.assertEqual(*self.finals("election")[:2])
 
+    def test_only_the_stubs_of_the_skeleton_mean_not_started(self):
+        for who, code in (("cemil", "void my_own_design(void) {}"),
+                          ("deepa", (LAB / "election.c").read_text())):
+            self.write(f"d/{who}/2-election/election.c",
+                       f"// {self.test.name}\n{code}")
+        self.do("d --steps --lab election")
+        rows = self.table("election-steps/steps.csv", "name")
+        self.assertEqual([rows[who]["status"] for who in ("cemil", "deepa")],
+                         ["failing", "not started"])
+
     def test_a_rerun_refreshes_the_step(self):
         self.do("d --lab election", None)
         kept = "election-results/students/cemil/submission/2-election"

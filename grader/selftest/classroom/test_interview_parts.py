@@ -103,7 +103,7 @@ class Keys(unittest.TestCase):
         for key in questions.read_keys():
             self.assertEqual(author.question(sync, key, failure).answer, {
                 "expected": ["a vote"], "answer": ["With the change: no vote"],
-                "example": ["1. Node 2 asks."],
+                "example": ["1. Node 2 asks."], "messages": [],
                 "test": ["a/b, which the unchanged code passes"]})
 
 

@@ -122,3 +122,5 @@ class Archives(unittest.TestCase):
         progress = (session := learn.start(self.pack(FILES))).progress
         self.assertEqual((session.step.lab, progress.skipped),
                          ("election", {"election/1"}))
+        with mock.patch.object(progress, "is_started", return_value=False):
+            self.assertTrue(session.shows_failure)
