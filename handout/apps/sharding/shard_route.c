@@ -164,53 +164,63 @@ static bool spans_shards(const struct kv_command commands[], uint32_t count)
     return (named & (named - 1)) != 0;
 }
 
-/* Whether the state still gives this answer to a read. */
-static bool is_current(const struct kv_command *command, struct bytes answer)
+/* The shards that this group has started to serve since it was in a state. */
+static uint32_t arrived_since(const struct shard before[SHARDS])
 {
+    uint32_t arrived = 0;
+
+    for (int shard = 0; shard < SHARDS; shard++)
+        if (shards[shard].phase == SHARD_SERVING &&
+            shards[shard].number != before[shard].number)
+            arrived |= UINT32_C(1) << shard;
+    return arrived;
+}
+
+/* Whether the state still gives this reply to a read. A redirect stays true. */
+static bool is_current(const struct kv_command *command, struct bytes reply)
+{
+    struct wire_in head = wire_in(reply);
     struct buf fresh = {0};
 
+    if (get_kv_answer(&head).kind == KV_ELSEWHERE)
+        return true;
     state_read(command, kv_now_ms(), &fresh);
-    bool is_same = bytes_equal(buf_span(&fresh), answer);
+    bool is_same = bytes_equal(buf_span(&fresh), reply);
     buf_free(&fresh);
     return is_same;
 }
 
 /*
- * Lab 5 may read first and confirm its leadership afterwards. A shard that arrives
- * in between passes lab 10's check, although its keys were read as missing. Such
- * reads are redirected.
+ * Lab 5 may read first and confirm its leadership afterwards. If a shard arrives
+ * in between, its keys were read as missing, so the reads are repeated.
  */
-static enum proposed await_own_reads(const struct kv_command commands[],
+static enum proposed await_own_reads(const struct kv_command reads[],
                                      uint32_t count, struct buf *answers)
 {
-    struct shard before[SHARDS];
     size_t start = answers->len;
-    uint32_t arrived = 0;
+    bool is_outdated = true;
 
-    memcpy(before, shards, sizeof before);
-    enum proposed proposed = await_shard_kv(commands, count, answers);
-    for (int i = 0; i < SHARDS; i++)
-        if (shards[i].phase == SHARD_SERVING &&
-            shards[i].number != before[i].number)
-            arrived |= UINT32_C(1) << i;
-    if (proposed != PROPOSED_OK || arrived == 0)
-        return proposed;
+    while (is_outdated) {
+        struct shard before[SHARDS];
 
-    struct buf read = {0};
-    put_bytes(&read, bytes_of(answers->data + start, answers->len - start));
-    answers->len = start;
-    struct wire_in in = wire_in(buf_span(&read));
-    for (uint32_t i = 0; i < count; i++) {
-        struct bytes answer = get_command_answer(&in);
+        memcpy(before, shards, sizeof before);
+        answers->len = start;
+        enum proposed outcome = await_shard_kv(reads, count, answers);
+        uint32_t arrived = arrived_since(before);
+        if (outcome != PROPOSED_OK || arrived == 0)
+            return outcome;
 
-        if ((shards_of(&commands[i]) & arrived) == 0 ||
-            is_current(&commands[i], answer))
-            put_bytes(answers, answer);
-        else
-            put_kv_answer(answers, &(struct kv_answer){.kind = KV_ELSEWHERE});
+        struct wire_in replies = wire_in(buf_span(answers));
+        get_bytes(&replies, start);
+        is_outdated = false;
+        for (uint32_t at = 0; at < count && !is_outdated; at++) {
+            struct bytes reply = get_command_answer(&replies);
+
+            is_outdated = (shards_of(&reads[at]) & arrived) != 0 &&
+                          !is_current(&reads[at], reply);
+        }
     }
-    buf_free(&read);
-    return proposed;
+    return PROPOSED_OK;
 }
 
 enum proposed await_own_shards(const struct kv_command commands[],

@@ -38,7 +38,8 @@ async def _acknowledge_late(c: Cluster, seat: Follower, request: Frame) -> None:
                               match_index=last)
 
 
-async def lead_twice(c: Cluster) -> tuple[list[Follower], int]:
+async def lead_twice(c: Cluster, acknowledges: bool = True
+                     ) -> tuple[list[Follower], int]:
     """Only node 2 has node 1's log, which node 5 replaces with one entry. Node 1
     receives a rejection as a follower, and node 2's success when it leads again.
     Returns the peers, of which only node 3 replies, and the last term."""
@@ -58,7 +59,7 @@ async def lead_twice(c: Cluster) -> tuple[list[Follower], int]:
     three.failing, three.term, four.most = False, term + 1, None
     await hand_back(five, term + 1, 1)
     later = await leads(c, three, above_term=term + 1)
-    if (request.msg or {})["prev_log_index"] <= len(two.log):
+    if acknowledges and (request.msg or {})["prev_log_index"] <= len(two.log):
         await _acknowledge_late(c, two, request)
     return seats, later
 
@@ -133,7 +134,7 @@ async def late_replies(c: Cluster) -> None:
        graded=False, needs="sends_heartbeats", rule=LEADERS + " 1")
 async def heartbeats_not_doubled(c: Cluster) -> None:
     """Node 1 is deposed and elected again between two heartbeats."""
-    seats, _ = await lead_twice(c)
+    seats, _ = await lead_twice(c, acknowledges=False)
     for seat in seats:
         seat.failing = seat.holding = False
     await c.sleep(2 * c.config["heartbeat_ms"])
