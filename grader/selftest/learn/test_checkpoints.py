@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -171,14 +172,13 @@ class Writes(InWorkspace):
         self.assertEqual([path.read_bytes() for path in paths], [b"new"] * 2)
 
     def test_a_command_starts_again_after_a_full_disk(self):
-        (self.top / "large.py").write_text(f"TEXT = '{'x' * 9000}'\n")
-        (self.top / "command.py").write_text(
-            "import sys\ndef main():\n"
-            "    sys.dont_write_bytecode = False\n    import large\n")
+        (self.top / "large.py").write_text(f"main = int\nA = '{'x' * 9000}'")
         os.symlink(ROOT / "grader/launch.py", self.top / "launch.py")
-        args = [sys.executable, "-Bc", "import launch; launch.run('command')"]
+        args = [sys.executable, "-c", "import launch; launch.run('large')"]
         options = dict(cwd=self.top, env={"PYTHONUTF8": "1"}, check=True,
                        input=b"", capture_output=True)
+        subprocess.run(args, **options)  # for Python's own bytecode
+        shutil.rmtree(self.top / "__pycache__")
         with full_disk(1000):
             subprocess.run(args, **options)
         self.assertEqual(list(self.top.glob("__pycache__/*")), [])
