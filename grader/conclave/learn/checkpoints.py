@@ -16,7 +16,8 @@ import pathlib
 import re
 import time
 import zipfile
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from typing import (Any, Callable, Dict, List, Mapping, NamedTuple, Optional,
+                    Sequence)
 
 from basics import atomic, sources
 
@@ -56,7 +57,17 @@ class SavedLab(NamedTuple):
 
     is_started: bool
     files: Mapping[str, bytes]
-    given_headers: Sequence[str] = ()  # those that were the kit's, unedited
+    given: Sequence[str]  # the files that were as handed out
+
+    @classmethod
+    def of(cls, folder: str, files: Mapping[str, bytes],
+           is_given: Callable[[str, bytes], bool]) -> SavedLab:
+        """`is_given` gets a name such as "1-rpc/frame.c" and its content."""
+        given = [name for name in files
+                 if is_given(f"{folder}/{name}", files[name])]
+        is_started = sources.is_started(folder, files, is_given)
+        return cls(is_started, {name: files[name] for name in files
+                                if is_started or name not in given}, given)
 
 
 Labs = Mapping[str, SavedLab]  # by directory
@@ -65,7 +76,7 @@ Labs = Mapping[str, SavedLab]  # by directory
 def pack(checkpoint: Checkpoint, labs: Labs) -> bytes:
     """Equal arguments give equal bytes."""
     members = {_HEADER: json.dumps({**checkpoint._asdict(), "labs": {
-        folder: [lab.is_started, sorted(lab.files), lab.given_headers]
+        folder: [lab.is_started, sorted(lab.files), lab.given]
         for folder, lab in labs.items()}}).encode()}
     for folder, lab in labs.items():
         for name, content in lab.files.items():
@@ -128,7 +139,7 @@ class Store:
                 fields = json.loads(_extract(archive, _HEADER))
                 labs = {folder: _extract_lab(archive, folder, *lab)
                         for folder, lab in fields.pop("labs").items()}
-            checkpoint = Checkpoint(**{**fields, "number": number})
+            checkpoint = Checkpoint(**fields)._replace(number=number)
             if not checkpoint.title or set(checkpoint.scope) - labs.keys():
                 raise ValueError("a lab is missing")
             header = list(checkpoint)
@@ -159,12 +170,12 @@ class Store:
 
 
 def _extract_lab(archive: zipfile.ZipFile, folder: str, is_started: bool,
-                 names: Sequence[str], headers: Sequence[str]) -> SavedLab:
+                 names: Sequence[str], given: Sequence[str]) -> SavedLab:
     if folder.startswith(".") or "/" in "".join([folder, *names]) or \
             not all(map(sources.is_source, names)):
         raise ValueError("a name is not that of a lab's source")
     return SavedLab(is_started, {name: _extract(archive, _member(folder, name))
-                                 for name in names}, list(headers))
+                                 for name in names}, list(given))
 
 
 def _extract(archive: zipfile.ZipFile, name: str) -> bytes:

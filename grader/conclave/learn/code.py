@@ -61,8 +61,10 @@ def skeletons(root: pathlib.Path, folder: str) -> Mapping[str, bytes]:
 
 def forget_skeletons() -> None:
     """Must be called after an update has replaced them."""
-    for cached in skeletons, kit.originals, starters.files, begun.record:
-        cached.cache_clear()
+    skeletons.cache_clear()
+    kit.originals.cache_clear()
+    starters.files.cache_clear()
+    begun.record.cache_clear()
 
 
 def stub_lines(root: pathlib.Path) -> List[str]:

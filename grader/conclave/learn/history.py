@@ -159,35 +159,27 @@ class History:
                 in self._progress.code(folder).sources.items()
                 if content is not None and not self._is_fixed(folder, name)}
 
-    def _is_given(self, folder: str, name: str, content: bytes) -> bool:
-        path = f"{folder}/{name}"
-        if name.endswith(".h"):
+    def _is_given(self, path: str, content: bytes) -> bool:
+        if path.endswith(".h"):
             given = kit.originals(self._root).get(path)
             return sources.normalized(content) == given
         return begun.is_skeleton(self._root, path, content)
 
     def _snapshot(self, folders: Iterable[str]) -> Labs:
-        labs = {}
-        for folder in folders:
-            files = self._files(folder)
-            given = [name for name in files
-                     if self._is_given(folder, name, files[name])]
-            is_started = begun.is_started(self._root, folder, files)
-            labs[folder] = SavedLab(
-                is_started, {name: files[name] for name in files
-                             if is_started or name not in given},
-                [name for name in given if name.endswith(".h")])
-        return labs
+        return {lab: SavedLab.of(lab, self._files(lab), self._is_given)
+                for lab in folders}
 
     def _restored(self, folder: str, saved: SavedLab) -> Dict[str, bytes]:
         """The files that a restore would leave in a lab."""
         now, headers = self._files(folder), kit.headers(self._root, folder)
-        given = {name: headers[name] for name in saved.given_headers
+        given = {name: headers[name] for name in saved.given
                  if name in headers}
-        if not saved.is_started:
+        # A lab that was supplied may have been absent all along.
+        if not saved.is_started and \
+                any(map(sources.is_c_file, [*saved.given, *now])):
             given.update(code.skeletons(self._root, folder))
         for name in given.keys() & now.keys():
-            if self._is_given(folder, name, now[name]):
+            if self._is_given(f"{folder}/{name}", now[name]):
                 given[name] = now[name]  # It may have other line ends.
         kept = {name: now[name] for name in now if name in headers}
         return {name: content for name, content

@@ -70,10 +70,7 @@ def _pack(root: pathlib.Path, directory: pathlib.Path,
             files = {name: _read(directory / names[name]) for name in names}
         except (FileNotFoundError, ValueError):
             continue  # The checkpoint is damaged only if it needs this lab.
-        is_started = sources.is_started(folder, files, is_skeleton)
-        labs[folder] = SavedLab(is_started, {
-            name: content for name, content in files.items()
-            if is_started or not is_skeleton(f"{folder}/{name}", content)})
+        labs[folder] = SavedLab.of(folder, files, is_skeleton)
     own, _ = lab_names.split(step, stored)
     if own is None:
         raise ValueError(f"{step} is in no lab")

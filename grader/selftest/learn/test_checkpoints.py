@@ -67,6 +67,12 @@ class Checkpoints(InWorkspace):
         self.assertEqual(self.space.sources(),
                          {**before, (LABS[0], "a.c"): b"rpc/1"})
 
+    def test_a_lab_that_stays_absent_has_not_changed(self):
+        for path in self.file.parent.glob("*.[ch]"):
+            path.unlink()
+        self.space.learn(STEPS[2]).history.remember(STEPS[2])
+        self.assertIn("Nothing has changed", self.restore(1)[1])
+
     def test_checkpoints_with_a_common_file_do_not_need_each_other(self):
         self.done(4)
         for number in 2, 4:
