@@ -33,6 +33,18 @@ static void compact(struct client_request *request)
     resp_int(request->reply, (int64_t)store_base_index());
 }
 
+#define LATE_MS 300
+
+static bool reports_late;
+
+/* RESTORELATE: from now on, a snapshot moves the log's base LATE_MS before
+ * replication_restored is called, as a lab 4 that syncs in between does. */
+static void restore_late(struct client_request *request)
+{
+    reports_late = true;
+    resp_simple(request->reply, "OK");
+}
+
 /* A machine_source that yields all its bytes at once. */
 static int await_state(void *arg, struct buf *out)
 {
@@ -74,6 +86,10 @@ static int await_install(void *arg, const struct rpc_request *request,
         index, args.last_included_term,
         &(struct machine_source){await_state, &state});
 
+    if (outcome == OK && reports_late) {
+        store_compact(index, args.last_included_term);
+        await_sleep(LATE_MS);
+    }
     if (outcome == OK) {
         replication_restored(index);
         store_compact(index, args.last_included_term);
@@ -93,6 +109,7 @@ int await_snapshot_open(void)
 void snapshot_start(void)
 {
     client_command("COMPACT", 1, 1, compact);
+    client_command("RESTORELATE", 1, 1, restore_late);
     rpc_handle(METHOD_INSTALL_SNAPSHOT, await_install, NULL);
 }
 

@@ -7,6 +7,7 @@
  *     CONFIRM [ms]        -> OK once this node is known to lead
  *     LEDGER              -> [commands applied, their digest]
  *     WAITAPPLIED index   -> OK once that entry is applied or the term has changed
+ *     INTERCEPTED         -> [calls of AppendEntries, handlers that changed tokens]
  *     SNAPSHOT            -> OK once a snapshot has been taken
  *
  * With a number of milliseconds the client gives up after that time: the call's
@@ -20,8 +21,11 @@
 #include "boot.h"
 #include "cancel.h"
 #include "client.h"
+#include "co.h"
 #include "ledger.h"
 #include "node.h"
+#include "raft_msg.h"
+#include "retry.h"
 #include "word.h"
 
 /* Opens a scope that ends when the client gives up, as its last word may say.
@@ -129,6 +133,42 @@ static void await_applied(struct client_request *request)
     resp_simple(request->reply, "OK");
 }
 
+/* For tests: what the interceptors have seen since the first INTERCEPTED. */
+static struct {
+    bool is_on;
+    int64_t appends;
+    int64_t changed_tokens;
+} intercepted;
+
+static int await_calling(void *arg, struct rpc_chain rest,
+                         const struct rpc_call *call, struct buf *reply)
+{
+    intercepted.appends += call->method == METHOD_APPEND_ENTRIES;
+    return await_next_client(rest, call, reply);
+}
+
+static int await_serving(void *arg, struct rpc_chain rest,
+                         const struct rpc_request *request, struct buf *reply)
+{
+    struct cancel *token = co_token();
+    int outcome = await_next_server(rest, request, reply);
+
+    intercepted.changed_tokens += co_token() != token;
+    return outcome;
+}
+
+static void report_intercepted(struct client_request *request)
+{
+    if (!intercepted.is_on) {
+        rpc_intercept_client(await_calling, NULL);
+        rpc_intercept_server(await_serving, NULL);
+        intercepted.is_on = true;
+    }
+    resp_array(request->reply, 2);
+    resp_int(request->reply, intercepted.appends);
+    resp_int(request->reply, intercepted.changed_tokens);
+}
+
 void app_start(void)
 {
     client_command("PROPOSE", 2, 3, propose);
@@ -136,5 +176,6 @@ void app_start(void)
     client_command("CONFIRM", 1, 2, confirm);
     client_command("LEDGER", 1, 1, ledger);
     client_command("WAITAPPLIED", 2, 2, await_applied);
+    client_command("INTERCEPTED", 1, 1, report_intercepted);
     boot_start(&ledger_machine);
 }

@@ -12,13 +12,15 @@ from typing import Any
 from conclave import Cluster, Method
 from conclave.common.failure import shows_harm
 from conclave.common.tolerance import TOLERANCE_MS
+from conclave.language._durations import long_durations_ms, suspend
+from conclave.observed.frames import OUTCOMES, encode_request
 
 from . import compacted
 from .causes import HINT, test
 from .timer import _check_long_overdue
 from .voter import LOG, SLOW_STORE, _check_term_of_vote, ask_during_syncs
 from .words import (ALL, CALM, CANDIDATES, DURABLE, FOLLOWERS, LOG_CHECK,
-                    PATIENT, SAFETY, SPLIT, VOTE_1, VOTE_2, campaigns,
+                    OF_FIVE, PATIENT, SAFETY, SPLIT, VOTE_1, VOTE_2, campaigns,
                     check_vote, heartbeats, requests, sit, term_of)
 
 _voter = functools.partial(test, part="A", points=0, graded=False,
@@ -60,14 +62,17 @@ async def _check_state(c: Cluster, hint: str, **wanted: Any) -> None:
 @_voter("Only a higher term resets the role and the vote", needs="adopts_term",
         rule=ALL)
 async def term_resets_role(c: Cluster) -> None:
-    """In each role, election_saw_term gets an equal and then a higher term."""
+    """In each role, the node sees an equal, an older and a higher term."""
     await sit(c, 2, 3)
     await c.cmd(1, "SAWTERM", 1)
     for term, role in enumerate(_ROLES, 1):
         await _assume(c, role)
-        await c.cmd(1, "SAWTERM", term)
-        await _check_state(c, "Change nothing for an equal term.", role=role,
-                           voted_for=2 if role == "follower" else 1)
+        vote = 2 if role == "follower" else 1
+        for seen in term, term - 1:
+            await c.cmd(1, "SAWTERM", seen)
+            await _check_state(
+                c, "Change nothing for an equal or an older term.", role=role,
+                voted_for=vote, leader=_NO_NODE if role == "candidate" else vote)
         await c.cmd(1, "SAWTERM", term + 1)
         await _check_state(c, "For a higher term, call both set_vote and "
                            "set_role with NO_NODE, in every role.",
@@ -106,6 +111,18 @@ async def replies_are_durable(c: Cluster) -> None:
     """Requests overlap on a slow disk, which finally fails. No reply may show
     a term or a vote that is not durable."""
     await ask_during_syncs(c, await sit(c, 2, 3))
+
+
+@_voter("A malformed RequestVote fails", needs="grants_a_vote",
+        rule="labs/2-election/README.md, Task 2")
+async def malformed_request_fails(c: Cluster) -> None:
+    """A request lacks its last byte."""
+    two, _ = await sit(c, 2, 3)
+    whole = encode_request(Method.REQUEST_VOTE, term=2, candidate=2)
+    await two.ask_on.send("REQUEST", Method.REQUEST_VOTE, 1, whole[:-1])
+    outcome = OUTCOMES.get((await two.outcome_of(1))["outcome"], "unknown")
+    c.check(outcome == "RPC_FAILED", observed=f"the outcome is {outcome}",
+            expected="RPC_FAILED for a request that does not decode")
 
 
 @_voter("A voter compares logs correctly after its log is compacted",
@@ -169,6 +186,42 @@ async def candidate_syncs(c: Cluster) -> None:
     await sit(c, 2, 3)
     await _check_state(c, "Spawn a coroutine that calls await_store_sync.",
                        term=1, voted_for=1)
+
+
+@_candidate("A candidate syncs in every election", needs="candidate_syncs",
+            config=dict(_STEADY, store_sync_ms=1300), rule=DURABLE)
+async def every_election_syncs(c: Cluster) -> None:
+    """A sync takes longer than a timeout. The node crashes when it has had
+    time for the syncs of two elections."""
+    await sit(c, 2, 3)
+    await c.sleep(c.config["election_max_ms"])
+    term = 1
+    with c.story.quiet():
+        while term < 2 and c.now_ms() < 5000:
+            await c.sleep(TOLERANCE_MS)
+            term = (await c.status(1))["term"]
+    # The first sync needs up to 300 ms more, and the second follows it.
+    await c.sleep(c.config["store_sync_ms"] + 500)
+    await c.restart(1)
+    await sit(c, 2, 3)
+    found = (await c.status(1))["term"]
+    c.check(found >= 2, expected="node 1 remembers its election in term 2",
+            observed=f"it restarted in term {found}",
+            hint="Each election needs a sync that starts after its vote.")
+
+
+@_candidate("A candidate that steps down during its sync requests no votes",
+            config=dict(_STEADY, store_sync_ms=400), needs="stands",
+            rule="labs/2-election/README.md, Task 4c")
+async def steps_down_in_sync(c: Cluster) -> None:
+    """The node sees a higher term while it syncs its own vote."""
+    await sit(c, 2, 3)
+    await c.sleep(c.config["election_max_ms"] + 2 * TOLERANCE_MS)
+    await c.cmd(1, "SAWTERM", 5)
+    await c.sleep(c.config["store_sync_ms"] + TOLERANCE_MS)
+    c.check(not campaigns(c, 1), observed="it sent RequestVote",
+            expected="node 1, which is a follower now, requests no votes",
+            hint="Check the role and the term again after the sync.")
 
 
 @_candidate("A candidate asks every peer", ids=[0, 1, 15], peers=[0, 15],
@@ -265,6 +318,62 @@ async def timer_keeps_running(c: Cluster) -> None:
     await c.sleep(c.config["election_max_ms"] - 400)
     await _check_state(c, "The next election is overdue. A higher term alone "
                        "must not restart a follower's timer.", term=11)
+
+
+@_candidate("The only node wins without a reply", nodes=1, peers=[],
+            config=_STEADY, rule=CANDIDATES + " 2")
+async def wins_alone(c: Cluster) -> None:
+    """The cluster has one node."""
+    await c.sleep(c.config["election_max_ms"] + 300)
+    await _check_state(c, "The node's own vote can be a majority.",
+                       role="leader")
+
+
+@_candidate("Three of five votes win, and two do not", **OF_FIVE,
+            config=_STEADY, needs="wins_once", rule=CANDIDATES + " 2")
+async def wins_among_five(c: Cluster) -> None:
+    """Nodes 2 and 3 grant their votes, one after the other."""
+    for seat, role in zip(await sit(c, 2, 3, 4, 5), ("candidate", "leader")):
+        await seat.grant(await seat.asked_for_vote())
+        c.note(f"node {seat.id} grants its vote")
+        await c.sleep(100)
+        await _check_state(c, "A majority of five is three, including the "
+                           "candidate.", role=role)
+
+
+@_candidate("A leader starts no election, however long it leads", nodes=1,
+            peers=[], config=_STEADY, needs="wins_alone",
+            rule="labs/2-election/README.md, Task 5b")
+async def leads_for_hours(c: Cluster) -> None:
+    """The only node leads for two hours."""
+    await c.sleep(2 * c.config["election_max_ms"])
+    for duration_ms in long_durations_ms(c):
+        await suspend(c, 1, duration_ms)
+        await c.sleep(2 * c.config["election_max_ms"])
+    await _check_state(c, "Check the role when the timer expires.", term=1)
+
+
+@_candidate("A deposed leader waits before it starts an election",
+            config=_STEADY, needs="majority_wins",
+            rule="labs/2-election/README.md, Task 5b")
+async def deposed_leader_waits(c: Cluster) -> None:
+    """Node 1 leads for longer than any timeout, and then sees a higher term.
+    A timer that keeps restarting in a leader can expire soon by chance, so
+    the test tries leaderships of four lengths."""
+    two, _ = await sit(c, 2, 3)
+    term = 0
+    for led_ms in range(2200, 3200, 250):
+        term = term_of(await two.elect(term)) + 1
+        await c.sleep(led_ms)
+        await c.cmd(1, "SAWTERM", term)
+        await c.sleep(500)
+        if (await c.status(1))["term"] == term:
+            return
+    c.check(False, expected="after it steps down, node 1 waits for an "
+                            "election timeout, which is about 1000 ms",
+            observed="four times, it started an election within 500 ms",
+            hint="The deadline from before the leadership has long passed. "
+                 "A deposed leader needs a new one.")
 
 
 @_candidate("A deposed leader's timer runs again", needs="majority_wins",

@@ -9,7 +9,8 @@ import asyncio
 import functools
 from typing import Any
 
-from conclave import Cluster, Follower, follow, test
+from conclave import Cluster, Follower, follow, leads, test
+from conclave.language._durations import check_prompt
 
 from .commit import disk_has
 from .machine import _overtake_proposals, ask, check_answer
@@ -46,8 +47,10 @@ async def proposer_gives_up(c: Cluster) -> None:
     two.holding = three.holding = True
     first = asyncio.ensure_future(c.log.propose(1, b"a"))
     await c.sleep(5)
+    fired_ms = c.now_ms() + 20
     _check_outcome(c, await c.log.propose(1, b"b", within_ms=20), "LOST",
                    "Return PROPOSED_CANCELLED if the wait does not return OK.")
+    check_prompt(c, fired_ms, "await_propose")
     two.holding = three.holding = False
     hint = ("A cancelled proposal removes its own link from the list, and "
             "changes nothing else.")
@@ -69,6 +72,35 @@ async def candidate_refuses(c: Cluster) -> None:
     _check_outcome(c, await c.log.propose(1, b"a", within_ms=20),
                    "CLUSTERDOWN",
                    "Return PROPOSED_NOT_LEADER unless the role is LEADER.")
+
+
+@_check("A proposal returns only when it is applied",
+        config=dict(KEEN, apply_ms=400))
+async def returns_when_applied(c: Cluster) -> None:
+    """Applying an entry takes 400 ms."""
+    await _idle_leader(c)
+    made = await c.log.propose(1, b"a")
+    applied = (await c.status(1))["applied"]
+    c.check(applied >= made.index, observed=f"raft.last_applied is {applied}",
+            expected=f"entry {made.index} is applied when its proposal returns",
+            hint="A committed entry is not yet applied.")
+
+
+@_check("Proposals end at once with every leadership", config=SLOW,
+        rule="labs/3-replication/README.md, Task 8b")
+async def lost_at_once(c: Cluster) -> None:
+    """Node 1 is deposed while a proposal waits, in two leaderships."""
+    two, three = await follow(c, 2, 3)
+    two.holding = three.holding = True
+    for command in b"a", b"b":
+        await leads(c, two, three, above_term=two.term)
+        proposal = asyncio.ensure_future(c.log.propose(1, command))
+        await c.sleep(20)
+        await take_over(c, two)
+        hint = "In each leadership, wait on raft.changed for its end."
+        await c.until(proposal.done, limit_s=0.1, hint=hint,
+                      what="the proposal returns when node 1 steps down")
+        _check_outcome(c, await proposal, "LOST", hint)
 
 
 @_check("A deposed leader ends every uncommitted proposal",

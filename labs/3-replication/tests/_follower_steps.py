@@ -10,6 +10,7 @@ import functools
 
 from conclave import Cluster, Method, Seat, follow, sit, test
 from conclave.common.failure import shows_harm
+from conclave.observed.frames import OUTCOMES, encode_request
 
 from .follower import SLOW_STORE
 from .machine import RESTORED, _send_snapshot
@@ -102,6 +103,36 @@ async def candidate_yields(c: Cluster) -> None:
                  "term.")
 
 
+@_check("A malformed AppendEntries fails",
+        rule="labs/3-replication/README.md, Task 1a")
+async def malformed_request_fails(c: Cluster) -> None:
+    """One request is truncated, and one names another leader."""
+    two, _ = await sit(c, 2, 3)
+    encode = functools.partial(encode_request, Method.APPEND_ENTRIES, term=2)
+    for call, payload, what in (
+            (1, encode(leader=2)[:-1], "that does not decode"),
+            (2, encode(leader=3), "from node 2 whose leader is node 3")):
+        await two.ask_on.send("REQUEST", Method.APPEND_ENTRIES, call, payload)
+        reply = await two.outcome_of(call)
+        outcome = OUTCOMES.get(reply["outcome"], "unknown")
+        c.check(outcome == "RPC_FAILED", observed=f"the outcome is {outcome}",
+                expected=f"RPC_FAILED for a request {what}")
+
+
+@_check("A handler keeps its cancel token",
+        rule="labs/3-replication/README.md, Task 1b")
+async def token_is_restored(c: Cluster) -> None:
+    """An interceptor compares the token before and after the handler."""
+    two, _ = await sit(c, 2, 3)
+    await c.cmd(1, "INTERCEPTED")
+    await two.append(2)
+    _, changed = await c.cmd(1, "INTERCEPTED")
+    c.check(changed == 0, observed="it returned with another token",
+            expected="the handler returns with the token that it had",
+            hint="co_use returns the previous token. Restore it after the "
+                 "sync.")
+
+
 @_check("A sync outlives its request", config=SLOW_STORE,
         rule="labs/3-replication/README.md, Task 1b")
 async def sync_outlives_request(c: Cluster) -> None:
@@ -160,6 +191,17 @@ async def only_conflicts_truncate(c: Cluster) -> None:
     await _check_entry(c, three, 5, 3, 2, False, CONFLICT)
 
 
+@_check("An entry of a higher term can be in conflict too", nodes=5,
+        peers=[2, 3, 4, 5], needs="stores_entries", rule=APPEND_3)
+async def newer_entry_replaced(c: Cluster) -> None:
+    """The leader of term 4 has an entry of term 2 where the follower has one
+    of term 3."""
+    two, three = await sit(c, 2, 3)
+    await two.give(3, entries=entries(3, "a"))
+    await three.give(4, entries=entries(2, "b"))
+    await _check_entry(c, three, 4, 1, 2, True, CONFLICT)
+
+
 @_check("A reply shows no term that a crash can undo", config=SLOW_STORE,
         rule=DURABLE)
 async def terms_keep_rising(c: Cluster) -> None:
@@ -178,7 +220,8 @@ async def terms_keep_rising(c: Cluster) -> None:
         logs={1: [1, 1, 1, 1]}, rule=APPEND_5)
 async def commit_index_follows(c: Cluster) -> None:
     """The follower has four entries, of which the leader has the first three.
-    After each heartbeat, the test reads raft.commit_index."""
+    After each heartbeat, the test reads raft.commit_index. The last request
+    has entries."""
     two, _ = await sit(c, 2, 3)
     for prev, term, commit, wanted, hint in (
             (5, 2, 5, 0, "Ignore the leader_commit of a rejected request."),
@@ -190,6 +233,12 @@ async def commit_index_follows(c: Cluster) -> None:
         found = (await c.status(1))["commit"]
         c.check(found == wanted, expected=f"raft.commit_index is {wanted}",
                 observed=f"it is {found}", hint=hint)
+    await two.give(2, 3, 1, entries(2, "a", "b"), commit=5)
+    await c.sleep(50)
+    found = (await c.status(1))["commit"]
+    c.check(found == 5, expected="raft.commit_index is 5",
+            observed=f"it is {found}",
+            hint="A request can commit the entries that it carries.")
 
 
 @_check("The applier reports an entry after it has applied it",
@@ -210,6 +259,33 @@ async def applier_reports(c: Cluster) -> None:
                        "entry 1 is applied",
                   hint="Call applier_wake after you advance "
                        "raft.last_applied.")
+
+
+@_check("A busy applier reports its progress", config=dict(CALM, apply_ms=5),
+        needs="applier_reports", rule="labs/3-replication/README.md, Task 4b")
+async def busy_applier_reports(c: Cluster) -> None:
+    """400 entries are committed at once, and a coroutine waits for the
+    first."""
+    two, _ = await sit(c, 2, 3)
+    await two.give(2, entries=entries(2, *map(str, range(400))))
+    await two.append(2, 400, 2, commit=400)
+    await c.cmd(1, "WAITAPPLIED", 1)
+    applied = (await c.status(1))["applied"]
+    c.check(applied < 300, observed=f"it was broadcast after {applied}",
+            expected="raft.progress is broadcast after at most 256 entries")
+
+
+@_check("The search for conflict_index stops after the base", nodes=5,
+        peers=[2, 3, 4, 5], rule="labs/3-replication/README.md, Task 2d")
+async def conflict_after_base(c: Cluster) -> None:
+    """The follower has four entries of term 1, and two are compacted."""
+    two, three = await sit(c, 2, 3)
+    await two.give(1, entries=entries(1, *"abcd"), commit=2)
+    await until_applied(c, 1, 2)
+    await c.cmd(1, "COMPACT")
+    found = (await three.append(2, 4, 2))["conflict_index"]
+    c.check(found == 3, observed=f"conflict_index {found}",
+            expected="conflict_index 3, the first entry after the base")
 
 
 @_check("A request may start in the compacted part of the log", rule=APPEND_2)
@@ -243,3 +319,19 @@ async def snapshot_raises_indexes(c: Cluster) -> None:
             hint="Raise both in replication_restored.")
     await c.until(waiter.done, limit_s=1, hint="Call applier_wake.",
                   what="a coroutine that waits on raft.progress is woken")
+
+
+@_check("The applier waits for a snapshot that has moved the base",
+        needs="snapshot_raises_indexes", rule=RESTORED)
+async def base_moves_first(c: Cluster) -> None:
+    """A snapshot compacts three entries, and replication_restored is called
+    300 ms later. Five entries are committed in between."""
+    two, _ = await sit(c, 2, 3)
+    await c.cmd(1, "RESTORELATE")
+    await two.give(2, entries=entries(2, *"abcde"))
+    installed = asyncio.ensure_future(_send_snapshot(c, two, 2, 3, 2))
+    await c.sleep(100)
+    await two.send_append(2, 5, 2, commit=5)
+    c.note("the base is 3, and a heartbeat commits five entries")
+    await installed
+    await until_applied(c, 1, 5, "A snapshot never lowers the commit index.")

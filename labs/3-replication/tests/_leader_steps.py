@@ -149,6 +149,16 @@ async def no_op_in_log(c: Cluster) -> None:
                 observed=f"its length is {size}")
 
 
+@_check("A leader with an empty log appends a no-op too", logs={}, rule=NO_OP)
+async def no_op_in_empty_log(c: Cluster) -> None:
+    """Node 1 is elected and deposed. Its next RequestVote shows its log."""
+    two, three = await follow(c, 2, 3)
+    await take_over(c, two, 1, await until_led(c, two, three))
+    last, _ = await _log_end(c, two)
+    c.check(last == 1, expected="node 1's log has one entry",
+            observed=f"it has {last}")
+
+
 @_check("A new leader starts sending at the end of its log", ids=[0, 1, 2],
         peers=[0, 2])
 async def no_op_arrives(c: Cluster) -> None:

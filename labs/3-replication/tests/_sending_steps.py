@@ -1,0 +1,175 @@
+"""Lab 3: checks without points for what a leader sends, and when.
+
+Each check needs only the code up to its step in tasks.ini.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from conclave import Cluster, follow
+from conclave.common.tolerance import TOLERANCE_MS
+
+from ._client_steps import _check, _commits_at_once, _idle_leader
+from ._leader_steps import _until_no_op
+from .traffic import BUDGET, propose_all
+from .words import (BACKTRACK, LEADERS, READS, SLOW, next_appends,
+                    sent_entries, until_led)
+
+_TASK = "labs/3-replication/README.md, Task "
+
+
+@_check("A leader calls with await_call and rpc_timeout_ms", config=SLOW,
+        needs="first_heartbeat", rule=_TASK + "5a")
+async def calls_are_intercepted(c: Cluster) -> None:
+    """An interceptor counts the leader's calls of AppendEntries."""
+    two, three = await follow(c, 2, 3)
+    await c.cmd(1, "INTERCEPTED")
+    await until_led(c, two, three)
+    calls, _ = await c.cmd(1, "INTERCEPTED")
+    c.check(calls > 0, observed="no interceptor saw the calls",
+            expected="each AppendEntries passes through the interceptors",
+            hint="Use await_call instead of await_rpc_call. Labs 6 and 9 "
+                 "watch these calls.")
+    timeout_ms = c.config["rpc_timeout_ms"]
+    budget_ms = two.sent_since()[0]["budget_ms"]
+    c.check(abs(budget_ms - timeout_ms) <= TOLERANCE_MS,
+            expected=f"a timeout of rpc_timeout_ms, which is {timeout_ms}",
+            observed=f"the request's budget_ms is {budget_ms}")
+
+
+@_check("The followers alone commit an entry", rule=_TASK + "7b")
+async def slow_leader_commits(c: Cluster) -> None:
+    """The leader's sync takes seconds, and both followers reply at once."""
+    await _idle_leader(c)
+    await c.disk.set(1, sync_us=3_000_000)
+    await c.until(propose_all(c, [b"a"]).done, limit_s=1,
+                  what="the proposal returns before the leader's sync ends",
+                  hint="Do not wait for your own disk before you send an "
+                       "entry, or before you count a majority without it.")
+
+
+@_check("A peer that replies with errors is spared too", rule=BUDGET)
+async def failing_peer_budget(c: Cluster) -> None:
+    """Node 3 answers every request with an error for twelve heartbeat
+    intervals, and the leader has a new entry for it."""
+    two, three = await _idle_leader(c)
+    await c.link(3, 1, delay_ms=2)
+    three.failing, start = True, len(three.appends)
+    proposal = propose_all(c, [b"a"])
+    await c.sleep(12 * c.config["heartbeat_ms"])
+    hint = "Treat an error like a timeout: both are failed calls."
+    count = len(three.appends) - start
+    c.check(8 <= count <= 16, observed=f"it received {count}", hint=hint,
+            expected="node 3 receives about twelve requests")
+    copies = len(sent_entries(three, start))
+    c.check(copies <= 6, observed=f"it was sent {copies} times", hint=hint,
+            expected="the entry is not sent again with each heartbeat")
+    await proposal
+    three.failing = False
+    await c.until(lambda: three.log == two.log, what="node 3 catches up")
+
+
+@_check("The reply to a heartbeat lets the leader send a new entry",
+        config=SLOW, rule=LEADERS + " 3")
+async def sent_after_heartbeat(c: Cluster) -> None:
+    """A command arrives while an empty request is in flight."""
+    two, three = await _idle_leader(c)
+    two.holding = three.holding = True
+    await next_appends(c, two, 1)
+    proposal = propose_all(c, [b"a"])
+    await c.sleep(50)
+    c.note("'a' is proposed, and then node 2 replies to the heartbeat")
+    await two.release()
+    await _commits_at_once(c, proposal, "Look for new entries after every "
+                           "reply. A heartbeat has no entry to acknowledge, "
+                           "so its success is no reason to pause.")
+
+
+@_check("A repair does not resend the entries that a peer has", nodes=5,
+        peers=[2, 3, 4, 5], logs={1: [1] * 20 + [2] * 5}, rule=BACKTRACK)
+async def common_entries_kept(c: Cluster) -> None:
+    """The leader has 20 entries of term 1, and node 2 has 30."""
+    two, *others = await follow(c, 2, 3, 4, 5, logs={2: [(1, b"")] * 30})
+    hint = ("If the leader has entries of conflict_term too, the logs match "
+            "up to the last of them.")
+    await _until_no_op(c, two, await until_led(c, two, *others), hint)
+    first, _ = min(sent_entries(two))
+    c.check(first > 20, observed=f"it was sent entry {first}", hint=hint,
+            expected="node 2 is sent only the entries after entry 20")
+
+
+@_check("The search ends whatever a rejection suggests",
+        logs={1: [1, 1, 2, 2]}, rule=_TASK + "9b")
+async def wrong_hints(c: Cluster) -> None:
+    """The followers' logs are empty. Node 2 always suggests the index that it
+    has just rejected, and node 3 an index beyond the leader's log."""
+    two, three = await follow(c, 2, 3)
+    await c.link("*", 1, delay_ms=5)
+    two._conflict = lambda prev: (prev + 1, 0)
+    three._conflict = lambda prev: (1000, 0)
+    term = await until_led(c, two, three)
+    for seat in two, three:
+        await _until_no_op(c, seat, term, "A rejection must move nextIndex "
+                           "back, whatever conflict_index says.", limit_s=2)
+
+
+async def _confirms_at_once(c: Cluster, asked: asyncio.Future[str], hint: str
+                            ) -> None:
+    await c.until(asked.done, limit_s=0.3, hint=hint,
+                  what="CONFIRM returns before the next heartbeat")
+    c.check(asked.result() == "OK", expected="CONFIRM returns OK",
+            observed=f"it returned {asked.result()}")
+
+
+@_check("A confirmation needs neither a heartbeat nor an entry", config=SLOW,
+        rule=_TASK + "8e")
+async def confirmed_at_once(c: Cluster) -> None:
+    """One caller finds the leader idle. Another arrives while heartbeats are
+    in flight."""
+    two, three = await _idle_leader(c)
+    length = len(two.log)
+    await c.sleep(50)
+    await _confirms_at_once(c, asyncio.ensure_future(c.log.confirm(1)),
+                            "Send the requests when the caller arrives.")
+    await c.sleep(100)
+    c.check(len(two.log) == length, observed="the log has grown",
+            expected="await_leadership appends no entry")
+    two.holding = three.holding = True
+    await c.until(lambda: two.held and three.held, what="the next heartbeats")
+    asked = asyncio.ensure_future(c.log.confirm(1))
+    await c.sleep(50)
+    c.note("CONFIRM is sent, and then the peers reply to those heartbeats")
+    await two.release()
+    await three.release()
+    await _confirms_at_once(c, asked, "After each reply, check whether a "
+                            "caller is waiting for another request.")
+
+
+@_check("A rejection confirms the leadership too", rule=READS)
+async def rejections_confirm(c: Cluster) -> None:
+    """Node 2 has lost its log, and node 3 is silent."""
+    two, three = await _idle_leader(c)
+    two.log.clear()
+    three.holding = True
+    c.note("node 2 now rejects every request, in the leader's term")
+    reply = await c.log.confirm(1, within_ms=1000)
+    c.check(reply == "OK", expected="CONFIRM returns OK within a second",
+            observed=f"it returned {reply}",
+            hint="A peer whose log does not match still follows this leader.")
+
+
+@_check("A request carries as many entries as fit",
+        config=dict(SLOW, append_max_bytes=400), rule=_TASK + "10b")
+async def requests_are_full(c: Cluster) -> None:
+    """Node 3 lacks twenty entries that count as 100 bytes each, and
+    append_max_bytes is 400."""
+    two, three = await follow(c, 2, 3)
+    two.log = [(1, bytes([number]) * 88) for number in range(20)]
+    await two.give(1, entries=two.log)
+    await _until_no_op(c, three, await until_led(c, two, three),
+                       "Continue with the entries that did not fit.")
+    most = max(sum(12 + len(command) for _, command in request["entries"])
+               for request in three.sent_since())
+    c.check(most == 400, observed=f"the largest request has {most} bytes",
+            expected="requests with four entries, which are exactly 400 bytes")
