@@ -103,5 +103,6 @@ def find(stage: str, sources: Iterable[str]) -> Optional[Match]:
     written = frozenset().union(*map(_sequences, sources))
     if len(written) < _LAB_COUNT:
         return None
-    return max(_matches(stage, written), default=None,
-               key=lambda match: match.found - (match.total - match.found))
+    matches = _matches(stage, written)
+    matches.sort(key=lambda match: (match.total - match.found) - match.found)
+    return matches[0] if matches else None
