@@ -193,13 +193,19 @@ class Commands:
                 continue
             with tempfile.TemporaryDirectory() as work:
                 planted.plant(variant, ROOT, pathlib.Path(work))
-                failure = self._checker.failure({
-                    one.name: one.read_text() for one
-                    in sorted(pathlib.Path(work, folder).iterdir())}, checks)
+                files = {file.name: file.read_text() for file
+                         in sorted(pathlib.Path(work, folder).iterdir())}
+            required = []
+            for check in checks:
+                if check.name not in variant.failed_checks:
+                    required.append(check)
+                elif not self._checker.failure(files, [check]):
+                    yield f"{path.stem} no longer fails {check.name}"
+            failure = self._checker.failure(files, required)
             if failure:
                 yield f"{path.stem} fails {failure}"
             else:
-                _say(f"{path.stem} passes {len(checks)} checks")
+                _say(f"{path.stem} passes {len(required)} checks")
 
 
 def main(args: Optional[Sequence[str]] = None) -> int:

@@ -84,6 +84,8 @@ static void put_memory(struct buf *out)
     client_put_line(
         out, "used_memory:%zu\r\n",
         sample.count > 0 ? sample.bytes / sample.count * pairs_count() : 0);
+    client_put_line(out, "pair_changes:%llu\r\n",
+                    (unsigned long long)pairs_changes());
 }
 
 static void put_keyspace(struct buf *out)

@@ -7,8 +7,8 @@ import itertools
 from conclave import Cluster
 
 from ._step import check_endings, check_freed, step_check
-from .endings import (SHORT_MS, SLACK_MS, answer_retries, break_stream,
-                      join_late, start_call)
+from .endings import (SHORT_MS, SLACK_MS, _check_prompt_ends, answer_retries,
+                      break_stream, join_late, refuse_twice, start_call)
 from .limits import (DRAIN_MS, KEEP_MS, MAX_NODES, PEERS, _check_drain_time,
                      check_duration, check_keep_time)
 from .many import join
@@ -16,6 +16,17 @@ from .messages import Service
 from .words import (CALLS, CALM, FAILED, LONG_MS, MANY, MAX_BODY, REFUSED,
                     all_at_once, around, begin, check_answer, expecting,
                     result_of, short, until_served)
+
+
+@step_check("8b", "B", "An expired request reaches no interceptor",
+            hint="Compare the deadline in await_serve, before the chain.")
+async def expired_not_intercepted(c: Cluster) -> None:
+    """A request with a budget of 0 ms is followed by an ordinary one."""
+    [seat] = await around(c, 1, 2)
+    await seat.ask(Service.ECHO, budget_ms=0)
+    await seat.call(Service.ECHO)
+    check_answer(c, await c.cmd(1, "INTERCEPT.SEEN", "server-outer"), 1,
+                 "requests that reached the first server interceptor")
 
 
 @step_check("9a", "B",
@@ -45,6 +56,19 @@ async def attempts_repeated(c: Cluster) -> None:
     [reply] = await all_at_once(c, 1, [(
         "RPC.CALL", 2, "echo", bytes(MAX_BODY + 1), "ATTEMPT", SHORT_MS)])
     check_answer(c, reply, "TOO_LARGE", "outcome of an oversized call")
+    call = await start_call(c, seat, "a call with retries")
+    await refuse_twice(c, seat, call)
+    await seat.answer(call.request, outcome=FAILED, text="final")
+    text = short(await call.order.answer())
+    c.check("final" in text and "busy" not in text, observed=text,
+            expected="only the last attempt's error text, 'final'")
+
+
+@step_check("9b", "B", "Cancellation ends a long pause")
+async def pause_is_cancelled(c: Cluster) -> None:
+    """Calls are cancelled after their seventh attempt."""
+    [seat] = await around(c, 1, 2)
+    await _check_prompt_ends(c, seat, "a call with retries")
 
 
 @step_check("9c", "B", "A session continues however its previous call ended")
@@ -106,6 +130,7 @@ async def replies_saved(c: Cluster) -> None:
 
 @step_check("10e", "B", "A record is freed only after once_keep_ms",
             config={**CALM, "once_max": 1, "once_keep_ms": KEEP_MS},
+            wraps_ms=KEEP_MS // 2,
             hint="once_keep_ms is in milliseconds, unlike node_now_us().")
 async def eviction_on_time(c: Cluster) -> None:
     """New clients replace one another in a table with one record."""
@@ -252,6 +277,7 @@ async def ping_outcomes(c: Cluster) -> None:
     call = await start_call(c, seat, "a call")
     start_ms, order = c.now_ms(), await begin(c, 1, "RPC.PING", 2, SHORT_MS)
     ping = await seat.asked_on.recv_of("PING", 1)
+    await seat.answer((await start_call(c, seat, "a call")).request, body=b"")
     await seat.asked_on.send("PONG", 0, call.request.call_id)
     await seat.asked_on.send("REPLY", 0, ping.call_id, bytes(5))
     check_answer(c, await order.answer(), "RPC_TIMEOUT",

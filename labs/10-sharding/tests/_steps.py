@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Callable, List, Sequence
 
 from conclave import Cluster, test
+from conclave.language._durations import check_prompt
 from conclave.language.client import describe
 from conclave_lab_5_kv.store_model import SESSIONS_MAX
 
@@ -104,6 +105,19 @@ async def retried_writes(c: Cluster) -> None:
                hint="A request with an old sequence number must not execute.")
 
 
+@_step("4", "B", "Sessions that are opened in one batch all work")
+async def opened_in_a_batch(c: Cluster) -> None:
+    """One entry has a write and two KV_OPEN commands."""
+    key = key_in(3)
+    await ask(c, 1, "DBSIZE")
+    _, *sessions = await ask_together(
+        c, 1, [("INCRBY", key, 100), ("SESSION", key), ("SESSION", key)])
+    for value, session in enumerate(sessions, 101):
+        with c.hint("The buffer of replies already holds those of the "
+                    "entry's earlier commands."):
+            await _batch(c, 1, [("REQ", session, 1, "INCR", key)], [value])
+
+
 @_step("5b", "B", "Each key keeps its own TTL")
 async def each_keeps_its_ttl(c: Cluster) -> None:
     """Keys with a TTL of an hour or four months, or with none, move."""
@@ -164,3 +178,16 @@ async def map_is_finished(c: Cluster) -> None:
         c.check(number == newest(c), observed=f"it has the number {number}",
                 expected="the finished map has the number of its steps, "
                 f"{newest(c)}")
+
+
+@_step("8", "C", "A cancelled move returns at once", groups=FIVE)
+async def move_is_cancelled(c: Cluster) -> None:
+    """The controller's token fires while it waits for a slow Install."""
+    await move(c, 4, 2, 3)
+    await c.link(2, 4, delay_ms=400)
+    fired_ms = c.now_ms() + 200
+    reply = await ask(c, 4, "SHARD", "MOVE", 2, 9, "WITHIN", 200)
+    c.check(word_of(reply) == "LOST", node=4,
+            expected="await_shards_move returns CANCELLED",
+            observed=f"SHARD MOVE returned {reply!r}")
+    check_prompt(c, fired_ms, "await_shards_move")

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from conclave import Cluster, test
+from conclave.language._durations import (WIDTH_HINT, check_prompt,
+                                          long_durations_ms, suspend)
 from conclave_lab_10_sharding.words import HOUR_MS, ask, key_in, says, word_of
 
 from .messages import END, PREPARE
@@ -102,6 +104,19 @@ async def abort_restores(c: Cluster) -> None:
             expected=f"the next write gets a version above {highest}",
             hint="An abort restores the versions of its keys, but not "
             "last_version.")
+
+
+@_step("2a", "A key expires during a transaction of an hour")
+async def late_abort(c: Cluster) -> None:
+    """A transaction overwrites a key that has a minute left."""
+    key = key_in(3)
+    for counter, duration_ms in enumerate(long_durations_ms(c), 1):
+        await says(c, 1, b"OK", "SET", key, "old", "EX", 60)
+        await votes_yes(c, 3, counter, ["SET", key, "new"])
+        await suspend(c, 1, duration_ms)
+        await says(c, 1, b"OK", "SET", key_in(4), "x")
+        await abort(c, 3, counter)
+        await says(c, 1, None, "GET", key, rule=c.spec.rule, hint=WIDTH_HINT)
 
 
 def _pair_text(pair: List[Any]) -> str:
@@ -213,6 +228,26 @@ async def one_shard(c: Cluster) -> None:
     await becomes(c, task, [1, 2], c.spec.rule)
     await gets(c, asked(c, 1, "MGET", *keys), "a read of the keys",
                [b"1", b"2", b"2"], c.spec.rule)
+
+
+@_step("7a", "Two coordinators use different IDs, and can be cancelled")
+async def two_coordinators(c: Cluster) -> None:
+    """Nodes 4 and 5 each start their first transaction. The votes are slow,
+    and the coordinators' tokens fire before they arrive."""
+    await ask(c, 1, "DBSIZE")
+    await c.sleep(1000)
+    await c.link(1, "*", delay_ms=400)
+    stamps = []
+    for node in 4, 5:
+        keys = [key_in(SPREAD[0], f"{name}{node}-") for name in "ab"]
+        fired_ms = c.now_ms() + 100
+        reply = await ask(c, node, "TXN", "TRANSFER", 1, *keys, "WITHIN", 100)
+        c.check(word_of(reply) == "LOST", observed=repr(reply), node=node,
+                expected="a cancelled transaction returns LOST")
+        check_prompt(c, fired_ms, "await_transaction")
+        stamps += [step.stamp for step in sent(c, node, PREPARE, SPREAD[0])[:1]]
+    c.check(len(set(stamps)) == 2, observed=f"the IDs are {stamps}",
+            expected="nodes 4 and 5 send Prepares with different IDs")
 
 
 @_step("7b", "A coordinator waits only for the home shard's End")

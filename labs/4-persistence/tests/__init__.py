@@ -15,6 +15,7 @@ from . import (log, damage, batches, power, crash,
                growth, lagging, steps, overlap,
                files, states, terms, explore,
                _log_checks, _snapshot_checks, _transfer_checks)
+from . import _large_checks
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -26,4 +27,5 @@ LAB = Lab(
 FILES = (log, damage, batches, power, crash, install,
          send, lagging, snapshot, growth, faults,
          steps, overlap, files, states, terms, explore,
-         _log_checks, _snapshot_checks, _transfer_checks)
+         _log_checks, _snapshot_checks, _transfer_checks,
+         _large_checks)

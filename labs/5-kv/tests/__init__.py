@@ -12,6 +12,7 @@ from conclave import Lab
 from . import (_steps, state, drawn, values, expiry, writes,
                clocks, front, text, reads, history,
                sessions)
+from . import _limit_steps
 
 LAB = Lab(
     title="Lab 5: A key-value store", hours="10-14",
@@ -22,4 +23,5 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (state, drawn, values, expiry, writes, clocks,
-         front, text, reads, history, sessions, _steps)
+         front, text, reads, history, sessions, _steps,
+         _limit_steps)

@@ -10,6 +10,7 @@ import functools
 from typing import Any, Optional
 
 from conclave import Cluster, coroutines, test
+from conclave.observed.frames import encode_request
 
 from . import detector
 from .causes import lately
@@ -45,7 +46,7 @@ async def returns(seat: Place, wanted: bytes, *request: Any, why: str,
        rule=_BEATS, about="newest_told")
 async def heartbeats_flow(c: Cluster) -> None:
     """Node 2 is in its second incarnation. Node 15 replies to heartbeats, and
-    node 1 does not."""
+    node 1 does not. The last request does not decode."""
     await c.restart(2)
     monitor, peer = await around(c, 2, 1, 15)
     monitor.is_mute = monitor.idle = True
@@ -61,6 +62,25 @@ async def heartbeats_flow(c: Cluster) -> None:
     for name, msg in ("heartbeat", sent[-1].msg), ("reply", reply):
         c.check(msg["life"] == 2, node=2, observed=f"it carries {msg['life']}",
                 expected=f"node 2's {name} carries its own incarnation, 2")
+    whole = encode_request(Method.HEARTBEAT, life=7, view=peer.view.span())
+    await peer.ask_on.send("REQUEST", Method.HEARTBEAT, 9000, whole[:-1])
+    await c.sleep(100)
+    found = outcome(peer, Method.HEARTBEAT, 9000)
+    c.check(found == FAILED, node=2, observed=f"the outcome is {found}",
+            expected=f"RPC_FAILED ({FAILED}) for a truncated heartbeat",
+            rule="labs/8-failover/README.md, Task 1a")
+
+
+@check("Nodes with the lowest and the highest id are suspected too", part="A",
+       ids=(0, 2, 15), peers=[], config={}, rule=COMPLETE)
+async def any_id_suspected(c: Cluster) -> None:
+    """Nodes 0 and 15 are killed."""
+    await c.power_cut(0, 15)
+    await c.sleep(5000)
+    for node in 0, 15:
+        c.check(not (await beliefs(c, 2))[node].trusted, node=2,
+                expected=f"node 2 suspects node {node}, which is dead",
+                observed="it still trusts that node")
 
 
 @check("No node is suspected while all nodes run", part="A", peers=[],
