@@ -25,6 +25,14 @@ def _version(reply: Any) -> Any:
     return reply[-1] if isinstance(reply, list) and reply else None
 
 
+def _is_other_value(words: Words, wanted: Any, reply: Any) -> bool:
+    """Whether a read shows that a key's acknowledged value has changed."""
+    if words[0] == "GETM" and wanted and reply and isinstance(reply, list):
+        return bool(reply[0] != wanted[0])
+    return words[0] == "GET" and wanted not in (None, reply) \
+        and isinstance(reply, bytes) and reply != b"OK"
+
+
 class Drawn:
     """One node, a client who sends drawn commands, and what they must do."""
 
@@ -120,6 +128,8 @@ class Drawn:
                 "that returns KV_OLD_SEQUENCE does not count as a write.")
         self.c.check(
             is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
+            violates="one-store" if _is_other_value(words, wanted, reply)
+            else "",
             subject=subject_of(words),
             expected=f"{describe(words)} returns {in_words(wanted)}",
             observed=f"node {self.node} returned {describe_reply(reply)}")

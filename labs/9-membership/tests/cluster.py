@@ -89,7 +89,7 @@ async def ten_rounds(c):
 
     two, three, four = await led(c, 2, 3, 4, spares=[4])
     tasks = [asyncio.ensure_future(write())]
-    hold(four)
+    four.most = len(four.log)
     joins = Change(c, "ADD", 4)
     tasks.append(asyncio.ensure_future(lag(2, 15)))
     await c.sleep(2500)         # a few long rounds

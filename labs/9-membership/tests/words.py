@@ -129,9 +129,9 @@ async def leads_no_more(c: Any, seat: Follower) -> None:
 
 
 def hold(*seats: Follower) -> None:
-    """They answer, and store nothing that is new."""
+    """They answer heartbeats, and store nothing that is new."""
     for one in seats:
-        one.most = len(one.log)
+        one.stop_at(len(one.log))
 
 
 async def fall_silent(c: Any, *seats: Follower) -> bool:
