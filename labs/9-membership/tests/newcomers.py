@@ -7,7 +7,7 @@ import itertools
 from conclave import Cluster, Follower, test
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 
-from .words import EAGER, ROUNDS, Change, hold, led, members, voters_in
+from .words import EAGER, ROUNDS, Change, led, members, voters_in
 
 SILENT_TIMEOUTS = 12    # Task 6 allows ten times election_max_ms
 # What the new node has stored, and how it treats AppendEntries since then.
@@ -35,7 +35,7 @@ async def _recovers(c: Cluster, seat: Follower) -> None:
 async def _is_added_if_alive(c: Cluster, two: Follower, new: Follower,
                              stored: str, state: str) -> None:
     if stored == BEHIND:
-        hold(new)
+        new.most = len(new.log)
     await c.cmd(1, "SET", "x", state)
     await c.sleep(3 * c.config["heartbeat_ms"])
     c.note(f"node {new.id} {stored}, and {state}")
