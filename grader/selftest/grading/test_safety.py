@@ -96,8 +96,8 @@ def model(cases, percent, full=""):
             if case.points and not case.hidden and case.name != full:
                 is_withheld |= case.has("unsafe") or \
                     case.safety and case.has("simulated")
-        totals.append(
-            earned * (100 - percent) // 100 if is_withheld else earned)
+        rest = earned * (100 - percent) / 100 if is_withheld else earned
+        totals.append(1 if 0 < rest < 1 else int(rest))
     return max(totals)
 
 
@@ -133,6 +133,11 @@ class Score(unittest.TestCase):
         self.assertEqual((lab.score, lab.deduction),
                          (76, (15, 14, {}, ["lab/b"])))
         self.assertNotRegex(lab.deduction.line(), "Violated|unsafe")
+
+    def test_rounding_leaves_the_first_point(self):
+        cases = [Case("lab/a", 1), Case("lab/b", 9, "fails", safety=True)]
+        self.assertEqual(
+            [grade_of(cases, percent).score for percent in (15, 100)], [1, 0])
 
     def test_running_out_of_time_does_not_pay(self):
         grade = grade_of([UNSAFE[0], Case("lab/b", 10, "fails", safety=True)])
