@@ -24,7 +24,8 @@ _WITHOUT_LOSS = {
                  "that the term is read back at startup.",
     "vote-kept": "Check that the term and the vote are stored together, and "
                  "are both read back at startup.",
-    "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK}
+    "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK,
+    "term-durable": _READ_BACK}
 _AFTER_FAILURE = ("The test made a write or a sync fail (see `disk`). Check "
                   "what happens to the changes of that operation, and what "
                   "await_store_sync returns to each waiting caller.")
