@@ -113,6 +113,12 @@ class Archives(unittest.TestCase):
         self.assertRaisesRegex(archive.BadArchive, "no C file", upload.unpack,
                                self.pack({"a.pdf": b"%PDF"}), [])
 
+    def test_a_package_without_the_intake_opens_its_own_archive(self):
+        with mock.patch.object(upload, "_INTAKE", self.top / "absent"), \
+                mock.patch.dict("sys.modules", {"classroom.intake": None}):
+            folder = upload.unpack(self.pack(FILES), [])
+        self.assertEqual(archive.files_in(folder), FILES)
+
     def test_no_command_builds_it_without_a_sandbox(self):
         submission = mock.Mock(folder=self.unpack(FILES))
         with self.assertRaisesRegex(GraderError, "only in a sandbox"):

@@ -143,8 +143,10 @@ class Structure(unittest.TestCase):
         files = [path for name in ("adapters", "conclave")
                  for path in (ROOT / "grader" / name).rglob("*.py")]
         self.assertGreater(len(files), 50)
+        # upload.py uses the intake only in a kit that has it; see test_archive.py.
         self.assertEqual([_shown(path) for path in files
-                          if staff.search(path.read_text())], [])
+                          if staff.search(path.read_text())],
+                         ["grader/conclave/command/upload.py"])
 
     def test_an_update_needs_only_basics(self):
         """It must start while the rest of the grader is half replaced."""
