@@ -177,6 +177,11 @@ def lines(frames: Sequence[Frame], cited: Collection[int],
     proof: List[List[Exchange]] = []
     groups: Dict[Tuple[int, str, str], List[Exchange]] = {}
     every = _exchanges(frames)
+    # A request that the node never repeated may be why nothing happens.
+    latest = {(call.first.frm, call.first.method): call for call in every
+              if call.first.type == "REQUEST" and call.first.method in labs}
+    abandoned = {call.first.n for call in latest.values()
+                 if call.first.to in scripted and call.answer is None}
     for one in every:
         if any(number in shown for number in one.numbers) or \
                 _is_step(one, scripted, steps_us):
@@ -184,7 +189,8 @@ def lines(frames: Sequence[Frame], cited: Collection[int],
         if any(number in cited for number in one.numbers):
             proof.append([one])
         elif count and one.first.n in news \
-                and (one.answer or one.first).time_us >= start_us \
+                and ((one.answer or one.first).time_us >= start_us
+                     or one.first.n in abandoned) \
                 and _matters(one, scripted, labs):
             groups.setdefault((one.first.frm, *one.content()), []).append(one)
     for one, in proof:  # The same request to another node adds nothing.

@@ -96,9 +96,13 @@ def command_events(run: FailedRun, is_wanted: Callable[[Command], bool],
     last_read: Tuple[object, ...] = ()
     wanted = sorted(filter(is_wanted, run.commands),
                     key=lambda one: one.time_us)
+    last_copy = {command.words: command for command in wanted}
     for one in wanted:
         read = (one.words, one.reply) if one.is_read else ()
-        is_noise = one.is_refused and not shows_refusals or one.is_read and (
+        # A session's request that was refused for good may have left a trace.
+        is_final = one.words[:1] == (b"REQ",) and last_copy[one.words] is one
+        is_hidden = one.is_refused and not (shows_refusals or is_final)
+        is_noise = is_hidden or one.is_read and (
             read == last_read or one.ended_us is None)
         if one is failed or one is wanted[-1] or not is_noise:
             last_read = read

@@ -105,6 +105,10 @@ class Steps(unittest.TestCase):
         self.assertEqual([line.split()[-1] for line in shown["history"][1:]],
                          ["3", "41", "42", "43"])
 
+    def test_the_last_disk_fault_stays_on_a_short_screen(self):
+        shown, _ = explanation.fit({"disk": list("abcdef")}, 2, 100)
+        self.assertEqual(shown["disk"], ["e", "f"])
+
     def test_a_reply_precedes_the_crash_at_the_same_instant(self):
         history = history_of(Subject("key"), [
             Event(5, 1, "reply", is_command=True)], [Event(5, 1, "crash")])

@@ -56,7 +56,8 @@ def sent(c: Cluster) -> Iterator[Tuple[Any, Step, Told]]:
 
 
 @rule(source="labs/11-transactions/txn_entry.h, struct stamp",
-      hint="A restart resets the node's counters and its clock. Include "
+      hint="Compare the senders of the two Prepares. If a node restarted in "
+           "between, its counters and its clock were reset: include "
            "node_incarnation() or a random number in the writer field of the "
            "transaction ID.")
 def one_stamp(c: Cluster) -> Optional[Breach]:
@@ -68,7 +69,9 @@ def one_stamp(c: Cluster) -> Optional[Breach]:
             return Breach(
                 f"only one transaction has the ID {stamp[0]}.{stamp[1]}",
                 f"shard {shard} received two Prepares with that ID and "
-                "different commands", node=node)
+                "different commands", node=node,
+                frames=[frame.n for frame, step, _ in sent(c)
+                        if step[:3] == (PREPARE, shard, stamp)])
     return None
 
 

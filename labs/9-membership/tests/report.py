@@ -32,7 +32,8 @@ def _events(run: FailedRun) -> List[Event]:
     for call in run.calls_of(Method.APPEND_ENTRIES):
         for entry in entries_of(call).items() \
                 if call.result.get("success") else ():
-            takers.setdefault(entry, {})[call.request.to] = None
+            if entry[0] <= call.result["match_index"]:
+                takers.setdefault(entry, {})[call.request.to] = None
     events = [Event(
         call.request.time_us, call.request.frm,
         f"node {call.request.frm} sends entry {index} of term {term}: {text}; "
