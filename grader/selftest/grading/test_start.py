@@ -1,11 +1,19 @@
 """A student starts the grader after every edit, so a test that passes must not
 load the code that explains failures or runs real processes."""
 
+import os
+import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
+from unittest import mock
 
+from conclave.course import discover
+from conclave.submissions import lean
+from conclave.submissions.build import Builder
+from conclave.submissions.submission import Submission
 from paths import ROOT
 
 UNNEEDED = {"_ssl", "xml.etree.ElementTree", "conclave.engine.subjects",
@@ -21,3 +29,16 @@ class Start(unittest.TestCase):
         loaded = set(re.findall(r"\| +(\S+)$", done.stderr, re.MULTILINE))
         self.assertIn("conclave.engine.trial", loaded)
         self.assertEqual(loaded & UNNEEDED, set())
+
+    def test_a_first_build_for_the_simulator_omits_the_libuv_host(self):
+        courses = discover.load_all(ROOT / "labs", ["kv"])
+        labs = {course.lab.name: course.lab for course in courses}
+        code = Submission(ROOT / "solution", ROOT, list(labs.values()), [])
+        with tempfile.TemporaryDirectory() as build, \
+                mock.patch.dict(os.environ, BUILD=build):
+            builder = Builder(ROOT, pathlib.Path(build))
+            lean.choose(builder, courses, code, labs)
+            failed, commands = builder._make(["-n", "node-kv.so"], 600)
+        self.assertEqual(failed, "")
+        self.assertIn("sim check", commands)
+        self.assertNotIn("handout/uv/main.c", commands)
