@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -66,6 +67,30 @@ class Checkpoints(InWorkspace):
         self.restore(1, STEPS[3])
         self.assertEqual(self.space.sources(),
                          {**before, (LABS[0], "a.c"): b"rpc/1"})
+
+    def test_a_repeated_restore_names_the_checkpoint_with_all_the_work(self):
+        self.done(1)
+        for name in "a.c", "b.c":
+            self.file.with_name(name).write_text("unfinished")
+        before = self.space.sources()
+        for renames in range(7):
+            session = self.space.learn(STEPS[0])
+            with failing_rename(renames, True):
+                is_ok, output = self.space.restore(session, 1)
+            if not is_ok:
+                _, output = self.restore(1)
+            self.restore(int(re.search(r"--restore (\d+)", output)[1]))
+            self.assertEqual(self.space.sources(), before, renames)
+        self.assertTrue(is_ok)
+
+    def test_a_session_that_stays_open_restores_the_updated_skeleton(self):
+        session = self.done(2)
+        session.go_to(STEPS[2])
+        self.space.update(2, "goals")()
+        updated = self.space.sources()
+        (self.space.labs / LABS[1] / "a.c").write_text("unfinished")
+        self.space.restore(session, None)
+        self.assertEqual(self.space.sources(), updated)
 
     def test_a_lab_that_stays_absent_has_not_changed(self):
         for path in self.file.parent.glob("*.[ch]"):

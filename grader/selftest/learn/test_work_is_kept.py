@@ -12,6 +12,7 @@ import random
 import re
 import shutil
 import tempfile
+import time
 import unittest
 
 import tiny_workspace
@@ -129,7 +130,12 @@ class Sequence:
 
     def race(self):
         """Two processes store a checkpoint at the same moment."""
+        def slow_rename(source, target):
+            time.sleep(0.01)  # The other process runs, even with one CPU.
+            os.rename(source, target)
+
         def finish(session):
+            os.replace = slow_rename
             barrier.wait()
             session.history.remember(session.step)
 
