@@ -67,5 +67,6 @@ def consistent(hint: str, result: TestResult, is_own_rule: bool = True) -> str:
     buffered = [] if result.evidence.has_own_files else [BUFFERED]
     if result.broken in _WITHOUT_LOSS:
         return " ".join([_UNWRITTEN, *buffered, _WITHOUT_LOSS[result.broken]])
-    return hint and " ".join(
-        [NOTHING_LOST, *(buffered if is_own_rule else []), hint])
+    if result.broken or not (is_own_rule and hint):
+        return hint
+    return " ".join([NOTHING_LOST, *buffered, hint])

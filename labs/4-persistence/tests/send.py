@@ -56,6 +56,11 @@ async def next_chunk(c: Cluster, seat: Seat, wanted: int = 0,
                         "covers. Check that a snapshot compacts the log.")
             fits = c.kit_at_least("1.8") and not frame.msg["prev_log_index"]
             await seat.reply(frame, success=fits, conflict_index=int(not fits))
+    if hint == NOT_SENT and any(
+            (sent.method, sent.to) == (Method.INSTALL_SNAPSHOT, seat.id)
+            for sent in c.frames):
+        hint = ("The node stopped sending chunks. A transfer is complete only "
+                "when the peer has accepted a chunk that has `done` set.")
     c.check(False, expected=f"InstallSnapshot from byte {wanted}, because the "
                             "follower's next entry has been compacted",
             observed="node 1 sent 200 other requests instead",
