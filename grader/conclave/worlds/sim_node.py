@@ -149,7 +149,11 @@ class SimNode(Node):
             return
         self._end = sim_end.NodeEnd(end)
         self._how = self._end.describe(how)
-        self._on_trouble(self._obituary(self._how))
+        failure = self._obituary(self._how)
+        if self.may_give_up and end in ("aborted", "wrong"):
+            failure.could_stop = True
+            self.last_words = sim_end.lines_of(how)[0]
+        self._on_trouble(failure)
 
     def heard_line(self, at_us: int, topic: str, term: str, text: str) -> None:
         """A line of its log, as the real host prints it."""
