@@ -72,7 +72,8 @@ async def term_resets_role(c: Cluster) -> None:
             await c.cmd(1, "SAWTERM", seen)
             await _check_state(
                 c, "Change nothing for an equal or an older term.", role=role,
-                voted_for=vote, leader=_NO_NODE if role == "candidate" else vote)
+                voted_for=vote,
+                leader=_NO_NODE if role == "candidate" else vote)
         await c.cmd(1, "SAWTERM", term + 1)
         await _check_state(c, "For a higher term, call both set_vote and "
                            "set_role with NO_NODE, in every role.",

@@ -82,7 +82,7 @@ async def returns_when_applied(c: Cluster) -> None:
     made = await c.log.propose(1, b"a")
     applied = (await c.status(1))["applied"]
     c.check(applied >= made.index, observed=f"raft.last_applied is {applied}",
-            expected=f"entry {made.index} is applied when its proposal returns",
+            expected=f"entry {made.index} is applied when PROPOSE returns",
             hint="A committed entry is not yet applied.")
 
 

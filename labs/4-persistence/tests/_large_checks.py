@@ -104,6 +104,7 @@ async def stalled_transfer(c: Cluster) -> None:
                       what="node 3 is sent the snapshot")
         await c.sleep(3 * SEDATE["heartbeat_ms"])
         three.set_pace(SILENT)
+        await c.sleep(SEDATE["heartbeat_ms"])  # for a reply in progress
         stalled_ms = c.now_ms()
         await c.sleep(32_000)
         durations_ms = 0, *long_durations_ms(c)

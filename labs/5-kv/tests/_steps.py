@@ -258,14 +258,14 @@ async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
     snapshot."""
     await equal_states(c)
     follower = others(c, node)[0]
-    await c.isolate(follower)
+    await c.kill(follower)
     await c.cmd(node, *meanwhile)
     with c.story.quiet():
         for _ in range(40):
             await says(c, node, b"OK", "SET", "filler", bytes(4000))
     await c.cmd(node, "DEL", "filler", "who leads")
     await c.cmd(node, "SNAPSHOT")
-    await c.heal()
+    await c.start(follower)
     await equal_states(c)
     await leader(c)
     await equal_states(c)
@@ -274,7 +274,7 @@ async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
 @_step("5b", "A", "A restored snapshot replaces all pairs", **_COMPACTING,
        hint="Call pairs_clear at the first chunk.")
 async def state_replaced(c: Cluster) -> None:
-    """All keys are deleted while a follower is cut off."""
+    """All keys are deleted while a follower is down."""
     node = await leader(c)
     await says(c, node, b"OK", "SET", "old", "x")
     await _send_snapshot(c, node, "DEL", "old")
@@ -414,8 +414,8 @@ async def requests_pipelined(c: Cluster) -> None:
        hint="Forget the current sessions first. Keep the order of the saved "
             "ones, and all 64 bits of their numbers.")
 async def sessions_replaced(c: Cluster) -> None:
-    """A session writes while a follower is cut off. After the follower has
-    caught up, all nodes restart, and the request is repeated."""
+    """A session writes while a follower is down. After the follower has caught
+    up, all nodes restart, and the request is repeated."""
     node = await leader(c)
     session, _, _ = [await number(c, node, "SESSION") for _ in range(3)]
     request = "REQ", session, 2 ** 40, "INCR", "n"
