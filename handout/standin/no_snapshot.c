@@ -33,7 +33,7 @@ static void compact(struct client_request *request)
     resp_int(request->reply, (int64_t)store_base_index());
 }
 
-#define LATE_MS 1
+#define LATE_MS 5
 
 static bool reports_late;
 

@@ -151,10 +151,10 @@ static int await_serving(void *arg, struct rpc_chain rest,
                          const struct rpc_request *request, struct buf *reply)
 {
     struct cancel *token = co_token();
-    int outcome = await_next_server(rest, request, reply);
+    int served = await_next_server(rest, request, reply);
 
     intercepted.changed_tokens += co_token() != token;
-    return outcome;
+    return served;
 }
 
 static void report_intercepted(struct client_request *request)

@@ -322,13 +322,16 @@ async def snapshot_raises_indexes(c: Cluster) -> None:
 
 
 @_check("The applier waits for a snapshot that has moved the base",
-        config=dict(CALM, apply_ms=400), needs="snapshot_raises_indexes",
-        rule=RESTORED)
+        needs="snapshot_raises_indexes", rule=RESTORED)
 async def base_moves_first(c: Cluster) -> None:
-    """A snapshot compacts three of five committed entries while the first is
-    applied. replication_restored is called a moment later."""
+    """A snapshot compacts three entries, and replication_restored is called
+    5 ms later. Five entries are committed in between."""
     two, _ = await sit(c, 2, 3)
     await c.cmd(1, "RESTORELATE")
-    await two.give(2, entries=entries(2, *"abcde"), commit=5)
-    await _send_snapshot(c, two, 2, 3, 2)
+    await two.give(2, entries=entries(2, *"abcde"))
+    installed = asyncio.ensure_future(_send_snapshot(c, two, 2, 3, 2))
+    await c.sleep(3)
+    await two.send_append(2, 5, 2, commit=5)
+    c.note("the base is 3, and a heartbeat commits five entries")
+    await installed
     await until_applied(c, 1, 5, "A snapshot never lowers the commit index.")
