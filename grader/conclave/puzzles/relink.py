@@ -54,7 +54,8 @@ def relinker(builder: Builder, lab: Lab, changed: Lab) -> Iterator[Build]:
             folder.mkdir()
             for file, content in {**files, name: text.encode()}.items():
                 # A changed header can affect every C file.
-                if file != name and file.endswith(".c") and name.endswith(".c"):
+                if file != name and file.endswith(".c") \
+                        and name.endswith(".c"):
                     shutil.copy(objects / f"{file}.o", folder)
                 else:
                     (folder / file).write_bytes(content)

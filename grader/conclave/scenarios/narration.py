@@ -95,12 +95,13 @@ def received(messages: Sequence[Message],
 
 
 def timed_out(late: int, total: int) -> str:
-    """Continues a clause about `total` messages, of which `late` were replies that
-    no call waited for."""
+    """Continues a clause about `total` messages, of which `late` were replies
+    that no call waited for."""
     if late == 0:
         return ""
     if late > 1:
-        return f", but {late} calls had timed out, so their replies were discarded"
+        return (f", but {late} calls had timed out, so their replies were "
+                "discarded")
     call = "the call" if total == 1 else "one call"
     return f", but {call} had timed out, so its reply was discarded"
 

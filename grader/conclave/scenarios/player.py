@@ -65,7 +65,7 @@ class Player:
         self.impossible: Dict[int, str] = {}  # the reasons, by line
         self.unmet: Dict[int, Failure] = {}   # the failed `expect` lines
         self.delivered: List[Message] = []    # by the latest move
-        self._timed_out: Set[int] = set()     # replies that arrived too late, by frame
+        self._timed_out: Set[int] = set()     # the frames of late replies
         self._action = "the nodes have started, and their clocks are stopped"
         self._before = self.states
 
@@ -216,9 +216,11 @@ class Player:
                 missing.append(link)
             else:
                 yield message
-        if missing and self.net.find(missing[0], pattern._replace(is_late=True)):
-            raise Impossible("the call of that message from node {} to node {} has "
-                             "timed out; add 'late' to select it".format(*missing[0]))
+        late = pattern._replace(is_late=True)
+        if missing and self.net.find(missing[0], late):
+            raise Impossible(
+                "the call of that message from node {} to node {} has timed "
+                "out; add 'late' to select it".format(*missing[0]))
         if missing:
             raise Impossible("no such message is in flight from node {} to "
                              "node {}".format(*missing[0]))

@@ -1,6 +1,8 @@
-"""Lab 10 works with a lab 5 that reads first and confirms its leadership afterwards.
+"""Lab 10 works with a lab 5 that reads first and confirms its leadership
+afterwards.
 
-That design is not in solution/right/, because lab 11 asks students to change it.
+That design is not in solution/right/, because lab 11 asks students to change
+it.
 """
 
 import pathlib
@@ -24,14 +26,16 @@ EDITS = (
 class EarlyReads(unittest.TestCase):
     def test_the_keys_of_an_arriving_shard_are_not_reported_as_missing(self):
         with tempfile.TemporaryDirectory() as scratch:
-            for lab in *ROOT.glob("solution/[1-5]-*"), ROOT / "solution/10-sharding":
+            for lab in (*ROOT.glob("solution/[1-5]-*"),
+                        ROOT / "solution/10-sharding"):
                 shutil.copytree(lab, pathlib.Path(scratch, lab.name))
             path = pathlib.Path(scratch, "5-kv/execute.c")
             for old, new in EDITS:
                 self.assertIn(old, path.read_text())
                 path.write_text(path.read_text().replace(old, new))
             done = subprocess.run(
-                [sys.executable, "grader/grade", "sharding/swarm", "--seeds", "20",
+                [sys.executable, "grader/grade", "sharding/swarm", "--seeds",
+                 "20",
                  "--submission", scratch, "--no-memory-checks"],
                 cwd=ROOT, text=True, capture_output=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

@@ -110,12 +110,13 @@ class OnTheReference(unittest.TestCase):
         self.assertEqual(won["nodes"][0]["lines"], ["term 2", "voted for 3"])
 
     def test_a_reply_after_its_timeout_is_said_to_be_discarded(self):
-        text = PUZZLES["late-vote"].text
-        self.assertIn("the call had timed out",
-                      step(text + "timeout 1\ndeliver 2>1 VoteReply late")["caption"])
-        self.assertIn("has timed out",
-                      step(text + "timeout 1\ndeliver 2>1 VoteReply")["caption"])
-        self.assertNotIn("timed out", step(text + "deliver 2>1 VoteReply")["caption"])
+        def caption(moves):
+            return step(PUZZLES["late-vote"].text + moves)["caption"]
+
+        move = "deliver 2>1 VoteReply"
+        self.assertIn("call had timed out", caption(f"timeout 1\n{move} late"))
+        self.assertIn("has timed out", caption(f"timeout 1\n{move}"))
+        self.assertNotIn("timed out", caption(move))
 
     def test_figure_8_loses_the_write_of_a_client(self):
         won = step(PUZZLES["old-term"].solved_text)
@@ -183,11 +184,13 @@ class OnOtherCode(unittest.TestCase):
         runner = self.runner(planted.load_design, "slow-voter")
         path = runner.folder / "2-election/election.c"
         rule = "raft.voted_for == NO_NODE || raft.voted_for == args->candidate"
-        path.write_text(path.read_text().replace(rule, "may_give(args)").replace(
+        text = path.read_text().replace(rule, "may_give(args)")
+        path.write_text(text.replace(
             '#include "store.h"', '#include "store.h"\n#include "ballot.h"'))
         header = path.with_name("ballot.h")
-        header.write_text("static inline bool may_give(const struct request_vote *args)\n"
-                          f"{{\n    return {rule};\n}}\n")
+        header.write_text("static inline bool may_give(const struct "
+                          f"request_vote *args)\n{{\n    return "
+                          f"{rule};\n}}\n")
         self.addCleanup(header.unlink)
         self.assertIn("ballot.h:3", runner.change("double-vote").place)
 

@@ -15,7 +15,8 @@ from conclave.scenarios import syntax
 from reachable import Node, is_reachable, started_with
 from sim_world import ROOT, reference
 
-COURSES = official.with_hidden(ROOT / "solution/hidden", discover.load_all(ROOT / "labs"))
+COURSES = official.with_hidden(ROOT / "solution/hidden",
+                               discover.load_all(ROOT / "labs"))
 # A test of a state that Raft cannot reach says so in its docstring.
 MALFORMED = "Raft cannot reach"
 
@@ -33,7 +34,8 @@ def all_tests():
 
 
 def follower_logs(test):
-    """Runs a test until it first waits. Returns the logs of its scripted followers."""
+    """Runs a test until it first waits. Returns the logs of its scripted
+    followers."""
     logs = {}
 
     def record(c, number, node, log):
@@ -66,8 +68,9 @@ class Checker(unittest.TestCase):
         for reason, nodes in (
                 ("no majority knows term 2", cluster([1], [1], [2])),
                 ("two leaders of term 2", cluster([1, 2], [2], [2])),
-                ("a committed entry is lost", {1: Node((1,), 2, 3), 2: Node((1,), 2, 3),
-                                               3: Node((2,), 2, 3)}),
+                ("a committed entry is lost",
+                 {1: Node((1,), 2, 3), 2: Node((1,), 2, 3),
+                  3: Node((2,), 2, 3)}),
                 ("split votes", {1: Node((1,), 1, 1), 2: Node((1,), 1, 2)}),
                 ("no candidate", {1: Node((), 2, 2), 2: Node((), 1, 2)})):
             self.assertFalse(is_reachable(nodes), reason)
@@ -80,8 +83,10 @@ class Generated(unittest.TestCase):
 
     def unreachable(self, *words):
         """The groups of 200 seeds whose logs no history leaves."""
-        text = subprocess.run([self.sim, "explore", self.code, "seeds=200", "show=1", *words],
-                              stdout=subprocess.PIPE, text=True, check=True).stdout
+        text = subprocess.run([self.sim, "explore", self.code, "seeds=200",
+                               "show=1", *words],
+                              stdout=subprocess.PIPE, text=True,
+                              check=True).stdout
         self.assertIn(" log=", text)
         starts = set()
         for seed in text.split("# seed=")[1:]:
@@ -89,7 +94,8 @@ class Generated(unittest.TestCase):
             for line in re.findall(r"# config node .*", seed):
                 fields = dict(re.findall(r"(\w+)=(\S+)", line))
                 if not line.endswith(" spare"):
-                    log = tuple(map(int, re.findall(r"\d+", fields.get("log", ""))))
+                    log = tuple(map(int,
+                                    re.findall(r"\d+", fields.get("log", ""))))
                     groups.setdefault(fields.get("group"), []).append(log)
             starts.update(map(tuple, groups.values()))
         return [logs for logs in starts if not is_reachable(cluster(*logs))]
@@ -97,7 +103,8 @@ class Generated(unittest.TestCase):
     def test_the_starts_of_every_plan_with_logs(self):
         """The other plans start with empty disks."""
         plans = {(test.plan, test.size) for test in all_tests() if test.plan
-                 and not re.match("follower|leader|register|failover|active", test.plan)}
+                 and not re.match("follower|leader|register|failover|active",
+                                  test.plan)}
         for plan, size in plans:
             words = [f"plan={plan}", f"nodes={size}"]
             with self.subTest(plan):
@@ -114,7 +121,8 @@ class Generated(unittest.TestCase):
     def test_every_start_that_shrinking_can_try(self):
         for entries in range(1, 7):
             for size in 0, 7:
-                self.assertEqual(self.shrunk(entries, 1000, f"nodes={size}"), [])
+                self.assertEqual(self.shrunk(entries, 1000, f"nodes={size}"),
+                                 [])
 
     def test_the_generator_of_earlier_kits_fails_this_check(self):
         self.assertTrue(self.unreachable("plan=log", "realistic=0"))
@@ -126,12 +134,14 @@ class Scripted(unittest.TestCase):
             if test.logs:
                 nodes = scripted_start(test)
                 with self.subTest(test.name):
-                    self.assertEqual(is_reachable(nodes), MALFORMED not in test.doc, nodes)
+                    self.assertEqual(is_reachable(nodes),
+                                     MALFORMED not in test.doc, nodes)
 
     def test_two_starts_of_earlier_kits_fail_this_check(self):
         tests = {test.name: test for test in all_tests()}
         for name in "backtracks_fast", "diverged_logs":
-            self.assertFalse(is_reachable(scripted_start(tests[name].for_kit("1.8"))))
+            nodes = scripted_start(tests[name].for_kit("1.8"))
+            self.assertFalse(is_reachable(nodes))
 
     def test_tours_puzzles_and_quizzes(self):
         paths = [*ROOT.glob("grader/conclave/*/scripts/*.scenario"),

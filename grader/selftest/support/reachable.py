@@ -1,12 +1,12 @@
 """Searches for a history of Raft that leaves a cluster in a given state.
 
-It shares no code with the generators that it checks. It tries a leader for each term
-that occurs in a log. Every node receives entries as late as it can, because a node
-with an older log can vote for more candidates.
+It shares no code with the generators that it checks. It tries a leader for
+each term that occurs in a log. Every node receives entries as late as it can,
+because a node with an older log can vote for more candidates.
 
-A node that starts from `log=` has no vote on record. If it holds an entry of its
-current term, it refuses every candidate of that term anyway, so it counts as having
-voted for that term's leader.
+A node that starts from `log=` has no vote on record. If it holds an entry of
+its current term, it refuses every candidate of that term anyway, so it counts
+as having voted for that term's leader.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ def _rank(log: Log) -> Tuple[Log, int]:
 
 
 def _leader_logs(nodes: Mapping[int, Node]) -> Dict[int, Log]:
-    """What the leader of each term must have written, in the order of the terms."""
+    """What the leader of each term must have written, in the order of the
+    terms."""
     written: Dict[int, Log] = {}
     for node in nodes.values():
         log = node.log or ()
@@ -47,17 +48,20 @@ def _leader_logs(nodes: Mapping[int, Node]) -> Dict[int, Log]:
     return dict(sorted(written.items()))
 
 
-def _elections_supported(node: Node, led: Sequence[int], written: Mapping[int, Log]
+def _elections_supported(node: Node, led: Sequence[int],
+                         written: Mapping[int, Log]
                          ) -> Optional[Set[int]]:
-    """The terms in which a node's log lets it vote for the winner, if the node leads
-    the terms `led`. None if it cannot both lead those and end with its log."""
-    logs: Dict[int, Log] = {0: ()}  # at the end of each term that changes the log
+    """The terms in which a node's log lets it vote for the winner, if the node
+    leads the terms `led`. None if it cannot both lead those and end with its
+    log."""
+    logs: Dict[int, Log] = {0: ()}  # after each term that changes the log
     for term in *led, node.term + 1:
         wanted = _before(written[term], term) if term in led else node.log
         held = logs[max(logs)]
         if wanted is not None and wanted != held:
             senders = [sender for sender, log in written.items()
-                       if max(logs) < sender < term and log[:len(wanted)] == wanted]
+                       if max(logs) < sender < term
+                       and log[:len(wanted)] == wanted]
             # Only a conflict removes entries.
             if not senders or held[:len(wanted)] == wanted:
                 return None
@@ -96,8 +100,8 @@ def _is_history(nodes: Mapping[int, Node], leaders: Mapping[int, int],
 def is_reachable(nodes: Mapping[int, Node]) -> bool:
     """`nodes` has the voters of one group, by id."""
     for node in nodes.values():
-        if node.vote is not None and not _may_have_voted(nodes[node.vote], node.term,
-                                                         node.vote):
+        if node.vote is not None and not _may_have_voted(
+                nodes[node.vote], node.term, node.vote):
             return False
     written = _leader_logs(nodes)
     candidates = []

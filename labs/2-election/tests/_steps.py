@@ -302,15 +302,17 @@ async def votes_come_too_late(c: Cluster) -> None:
     c.check(status["role"] != "leader" or status["term"] == term_of(request),
             expected="node 1 leads no term in which it lacks a majority",
             observed=f"it leads term {status['term']}",
-            hint="Count each vote only in its own election. After each wait, check "
-                 "that the node is still a candidate of that term.")
+            hint="Count each vote only in its own election. After each "
+                 "wait, check that the node is still a candidate of that "
+                 "term.")
 
 
 @_candidate("A higher term does not restart a follower's timer",
             config=_STEADY, logs={1: LOG}, needs="stands",
             rule=FOLLOWERS + " 2")
 async def timer_keeps_running(c: Cluster) -> None:
-    """A candidate steps down. Half a timeout later, it refuses a vote in term 10."""
+    """A candidate steps down. Half a timeout later, it refuses a vote in term
+    10."""
     two, _ = await sit(c, 2, 3)
     await two.asked_for_vote()
     await two.ask_vote(9, 0, 0)

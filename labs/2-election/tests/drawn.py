@@ -64,7 +64,8 @@ class Model:
             self.from_ms = now_ms
         elif self.vote == 1 and self.term not in self.yielded:
             # A candidate that steps down may restart its timer, or let it run.
-            self.until_ms = self.c.now_ms() + TIMES["election_max_ms"] + SLACK_MS
+            self.until_ms = (self.c.now_ms() + TIMES["election_max_ms"]
+                             + SLACK_MS)
         self.term, self.vote, self.leads = term, None, False
 
     # What others do
@@ -232,8 +233,8 @@ class Model:
                               "from node_config()."
                               if at_ms < self.from_ms else
                               "Do not restart the timer when you refuse a "
-                              "vote or lose an election. A new term alone does "
-                              "not restart a follower's timer.")
+                              "vote or lose an election. A new term alone "
+                              "does not restart a follower's timer.")
         if "lead" in self.why:
             self.waits_ms.append(at_ms - self.since_ms)
         said = msg["term"], msg["last_log_index"], msg["last_log_term"]

@@ -24,11 +24,13 @@ _test = functools.partial(
     test, part="B", ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=SLOW,
     logs={1: [term for term, _ in OLD]}, worlds=("sim",))
 _SETTLE_MS = 100  # for node 1 to act on a message
-_HINT = ("A node can lead again before an old call returns. After each call, compare "
-         "the node's term with the term of the request, not only with the reply's.")
+_HINT = ("A node can lead again before an old call returns. After each "
+         "call, compare the node's term with the term of the request, not "
+         "only with the reply's.")
 
 
-async def _acknowledge_late(c: Cluster, seat: Follower, request: Frame) -> None:
+async def _acknowledge_late(c: Cluster, seat: Follower,
+                            request: Frame) -> None:
     """Delivers the success that the peer sent when the request arrived."""
     fields = request.msg or {}
     last = fields["prev_log_index"] + len(fields["entries"])
@@ -40,9 +42,10 @@ async def _acknowledge_late(c: Cluster, seat: Follower, request: Frame) -> None:
 
 async def lead_twice(c: Cluster, acknowledges: bool = True
                      ) -> tuple[list[Follower], int]:
-    """Only node 2 has node 1's log, which node 5 replaces with one entry. Node 1
-    receives a rejection as a follower, and node 2's success when it leads again.
-    Returns the peers, of which only node 3 replies, and the last term."""
+    """Only node 2 has node 1's log, which node 5 replaces with one entry. Node
+    1 receives a rejection as a follower, and node 2's success when it leads
+    again. Returns the peers, of which only node 3 replies, and the last
+    term."""
     two, three, four, five = seats = await follow(c, 2, 3, 4, 5, logs={2: OLD})
     three.failing = four.failing = five.failing = True
     term = await until_led(c, *seats)
@@ -68,7 +71,8 @@ async def _check_commit(c: Cluster) -> list[Follower]:
     seats, term = await lead_twice(c)
     await next_appends(c, seats[1], 1)
     await c.sleep(_SETTLE_MS)
-    check_not_committed(c, seats, 2, term, "only nodes 1 and 3 have it; node 2 "
+    check_not_committed(c, seats, 2, term,
+                        "only nodes 1 and 3 have it; node 2 "
                         "acknowledged other entries, in an earlier term",
                         LEADERS + " 4", _HINT)
     return seats
@@ -76,8 +80,8 @@ async def _check_commit(c: Cluster) -> list[Follower]:
 
 async def _check_confirmation(c: Cluster, seats: Sequence[Follower],
                               is_success: bool) -> None:
-    """A delayed success carries the old term. The rejection of a delayed request
-    carries the new one."""
+    """A delayed success carries the old term. The rejection of a delayed
+    request carries the new one."""
     two, three, four, five = seats
     for seat in seats:
         seat.failing = False
@@ -106,32 +110,34 @@ async def _check_confirmation(c: Cluster, seats: Sequence[Follower],
         if is_success:
             await _acknowledge_late(c, seat, request)
         else:
-            c.note(f"a delayed reply of node {seat.id} arrives: it rejects a request "
-                   f"of term {term - 1} with term {seat.term}")
+            c.note(f"a delayed reply of node {seat.id} arrives: it rejects "
+                   f"a request of term {term - 1} with term {seat.term}")
             await seat.answer(request)
     await c.sleep(_SETTLE_MS)
     c.check(not asked.done() or asked.result() != "OK", rule=READS, hint=_HINT,
-            expected="await_leadership keeps waiting, because the only replies "
-                     "since the call answer requests of an earlier term",
+            expected="await_leadership keeps waiting, because the only "
+                     "replies since the call answer requests of an earlier "
+                     "term",
             observed="it returned OK")
     earlier.cancel()
     asked.cancel()
 
 
-@_test("A reply from an earlier leadership commits and confirms nothing", points=1,
-       needs="commits", about=("apply-committed", "commit-quorum", "confirmed"),
-       rule=LEADERS + " 4", safety=True)
+@_test("A reply from an earlier leadership commits and confirms nothing",
+       points=1, needs="commits", rule=LEADERS + " 4", safety=True,
+       about=("apply-committed", "commit-quorum", "confirmed"))
 async def late_replies(c: Cluster) -> None:
-    """Three times, another node becomes leader and hands the leadership back at
-    once. Node 1 then receives replies to calls of its earlier term: first an
-    acknowledgement of replaced entries, and later replies during a CONFIRM."""
+    """Three times, another node becomes leader and hands the leadership back
+    at once. Node 1 then receives replies to calls of its earlier term: first
+    an acknowledgement of replaced entries, and later replies during a
+    CONFIRM."""
     seats = await _check_commit(c)
     for is_success in True, False:
         await _check_confirmation(c, seats, is_success)
 
 
-@_test("A quickly re-elected leader sends one heartbeat per interval", points=0,
-       graded=False, needs="sends_heartbeats", rule=LEADERS + " 1")
+@_test("A quickly re-elected leader sends one heartbeat per interval",
+       points=0, graded=False, needs="sends_heartbeats", rule=LEADERS + " 1")
 async def heartbeats_not_doubled(c: Cluster) -> None:
     """Node 1 is deposed and elected again between two heartbeats."""
     seats, _ = await lead_twice(c, acknowledges=False)
@@ -142,6 +148,7 @@ async def heartbeats_not_doubled(c: Cluster) -> None:
     await c.sleep(6 * c.config["heartbeat_ms"])
     count = len(seats[1].appends) - start
     c.check(count <= 8, observed=f"it received {count}",
-            expected="node 3 receives about six requests in six heartbeat intervals",
-            hint="The role alone cannot tell two leaderships apart. Let each sender "
-                 "remember the term in which it started.")
+            expected="node 3 receives about six requests in six heartbeat "
+                     "intervals",
+            hint="The role alone cannot tell two leaderships apart. Let "
+                 "each sender remember the term in which it started.")

@@ -33,11 +33,13 @@ async def _until_no_op(c: Cluster, seat: Follower, term: int, hint: str,
 
 
 async def _needs_repair(c: Cluster, seat: Follower, term: int) -> bool:
-    """Whether the leader keeps guessing that a peer has its no-op. Figure 2 allows
-    that guess, and only the step "Repair a follower's log" corrects it."""
+    """Whether the leader keeps guessing that a peer has its no-op. Figure 2
+    allows that guess, and only the step "Repair a follower's log" corrects
+    it."""
     await next_appends(c, seat, 2)
     sent = [request for request in guesses(seat) if request["term"] == term]
-    return bool(sent) and all(request["prev_log_term"] == term for request in sent)
+    return bool(sent) and all(request["prev_log_term"] == term
+                              for request in sent)
 
 
 async def _check_idle(c: Cluster, seat: Follower, last: int,
@@ -170,7 +172,8 @@ async def no_op_arrives(c: Cluster) -> None:
         for seat in seats:
             if await _needs_repair(c, seat, term):
                 seat.log.append((term, b""))  # The next leader supplies it.
-            await _until_no_op(c, seat, term, "Send all entries from nextIndex "
+            await _until_no_op(c, seat, term,
+                               "Send all entries from nextIndex "
                                "up to and including the last one.")
             prev = next(one["prev_log_index"] for one in guesses(seat)
                         if one["term"] == term)

@@ -157,7 +157,8 @@ async def send_in_chunks(c):
 
 async def _reply_to_next_leadership(c: Cluster, two: Seat, three: Seat,
                                     last: int) -> None:
-    """A transfer ends with its leadership, even if the next one starts at once."""
+    """A transfer ends with its leadership, even if the next one starts at
+    once."""
     frame = await next_chunk(c, three)
     term = frame.msg["term"]
     await two.give(term + 1, last, term, [(term + 1, b"")])
@@ -166,16 +167,21 @@ async def _reply_to_next_leadership(c: Cluster, two: Seat, three: Seat,
         continue
     start = len(c.frames)
     c.note(f"node 3's delayed reply to the chunk of term {term} arrives")
-    await three.reply(frame, next_offset=frame.msg["offset"] + len(frame.msg["data"]))
+    await three.reply(frame,
+                      next_offset=frame.msg["offset"] + len(frame.msg["data"]))
     await c.sleep(c.config["heartbeat_ms"])
     for sent in c.frames[start:]:
-        if (sent.type, sent.method) == ("REQUEST", Method.INSTALL_SNAPSHOT) and sent.msg:
-            c.check(sent.msg["term"] > term and sent.msg["offset"] == 0, node=1,
-                    expected=f"the transfer of term {term} ends with that leadership",
+        if sent.msg and sent.type == "REQUEST" \
+                and sent.method == Method.INSTALL_SNAPSHOT:
+            c.check(sent.msg["term"] > term and sent.msg["offset"] == 0,
+                    node=1,
+                    expected=f"the transfer of term {term} ends with that "
+                             "leadership",
                     observed=f"node 1 continued it in frame {sent.n}",
                     rule="labs/4-persistence/README.md, Task 14b",
-                    hint="A node can lead again before a call returns. After each "
-                         "call, check the term as well as the role.")
+                    hint="A node can lead again before a call returns. "
+                         "After each call, check the term as well as the "
+                         "role.")
 
 
 async def deposed_while_reading(c: Cluster, two: Seat, three: Seat) -> None:
