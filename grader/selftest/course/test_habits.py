@@ -18,10 +18,12 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 45
+SLOW = 30
 HABITS = pathlib.Path(__file__).with_name("habits")
 LABS = {"election": "2-election", "replication": "3-replication"}
 SEEDS = range(5 if IS_FULL else 1)
+SAMPLE = ("vote-reply-has-earlier-term", "heartbeat-clears-vote",
+          "success-means-all-entries", "commits-old-terms", "no-no-op")
 
 
 def habits_of(lab):
@@ -67,11 +69,11 @@ class Habits(unittest.TestCase):
                    planted.UNSAFE: range(15, 101)}
         for lab in LABS:
             for habit, harm in habits_of(lab).items():
-                with self.subTest(habit):
-                    self.assertIn(price(lab, habit), allowed[harm])
+                if IS_FULL or habit in SAMPLE:
+                    self.assertIn(price(lab, habit), allowed[harm], habit)
 
     def test_repairing_a_habit_never_lowers_the_score(self):
-        for lab in LABS:
+        for lab in LABS if IS_FULL else ["election"]:
             for seed in SEEDS:
                 rng = random.Random(seed)
                 habits = rng.sample(list(habits_of(lab)), rng.randint(3, 5))
