@@ -24,7 +24,7 @@ def _calls(run: FailedRun) -> List[Call]:
 
 def _cell(fields: Mapping) -> str:
     """A value and its timestamp, of which long numbers keep their end."""
-    counter, writer = (text if len(text) <= 8 else f"..{text[-5:]}" for text
+    counter, writer = (text if len(text) <= 10 else f"..{text[-5:]}" for text
                        in (str(fields["counter"]), str(fields["writer"])))
     return f'"{short(fields["value"], 12)}" ({counter}.{writer})'
 
