@@ -34,7 +34,7 @@ class Reports(unittest.TestCase):
             planted.plant(bug, ROOT, code)
             test, = (one for one in results(
                 "--submission", code, "--html", pages, "--world", "sim",
-                labs=["gossip/A"], CONCLAVE_STEPS="1")
+                labs=["gossip/relays"], CONCLAVE_STEPS="1")
                 if one["status"] != "passed")
             path, = pages.glob("gossip-relays*")
             page = timeline.data_of(path.read_text())

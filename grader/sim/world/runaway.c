@@ -93,7 +93,7 @@ void runaway_begin(struct host *host)
     upcall.allocations = 0;
     upcall.first_bytes = heap_bytes(host);
     host->woken_us = host->world->now_us;
-    if (gap_us > turn_us || host->ops == NULL)
+    if (gap_us > turn_us || host->ops == NULL || host->missed_ticks > 0)
         host->wakeups = 1;
     else
         host->wakeups += 1 + gap_us;
