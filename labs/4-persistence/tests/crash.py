@@ -10,7 +10,7 @@ from .words import KEPT
 @exploration("A crash after any write or sync loses no committed "
              "entry", part="A",
              points=3, seeds=9000, plan="crashes", needs="serves",
-             rule=KEPT, safety=True)
+             rule=KEPT)
 def every_crash():
     """Three nodes commit commands, take snapshots, install a snapshot on a
     lagging follower, and change their leader. A first run without faults
