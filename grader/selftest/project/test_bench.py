@@ -34,7 +34,7 @@ class Runs(unittest.TestCase):
 
     def test_workloads_have_names_that_differ(self):
         names = [str(one) for one in loads.WORKLOADS]
-        self.assertEqual(len(set(names)), 12)
+        self.assertEqual(len(set(names)), 13)
         self.assertIn("SET   1 client", names)
         self.assertIn("GET 256 clients by 16", names)
 
