@@ -142,7 +142,8 @@ class Names(unittest.TestCase):
         for course, directory in LABS:
             self.assertCountEqual(
                 [name for task in tasks.of_lab(directory)
-                 if task.tests or not task.optional for name in chosen(task.id)],
+                 if task.tests or not task.optional
+                 for name in chosen(task.id)],
                 chosen(course.lab.name) + [discover.test_id(course.lab, one)
                                            for one in course.lab.checks])
 

@@ -245,7 +245,8 @@ async def two_coordinators(c: Cluster) -> None:
         c.check(word_of(reply) == "LOST", observed=repr(reply), node=node,
                 expected="a cancelled transaction returns LOST")
         check_prompt(c, fired_ms, "await_transaction")
-        stamps += [step.stamp for step in sent(c, node, PREPARE, SPREAD[0])[:1]]
+        stamps += [step.stamp
+                   for step in sent(c, node, PREPARE, SPREAD[0])[:1]]
     c.check(len(set(stamps)) == 2, observed=f"the IDs are {stamps}",
             expected="nodes 4 and 5 send Prepares with different IDs")
 
