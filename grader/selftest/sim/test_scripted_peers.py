@@ -21,7 +21,10 @@ MALFORMED = {
     "rpc/late_reply", "rpc/outcomes_returned", "rpc/ping_outcomes",
     "rpc/odd_frames_dropped", "rpc/expired", "rpc/at_rest",
     "replication/garbage_refused", "lease/lease_ends",
-    "lease/ends_without_drift", "register/asks_again", "register/get_retries"}
+    "lease/ends_without_drift", "register/asks_again", "register/get_retries",
+    "rpc/expired_not_intercepted", "election/malformed_request_fails",
+    "replication/malformed_request_fails", "replication/wrong_hints",
+    "failover/heartbeats_flow"}
 built = functools.lru_cache(maxsize=None)(reference)
 
 
