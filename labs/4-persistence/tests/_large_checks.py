@@ -91,7 +91,7 @@ async def lost_chunk_is_repeated(c: Cluster) -> None:
 
 @_test("A stalled transfer holds no snapshot back", config=SEDATE, seeds=3,
        rule=TASK + "a transfer that has not advanced for 30 seconds holds "
-                   "nothing back")
+                   "no snapshot back")
 async def stalled_transfer(c: Cluster) -> None:
     """A follower stops replying during a transfer. The log exceeds its limit
     32 seconds later or, depending on the seed, about an hour later."""
