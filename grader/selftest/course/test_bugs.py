@@ -188,7 +188,7 @@ class Planted(unittest.TestCase):
         labs = {course.lab.name for course in self.courses if course.lab.safety_percent}
         self.assertEqual(labs, {"election", "replication", "persistence", "kv"})
         self.assertEqual([bug.name for bug in self.known if bug.stage in labs
-                          and isinstance(bug, planted.Bug) and not bug.harm], [])
+                          and isinstance(bug, bugs.Bug) and not bug.harm], [])
 
     def test_the_list_is_covered(self):
         """Lab 1's are 1 to 15 (11 is lab 2's too), lab 2's 16 to 32."""
