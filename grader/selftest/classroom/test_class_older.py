@@ -14,7 +14,7 @@ import downloads
 from class_results import Results
 from paths import ROOT, SUPPORT
 
-SLOW = 30
+SLOW = 60
 GRADEBOOK = ("Student,ID,SIS Login ID,Section,Lab 1 (9)\n"
              "    Points Possible,,,,2.00\n"
              '"Alder, Ada",4711,aa,A,{}\n"Birch, Bob",4712,bb,A,{}\n')

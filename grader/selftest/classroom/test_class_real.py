@@ -11,7 +11,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 30
+SLOW = 25
 
 from classroom.results import store
 

@@ -15,7 +15,7 @@ from intake_class import IntakeClass
 from term_clones import CloneTerm
 from term_slips import SlipperyTerm
 
-SLOW = 20
+SLOW = 15
 
 
 def run_terms(test, kind, usual, step, cases):

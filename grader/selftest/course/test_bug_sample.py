@@ -13,7 +13,7 @@ from conclave.course import discover
 from full_run import IS_FULL, fixed_sample
 from paths import ROOT
 
-SLOW = 55
+SLOW = 25
 BUGS, VARIANTS = (30, 6) if IS_FULL else (12, 2)
 
 

@@ -23,7 +23,7 @@ from conclave.course import discover
 from conclave.course.results import TestResult
 from conclave.engine.trial import Trial
 
-SLOW = 10
+SLOW = 5
 
 
 def trial_of(seeds, seed):

@@ -9,7 +9,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 10
+SLOW = 5
 TEST = '''from conclave import test
 
 

@@ -9,7 +9,7 @@ import unittest
 from conclave.bugs import planted
 from paths import ROOT
 
-SLOW = 20
+SLOW = 15
 
 
 @unittest.skipUnless((ROOT / "solution").is_dir(), "solution/ is missing")

@@ -18,7 +18,7 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 30
+SLOW = 25
 HABITS = pathlib.Path(__file__).with_name("habits")
 LABS = {"election": "2-election", "replication": "3-replication"}
 SEEDS = range(5 if IS_FULL else 1)

@@ -14,7 +14,7 @@ import unittest
 from full_run import IS_FULL
 from graded import LABS, ROOT, complaints, results
 
-SLOW = 170
+SLOW = 165
 REQUIRED = "rpc", "election", "replication", "persistence", "kv"
 
 

@@ -18,7 +18,7 @@ from browser import Browser
 from conclave.demo.web import Web, is_loopback
 from demo_driver import LIMIT_S, Demo
 
-SLOW = 10
+SLOW = 5
 
 
 class Door(unittest.TestCase):

@@ -13,7 +13,7 @@ from demo_driver import Demo
 from paths import ROOT
 from store_client import wait_until
 
-SLOW = 20
+SLOW = 25
 LABS = [path.parent.name.partition("-")[2]
         for path in sorted(ROOT.glob("labs/*/demo.py"))]
 # Longer than a leader takes to step down, as a reader's pause is.

@@ -11,7 +11,7 @@ import unittest
 from c_bugs import PART_A, TWO_TESTS, Planted
 from paths import ROOT
 
-SLOW = 80
+SLOW = 70
 
 
 def has_sanitizer():

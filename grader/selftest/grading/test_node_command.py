@@ -14,7 +14,7 @@ import sim_world
 from full_run import only_in_full_run
 from paths import ROOT
 
-SLOW = 55
+SLOW = 60
 NODE = ROOT / "solution" / "python-node"
 
 

@@ -19,7 +19,7 @@ from conclave.submissions.build import build_word
 from paths import ROOT
 from recorded import TEST, line_of
 
-SLOW = 30
+SLOW = 25
 
 
 def setUpModule():

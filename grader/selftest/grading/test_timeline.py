@@ -25,7 +25,7 @@ from conclave.reports import index_page, lanes, timeline
 from scenes import NASTY, make_scene
 from paths import SUPPORT
 
-SLOW = 15
+SLOW = 5
 
 
 def result(**more):

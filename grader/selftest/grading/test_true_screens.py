@@ -17,7 +17,7 @@ from conclave.reports.hints import BUFFERED, NOTHING_LOST
 from paths import ROOT
 from transcripts import assert_transcript
 
-SLOW = 30
+SLOW = 20
 WORK = ROOT / (os.environ.get("BUILD") or "build") / "screens"
 TRANSCRIPTS = ("call-id-reused", "snapshot-skips-expired-since")
 FAULT = re.compile(

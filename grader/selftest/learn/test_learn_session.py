@@ -17,7 +17,7 @@ from conclave.learn.waiting import without_waiting
 from paths import ROOT
 from task_cuts import Tasks
 
-SLOW = 15
+SLOW = 35
 LAB = "2-election"
 
 

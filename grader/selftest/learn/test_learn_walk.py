@@ -18,7 +18,7 @@ from paths import ROOT
 from step_checks import Checker
 from task_cuts import Tasks
 
-SLOW = 100
+SLOW = 110
 MUTANTS = 2  # of each lab
 EVERY_STEP = IS_FULL or "ONLY_LAB" in os.environ
 

@@ -24,7 +24,7 @@ from sim_world import BUILD, ROOT, SOLUTION, make, real_node
 from store_nodes import Nodes, pipeline
 from store_run import Run
 
-SLOW = 25
+SLOW = 5
 SEED = int(os.environ.get("SEED", 1))
 STEPS = int(os.environ.get("STEPS", 250))
 LABS = "kv", "sharding", "transactions"

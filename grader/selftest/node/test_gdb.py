@@ -10,7 +10,7 @@ import unittest
 
 from paths import ROOT
 
-SLOW = 10
+SLOW = 5
 HELPER = ROOT / "handout" / "runtime" / "co_gdb.py"
 
 

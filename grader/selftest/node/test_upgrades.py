@@ -11,7 +11,7 @@ from store_client import wait_until
 from store_nodes import Nodes, pipeline
 from store_run import stable
 
-SLOW = 10
+SLOW = 5
 
 OK = "+", b"OK"
 OVERDRAFT = b"exists", b"a", b"b"

@@ -15,7 +15,7 @@ from paths import ROOT
 from playing import Page, served
 from shared_objects import share_objects
 
-SLOW = 10
+SLOW = 25
 CORRECT = (ROOT / "solution/2-election/election.c").read_text()
 VOTES_TWICE = planted.load(planted.path_of(
     ROOT / "solution", "votes-twice")).changes[0].apply(CORRECT)

@@ -16,7 +16,7 @@ from paths import ROOT
 from served_page import served_page
 from shared_objects import share_objects
 
-SLOW = 20
+SLOW = 15
 
 
 @unittest.skipUnless((ROOT / ".git").exists(), "needs the git history")

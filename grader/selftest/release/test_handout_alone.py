@@ -17,7 +17,7 @@ import zipfile
 
 from paths import ROOT
 
-SLOW = 90
+SLOW = 55
 
 from conclave.course import discover
 from packing import (archive, autograders, files,

@@ -18,7 +18,7 @@ from packing import course
 from paths import ROOT
 from previous_kit import WITH_COURSE_FILES, released_tree
 
-SLOW = 10
+SLOW = 20
 COUNT = int(os.environ.get("COURSES", 2))
 
 

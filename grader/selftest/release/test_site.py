@@ -23,7 +23,7 @@ from packing.archive import Entry
 from packing.tracked import Trouble
 from paths import ROOT
 
-SLOW = 30
+SLOW = 25
 DIRECTIVE = "{{#include hints.md}} {{#title Other}}"
 MARKUP = ("<Fall>", "*a*", "_b_", "[c](d)", "`e`", "f|g", "&amp;", "~~h~~",
           "\\(", "{#i}", "#", '"j"', "é", "{{#include README.md}}", "--")

@@ -8,7 +8,7 @@ import unittest
 
 from sim_world import ROOT, Base, World, reference
 
-SLOW = 20
+SLOW = 10
 PROCESSES = "--processes"
 
 
