@@ -12,7 +12,7 @@ from typing import Any
 from conclave import Cluster, Method
 from conclave.common.failure import shows_harm
 from conclave.common.tolerance import TOLERANCE_MS
-from conclave.language._durations import long_durations_ms, suspend
+from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.observed.frames import OUTCOMES, encode_request
 
 from . import compacted
@@ -175,6 +175,12 @@ async def times_out(c: Cluster) -> None:
             observed=f"they all took about {lengths[-1]} ms",
             hint="Choose a new random timeout in every restart_timer.")
     await _check_long_overdue(c)
+    term = (await c.status(1))["term"]
+    await two.send(Method.REQUEST_VOTE, term=term, candidate=2)
+    await c.sleep(high + TOLERANCE_MS)
+    c.check((await c.status(1))["term"] > term, hint=WIDTH_HINT,
+            expected="node 1 still times out after two hours of uptime",
+            observed=f"it stays in term {term}")
 
 
 @_candidate("A candidate syncs its term and its vote", config=_STEADY,
@@ -273,7 +279,10 @@ async def wins_once(c: Cluster) -> None:
     await c.sleep(400)
     for seat, request in zip(seats, asked):
         await seat.refuse(request)
-    await c.sleep(c.config["election_max_ms"] - 300)
+    await c.sleep(100)
+    await _check_state(c, "A candidate that has lost keeps its vote, and "
+                       "waits for its next timeout.", term=1, voted_for=1)
+    await c.sleep(c.config["election_max_ms"] - 400)
     await _check_state(c, "A lost election leaves the timer running.", term=2)
     for seat in two, three:
         await seat.grant(await seat.asked_for_vote())
@@ -335,8 +344,16 @@ async def wins_alone(c: Cluster) -> None:
 @_candidate("Three of five votes win, and two do not", **OF_FIVE,
             config=_STEADY, needs="wins_once", rule=CANDIDATES + " 2")
 async def wins_among_five(c: Cluster) -> None:
-    """Nodes 2 and 3 grant their votes, one after the other."""
-    for seat, role in zip(await sit(c, 2, 3, 4, 5), ("candidate", "leader")):
+    """Node 4 refuses its vote, and the call to node 5 fails. Then nodes 2 and
+    3 grant their votes, one after the other."""
+    two, three, four, five = await sit(c, 2, 3, 4, 5)
+    await four.refuse(await four.asked_for_vote())
+    await five.fail(await five.asked_for_vote())
+    c.note("node 4 refuses its vote, and node 5 replies with an error")
+    await c.sleep(50)
+    await _check_state(c, "The other two peers can still elect this node.",
+                       role="candidate")
+    for seat, role in (two, "candidate"), (three, "leader"):
         await seat.grant(await seat.asked_for_vote())
         c.note(f"node {seat.id} grants its vote")
         await c.sleep(100)
