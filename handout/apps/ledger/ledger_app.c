@@ -8,6 +8,8 @@
  *     LEDGER              -> [commands applied, their digest]
  *     WAITAPPLIED index   -> OK once that entry is applied or the term has changed
  *     INTERCEPTED         -> [calls of AppendEntries, handlers that changed tokens]
+ *     LASTINDEX           -> the index of the log's last entry
+ *     GIVEUP [bytes]      -> [enum proposed, last index, index, term]; see give_up
  *     SNAPSHOT            -> OK once a snapshot has been taken
  *
  * With a number of milliseconds the client gives up after that time: the call's
@@ -26,6 +28,7 @@
 #include "node.h"
 #include "raft_msg.h"
 #include "retry.h"
+#include "store.h"
 #include "word.h"
 
 /* Opens a scope that ends when the client gives up, as its last word may say.
@@ -133,6 +136,50 @@ static void await_applied(struct client_request *request)
     resp_simple(request->reply, "OK");
 }
 
+static void last_index(struct client_request *request)
+{
+    resp_int(request->reply, (int64_t)store_last_index());
+}
+
+#define GIVE_UP_MS 20
+
+/* The proposal of a GIVEUP, and the state when its call first waited. */
+static struct {
+    struct proposal proposal;
+    struct proposal position;
+    uint64_t last_index;
+} watched;
+
+static void record_first_wait(void *arg)
+{
+    watched.position = watched.proposal;
+    watched.last_index = store_last_index();
+}
+
+/* For tests, one call at a time: proposes the command, or without one confirms the
+ * leadership, under a token that fires soon. */
+static void give_up(struct client_request *request)
+{
+    struct cancel limit;
+    enum proposed proposed;
+
+    co_spawn("first wait", record_first_wait, NULL);
+    cancel_open(&limit);
+    cancel_after(&limit, GIVE_UP_MS);
+    if (app_is_recovering())
+        proposed = PROPOSED_NOT_LEADER;
+    else if (request->argc > 1 && request->argv[1].len > 0)
+        proposed = await_propose(request->argv[1], &watched.proposal, NULL);
+    else
+        proposed = await_leadership();
+    cancel_close(&limit);
+    resp_array(request->reply, 4);
+    resp_int(request->reply, proposed);
+    resp_int(request->reply, (int64_t)watched.last_index);
+    resp_int(request->reply, (int64_t)watched.position.index);
+    resp_int(request->reply, (int64_t)watched.position.term);
+}
+
 /* For tests: what the interceptors have seen since the first INTERCEPTED. */
 static struct {
     bool is_on;
@@ -177,5 +224,7 @@ void app_start(void)
     client_command("LEDGER", 1, 1, ledger);
     client_command("WAITAPPLIED", 2, 2, await_applied);
     client_command("INTERCEPTED", 1, 1, report_intercepted);
+    client_command("LASTINDEX", 1, 1, last_index);
+    client_command("GIVEUP", 1, 2, give_up);
     boot_start(&ledger_machine);
 }

@@ -22,6 +22,8 @@ from .words import (DURABLE, KEEN, LEADERS, PROPOSE, SLOW, check_applied_are,
 _check = functools.partial(test, part="B", points=0, graded=False,
                            peers=[2, 3], config=KEEN, needs="commits",
                            rule=PROPOSE)
+# In the order of enum proposed.
+_RESULTS = ("OK", "NOT_LEADER", "LOST", "BUSY", "CANCELLED", "TOO_LARGE")
 
 
 async def _idle_leader(c: Cluster) -> list[Follower]:
@@ -61,6 +63,44 @@ async def proposer_gives_up(c: Cluster) -> None:
         for made in await propose_all(c, [b"d", b"e", b"f"]):
             _check_outcome(c, made, "OK", hint)
     c.log.check_applied()
+
+
+def _check_cancelled(c: Cluster, function: str, result: int) -> None:
+    name = f"PROPOSED_{_RESULTS[result]}" if result < len(_RESULTS) else result
+    c.check(name == "PROPOSED_CANCELLED", observed=f"it returned {name}",
+            expected=f"{function} returns PROPOSED_CANCELLED when its token "
+                     "fires")
+
+
+@_check("A command has its place in the log before its proposer waits")
+async def appended_before_wait(c: Cluster) -> None:
+    """The followers are silent, and the leader is syncing an earlier command.
+    The test looks at the log when await_propose first waits, and later
+    cancels the call."""
+    two, three = await _idle_leader(c)
+    two.holding = three.holding = True
+    await c.disk.set(1, sync_us=200_000)
+    await c.log.propose(1, b"a", within_ms=20)
+    wanted = await c.cmd(1, "LASTINDEX") + 1
+    result, last, index, term = await c.cmd(1, "GIVEUP", b"b")
+    c.check(last == wanted, observed=f"the log ended with entry {last}",
+            expected=f"entry {wanted} is appended before await_propose waits",
+            hint="The order of the calls must be the order in the log.")
+    c.check((index, term) == (wanted, two.term),
+            expected=f"*proposal has index {wanted} and term {two.term} "
+                     "before await_propose waits",
+            observed=f"it had index {index} and term {term}")
+    _check_cancelled(c, "await_propose", result)
+
+
+@_check("A cancelled confirmation says that it was cancelled",
+        rule="labs/3-replication/replication.h, await_leadership")
+async def confirmer_gives_up(c: Cluster) -> None:
+    """The followers are silent, and the caller's token fires."""
+    two, three = await _idle_leader(c)
+    two.holding = three.holding = True
+    result, *_ = await c.cmd(1, "GIVEUP")
+    _check_cancelled(c, "await_leadership", result)
 
 
 @_check("A candidate refuses proposals")

@@ -35,9 +35,16 @@ async def _until_no_op(c: Cluster, seat: Follower, term: int, hint: str,
 async def _needs_repair(c: Cluster, seat: Follower, term: int) -> bool:
     """Whether the leader keeps guessing that a peer has its no-op. Figure 2
     allows that guess, and only the step "Repair a follower's log" corrects
-    it."""
+    it. The peer's log must be a prefix of the leader's."""
     await next_appends(c, seat, 2)
     sent = [request for request in guesses(seat) if request["term"] == term]
+    for request in sent:
+        prev, found = request["prev_log_index"], request["prev_log_term"]
+        if 0 < prev <= len(seat.log):
+            wanted, _ = seat.log[prev - 1]
+            c.check(found == wanted, observed=f"prev_log_term {found}",
+                    expected=f"a request after entry {prev} carries that "
+                             f"entry's term, {wanted}")
     return bool(sent) and all(request["prev_log_term"] == term
                               for request in sent)
 
@@ -161,6 +168,16 @@ async def no_op_in_empty_log(c: Cluster) -> None:
             observed=f"it has {last}")
 
 
+@_check("A leader without peers appends a no-op too", nodes=1, peers=[],
+        rule=NO_OP)
+async def no_op_when_alone(c: Cluster) -> None:
+    """The only node starts with entries of earlier terms."""
+    await c.sleep(2 * c.config["election_max_ms"])
+    last = await c.cmd(1, "LASTINDEX")
+    c.check(last == _NO_OP_INDEX, observed=f"it ends with entry {last}",
+            expected=f"node 1's log ends with entry {_NO_OP_INDEX}, a no-op")
+
+
 @_check("A new leader starts sending at the end of its log", ids=[0, 1, 2],
         peers=[0, 2])
 async def no_op_arrives(c: Cluster) -> None:
@@ -269,6 +286,27 @@ async def followers_commit(c: Cluster) -> None:
                         "of five nodes are a majority, and their ids can have "
                         "gaps. Do not stop the search at an entry of an older "
                         "term.")
+
+
+@_check("One acknowledgement can commit several entries",
+        config=dict(SLOW, apply_ms=3000), rule=LEADERS + " 4")
+async def commit_is_announced(c: Cluster) -> None:
+    """Both followers acknowledge the no-op, and the state machine is slow."""
+    two, _ = seats = await follow(c, 2, 3, logs=_SAME_LOGS)
+    term = await until_led(c, *seats)
+    for seat in seats:
+        await _until_no_op(c, seat, term, "Send the entries from nextIndex.")
+    await c.sleep(100)
+    commit = (await c.status(1))["commit"]
+    c.check(commit == _NO_OP_INDEX, observed=f"it is {commit}",
+            expected=f"raft.commit_index is {_NO_OP_INDEX}, because both "
+                     "followers have acknowledged that entry",
+            hint="After each reply, commit the highest entry that qualifies.")
+    await next_appends(c, two, 1)
+    c.check(two.told_commit() == commit,
+            expected=f"the next request has leader_commit {commit}",
+            observed=f"it has {two.told_commit()}",
+            hint="Send raft.commit_index, even if the entry is not applied.")
 
 
 @_check_of_five("A new leader commits only what section 5.4.2 allows",

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import Cluster, follow
+from conclave import Cluster, Frame, Method, follow
 from conclave.common.tolerance import TOLERANCE_MS
 
 from ._client_steps import _check, _commits_at_once, _idle_leader
+from ._latency_frames import calls_of, check_window
 from ._leader_steps import _until_no_op
 from .traffic import BUDGET, propose_all
-from .words import (BACKTRACK, LEADERS, READS, SLOW, next_appends,
+from .words import (BACKTRACK, LEADERS, READS, SLOW, next_appends, requests,
                     sent_entries, until_led)
 
 _TASK = "labs/3-replication/README.md, Task "
@@ -173,3 +174,90 @@ async def requests_are_full(c: Cluster) -> None:
                for request in three.sent_since())
     c.check(most == 400, observed=f"the largest request has {most} bytes",
             expected="requests with four entries, which are exactly 400 bytes")
+
+
+@_check("A busy leader keeps sending heartbeats to a silent peer", rule=BUDGET)
+async def heartbeats_under_load(c: Cluster) -> None:
+    """Node 3 does not reply. Three commands arrive in each heartbeat
+    interval."""
+    _, three = await _idle_leader(c)
+    three.holding = True
+    await next_appends(c, three, 2)
+    start, proposals = len(three.appends), []
+    for number in range(30):
+        proposals.append(propose_all(c, [b"%d" % number]))
+        await c.sleep(c.config["heartbeat_ms"] / 3)
+    count = len(three.appends) - start
+    c.check(count >= 5, observed=f"it received {count}",
+            expected="node 3 receives about ten requests in ten heartbeat "
+                     "intervals",
+            hint="Only a request to a peer may postpone that peer's next "
+                 "heartbeat.")
+    await asyncio.gather(*proposals)
+
+
+@_check("The window holds for every request, whatever the replies",
+        config=dict(SLOW, append_window=4), rule=_TASK + "10c")
+async def window_counts_all(c: Cluster) -> None:
+    """Commands fill node 3's window at different moments of a heartbeat
+    interval. The calls then time out, or one fails and a later one succeeds
+    while the others stay in flight."""
+    _, three = await _idle_leader(c)
+    proposals = []
+
+    async def fill_window() -> None:
+        for _ in range(c.config["append_window"]):
+            proposals.append(propose_all(c, [b"%d" % len(proposals)]))
+            await c.sleep(20)
+
+    for delay_ms, fails in (100, True), (600, False):
+        await next_appends(c, three)
+        await c.sleep(delay_ms)
+        three.holding = True
+        await fill_window()
+        if fails and len(three.held) > 2:
+            # The peer has stored everything, but most replies are delayed.
+            for request in three.sent_since(-len(three.held)):
+                three.log[request["prev_log_index"]:] = request["entries"]
+            await three.fail(three.held.pop(0))
+            await three.answer(three.held.pop())
+            await fill_window()
+        await c.sleep(c.config["heartbeat_ms"])
+        await three.release()
+    with c.hint("A request counts until its own call returns, and a full "
+                "window holds back heartbeats too."):
+        check_window(c, calls_of(c, 1))
+    await asyncio.gather(*proposals)
+
+
+@_check("A snapshot brings a peer only as far as that snapshot", config=SLOW,
+        rule=_TASK + "6f")
+async def compacted_during_transfer(c: Cluster) -> None:
+    """Node 3 needs a snapshot. Before it replies, the leader commits another
+    entry and compacts that too."""
+    two, three = await _idle_leader(c)
+
+    async def commit_and_compact(command: bytes) -> None:
+        await c.log.propose(1, command)
+        c.note("node 1 compacts its log up to entry "
+               f"{await c.cmd(1, 'COMPACT')}")
+
+    async def next_snapshot(hint: str) -> Frame:
+        start = len(requests(c, Method.INSTALL_SNAPSHOT))
+        sent = await c.until(
+            lambda: requests(c, Method.INSTALL_SNAPSHOT)[start:], limit_s=6,
+            what="node 1 sends a snapshot to node 3, which lacks the "
+                 f"compacted entry {len(three.log) + 1}", hint=hint)
+        return sent[0]
+
+    three.failing = True
+    await commit_and_compact(b"a")
+    three.failing, covered = False, list(two.log)
+    request = await next_snapshot("Call await_snapshot_send if nextIndex is "
+                                  "at or below the base.")
+    await commit_and_compact(b"b")
+    three.log = covered
+    c.note(f"node 3 acknowledges the snapshot up to entry {len(covered)}")
+    await three.asked_on.reply(request, term=three.term)
+    await next_snapshot("The base can move during the call. Record the "
+                        "match_index that await_snapshot_send returns.")
