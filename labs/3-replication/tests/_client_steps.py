@@ -81,8 +81,10 @@ async def appended_before_wait(c: Cluster) -> None:
     two.holding = three.holding = True
     await c.disk.set(1, sync_us=200_000)
     await c.log.propose(1, b"a", within_ms=20)
-    wanted = await c.cmd(1, "LASTINDEX") + 1
-    result, last, index, term = await c.cmd(1, "GIVEUP", b"b")
+    c.note('node 1: await_propose("b"), under a token that fires soon')
+    with c.story.quiet():
+        wanted = await c.cmd(1, "LASTINDEX") + 1
+        result, last, index, term = await c.cmd(1, "GIVEUP", b"b")
     c.check(last == wanted, observed=f"the log ended with entry {last}",
             expected=f"entry {wanted} is appended before await_propose waits",
             hint="The order of the calls must be the order in the log.")
@@ -99,7 +101,9 @@ async def confirmer_gives_up(c: Cluster) -> None:
     """The followers are silent, and the caller's token fires."""
     two, three = await _idle_leader(c)
     two.holding = three.holding = True
-    result, *_ = await c.cmd(1, "GIVEUP")
+    c.note("node 1: await_leadership(), under a token that fires soon")
+    with c.story.quiet():
+        result, *_ = await c.cmd(1, "GIVEUP")
     _check_cancelled(c, "await_leadership", result)
 
 
