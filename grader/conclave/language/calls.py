@@ -33,11 +33,17 @@ _TEMPLATES = {
     "RPC.PENDING": "rpc_pending()",
     "RPC.UP": "rpc_is_up({0})",
     "RPC.PING": "await_rpc_ping(peer {0}, timeout {1} ms)",
+    "RPC.SESSIONS": "{0} times rpc_session_open [first client number "
+                    "repeated, last sequence]",
     "ONCE.COUNT": "once_count()",
     "SERVICE.BUSY": "service_busy()",
     "SERVICE.SERVED": "{0} handlers [started, finished, cancelled]",
     "SERVICE.COUNTER": "the sum of the executed adds",
     "SERVICE.LAST": "the last request's [sender, client, sequence]",
+    "SERVICE.LEFT": "the milliseconds until the last request's deadline_us",
+    "SERVICE.OUTCOME": "the last handler's result",
+    "SERVICE.REFUSE": "the fail handler now returns RPC_REFUSED",
+    "SERVICE.DRAIN": "await_service_drain()",
     "SERVICE.PAD": "the echo handler now appends {0} bytes to its replies",
     "SERVICE.GATE CLOSED": "the test's handlers now wait before their work",
     "SERVICE.GATE OPEN": "the test's handlers continue",
@@ -56,6 +62,7 @@ _TEMPLATES = {
     "WARMUP.TICKS": "await_ticks(period {0} ms, count {1})",
     "WARMUP.RETRY": "await_retry(at most {0} attempts, base {1} ms, cap {2} "
                     "ms; the attempts return {3!o})",
+    "STAMP.NEWER": "stamp_is_newer(({0}, {1}), ({2}, {3}))",
     "SHARD FREEZE": "Freeze shard {0} for map {1}",
     "SHARD INSTALL": "Install shard {0} for map {1}",
     "SHARD DELETE": "Delete shard {0} for map {1}",
@@ -67,14 +74,16 @@ _OPTIONS = {
     "TIMEOUT": "timeout {} ms", "WITHIN": "token's deadline in {} ms",
     "ATTEMPT": "{} ms per attempt", "SESSION": "session {}",
     "CLIENT": "client {}", "SEQUENCE": "sequence {}", "NAME": "token {}",
-    "WINDOW": "{} at a time", "AGREE": "only the reply {} agrees"}
+    "WINDOW": "{} at a time", "AGREE": "only the reply {} agrees",
+    "VOTER": "only member {} agrees", "PREFIX": 'reply already holds "{}"',
+    "FILL": "*result uninitialized"}
 _TOKENS = {"CANCELLED": "token already cancelled",
            "EXPIRED": "token's deadline has passed",
            "DUE": "token's deadline is now",
            "SOON": "token's deadline in 0.5 ms"}
 # Their reply only says that the app has executed the command.
 _NO_RESULT = ("SAWTERM", "GROUP.REMOVE", "RPC.CANCEL", "SERVICE.PAD",
-              "SERVICE.GATE", "SERVICE.FORWARD")
+              "SERVICE.GATE", "SERVICE.FORWARD", "SERVICE.REFUSE")
 _PROPOSALS = ("PROPOSE", "ANSWER", "CONFIRM")
 _VOTES = ((r"LOCKED (\d+) (\d+) (\d+) (\d+)",
            r"VOTE_LOCKED (by \1.\2 in shard \3, home \4)"),

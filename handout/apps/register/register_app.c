@@ -7,6 +7,7 @@
  *     DBSIZE           -> how many registers this replica has a copy of
  *     CELLS [key [key]] -> this replica's own copies, for the demo: each key with
  *                         the start of its value, its counter and its writer
+ *     STAMP.NEWER counter writer counter writer -> stamp_is_newer, for the tests
  *
  * Any node serves any client. What a client sends without waiting for answers is
  * done in its order.
@@ -102,6 +103,19 @@ static void await_show_cells(struct client_request *request)
     }
 }
 
+static void compare_stamps(struct client_request *request)
+{
+    struct stamp a, b;
+
+    if (word_to_uint(request->argv[1], &a.counter) != OK ||
+        word_to_uint(request->argv[2], &a.writer) != OK ||
+        word_to_uint(request->argv[3], &b.counter) != OK ||
+        word_to_uint(request->argv[4], &b.writer) != OK)
+        resp_error(request->reply, "ERR a timestamp is two unsigned integers");
+    else
+        resp_int(request->reply, stamp_is_newer(a, b));
+}
+
 static void boot(void *arg)
 {
     await_cells_open();
@@ -128,6 +142,7 @@ void app_start(void)
                                         .fn = await_set});
     client_command("DBSIZE", 1, 1, count_cells);
     client_command("CELLS", 1, 3, await_show_cells);
+    client_command("STAMP.NEWER", 5, 5, compare_stamps);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

@@ -5,12 +5,15 @@
  *                               [ATTEMPT ms] [SESSION name]
  *                               [CLIENT number] [SEQUENCE number]
  *                               [BEGIN CANCELLED|EXPIRED|DUE|SOON]
+ *                               [PREFIX text]
  *     RPC.MANY peer method body count [TIMEOUT ms] [WINDOW n]
  *     RPC.CANCEL name       gives up the calls of that name: how many
  *     RPC.PENDING           calls that wait
  *     RPC.USAGE             pending calls, busy requests, coroutines, heap blocks
  *     RPC.UP peer           1: a stream to it is up
  *     RPC.PING peer ms
+ *     RPC.SESSIONS count    opens sessions: whether the first and the last have
+ *                           the same client number, and the last one's sequence
  *     ONCE.COUNT            clients remembered for at-most-once
  *
  * WITHIN opens a cancel scope with a deadline around the call. ATTEMPT makes
@@ -29,9 +32,10 @@
 #include "rpc_app.h"
 #include "service.h"
 
-#define MAX_SESSIONS    1024 /* of this node's clients */
-#define MAX_OUTCOMES    16   /* that differ, in one RPC.MANY */
-#define STANDARD_WINDOW 64   /* RPC.MANY: calls under way at once */
+#define MAX_SESSIONS    1024      /* of this node's clients */
+#define MAX_OUTCOMES    16        /* that differ, in one RPC.MANY */
+#define STANDARD_WINDOW 64        /* RPC.MANY: calls under way at once */
+#define MAX_OPENED      (1 << 20) /* sessions of one RPC.SESSIONS */
 
 /* A session of the stage's, by a client's name for it. */
 struct named_session {
@@ -160,6 +164,8 @@ static void await_call_command(struct client_request *request)
     struct buf reply = {0};
 
     if (take_call(request, 4, &call, &body, &options)) {
+        if (options.prefix.len > 0)
+            put_bytes(&reply, options.prefix);
         int outcome = await_ordered(&call, &options, &reply);
 
         app_answer(request->reply, call.method, outcome, buf_span(&reply));
@@ -302,6 +308,25 @@ static void await_ping_command(struct client_request *request)
         resp_error(request->reply, "%s", outcome_name(outcome));
 }
 
+static void await_sessions_command(struct client_request *request)
+{
+    struct rpc_session session = {0};
+    uint64_t first_client = 0;
+    uint64_t count;
+
+    if (!app_number(request, 1, MAX_OPENED, &count))
+        return;
+    for (uint64_t i = 0; i < count; i++) {
+        session = (struct rpc_session){.sequence = 99}; /* not initialized */
+        rpc_session_open(&session);
+        if (i == 0)
+            first_client = session.client;
+    }
+    resp_array(request->reply, 2);
+    resp_int(request->reply, session.client == first_client);
+    resp_int(request->reply, (int64_t)session.sequence);
+}
+
 static void await_once_count_command(struct client_request *request)
 {
     resp_int(request->reply, (int64_t)once_count());
@@ -319,5 +344,6 @@ void rpc_commands_start(void)
     client_command("RPC.USAGE", 1, 1, await_usage_command);
     client_command("RPC.UP", 2, 2, await_up_command);
     client_command("RPC.PING", 3, 3, await_ping_command);
+    client_command("RPC.SESSIONS", 2, 2, await_sessions_command);
     client_command("ONCE.COUNT", 1, 1, await_once_count_command);
 }

@@ -2,10 +2,11 @@
  * rpc_frames.c - lab 1's node: calls the functions of frame.h directly, so that
  * they can be tested before the node can send or receive anything.
  *
- *     FRAME.HEADER type method call_id payload_len
+ *     FRAME.HEADER type method call_id payload_len [prefix]
  *     FRAME.READ chunk [chunk ...]
  *
- * FRAME.HEADER returns the bytes that frame_put_header appends. FRAME.READ
+ * FRAME.HEADER returns the bytes that frame_put_header appends, after the
+ * prefix that the buffer already held. FRAME.READ
  * passes the chunks to frame_next in order. It returns an array with one item
  * per frame, [type, method, call id, payload]. If frame_next fails, the last
  * item is the name of its outcome.
@@ -27,6 +28,8 @@ static void await_header_command(struct client_request *request)
         !app_number(request, 3, INT64_MAX, &call_id) ||
         !app_number(request, 4, FRAME_MAX_PAYLOAD, &payload_len))
         return;
+    if (request->argc > 5)
+        put_bytes(&header, request->argv[5]);
     frame_put_header(&header, (enum frame_type)type, (uint16_t)method, call_id,
                      (size_t)payload_len);
     resp_bulk(request->reply, buf_span(&header));
@@ -71,6 +74,6 @@ static void await_read_command(struct client_request *request)
 
 void rpc_frames_start(void)
 {
-    client_command("FRAME.HEADER", 5, 5, await_header_command);
+    client_command("FRAME.HEADER", 5, 6, await_header_command);
     client_command("FRAME.READ", 2, 0, await_read_command);
 }

@@ -11,6 +11,10 @@
  *     SERVICE.PAD bytes                 echo appends this many zeros
  *     SERVICE.SERVED method             begun, ended, cut short
  *     SERVICE.LAST                      from, client, sequence of the last request
+ *     SERVICE.LEFT                      ms until that request's deadline
+ *     SERVICE.OUTCOME                   of the handler that ended last
+ *     SERVICE.REFUSE                    fail returns RPC_REFUSED from now on
+ *     SERVICE.DRAIN                     drains, but does not exit
  *     SERVICE.COUNTER                   what add has added up
  *     SERVICE.BUSY                      requests being served
  */
@@ -25,6 +29,8 @@
 #define FORWARD_TIMEOUT_MS 600000 /* longer than anybody who asks will wait */
 
 static struct rpc_request last_request; /* its body is no longer valid */
+static const char *last_outcome = "no handler has ended";
+static int fail_outcome = RPC_FAILED;
 
 /* A service, and what became of its requests. */
 struct service {
@@ -130,7 +136,7 @@ static int await_fail(void *arg, const struct rpc_request *request,
                       struct buf *reply)
 {
     put_bytes(reply, request->body);
-    return RPC_FAILED;
+    return fail_outcome;
 }
 
 static struct service services[SERVICE_COUNT] = {
@@ -153,6 +159,7 @@ static int await_service(void *arg, const struct rpc_request *request,
     if (outcome == OK)
         outcome = service->handler(NULL, request, reply);
     service->ended++;
+    last_outcome = outcome_name(outcome);
     if (outcome == RPC_CANCELLED || outcome == RPC_TIMEOUT)
         service->cut_short++;
     return outcome;
@@ -234,6 +241,30 @@ static void await_last(struct client_request *request)
     resp_int(request->reply, (int64_t)last_request.sequence);
 }
 
+static void await_left(struct client_request *request)
+{
+    resp_int(request->reply,
+             (int64_t)(last_request.deadline_us - node_now_us()) / 1000);
+}
+
+static void await_outcome(struct client_request *request)
+{
+    resp_text(request->reply, last_outcome);
+}
+
+static void await_refuse_command(struct client_request *request)
+{
+    fail_outcome = RPC_REFUSED;
+    resp_simple(request->reply, "OK");
+}
+
+static void await_drain_command(struct client_request *request)
+{
+    int outcome = await_service_drain();
+
+    resp_text(request->reply, outcome_name(outcome));
+}
+
 void rpc_services_start(void)
 {
     cond_init(&gate, "the gate of the test services");
@@ -244,6 +275,10 @@ void rpc_services_start(void)
     client_command("SERVICE.PAD", 2, 2, await_pad_command);
     client_command("SERVICE.SERVED", 2, 2, await_served);
     client_command("SERVICE.LAST", 1, 1, await_last);
+    client_command("SERVICE.LEFT", 1, 1, await_left);
+    client_command("SERVICE.OUTCOME", 1, 1, await_outcome);
+    client_command("SERVICE.REFUSE", 1, 1, await_refuse_command);
+    client_command("SERVICE.DRAIN", 1, 1, await_drain_command);
     client_command("SERVICE.COUNTER", 1, 1, await_counter);
     client_command("SERVICE.BUSY", 1, 1, await_busy);
 }

@@ -2,8 +2,8 @@
  * rpc_warmup.c - lab 1's node: runs the warm-up's fan-out, race and future,
  * and writes down, step by step, what they made of the work they were given.
  *
- *     WARMUP.ALL outcomes order [cancel_at]
- *     WARMUP.RACE outcomes order
+ *     WARMUP.ALL outcomes order [cancel_at [EXPIRED]]
+ *     WARMUP.RACE outcomes order [cancel_at [EXPIRED]]
  *     WARMUP.FUTURE outcome
  *     WARMUP.START outcome
  *     WARMUP.AWAIT outcome
@@ -11,7 +11,8 @@
  * outcomes is a list ("0,-6,0"), one for each piece of work. order lists the
  * pieces in the order in which they may end, once all have begun; one that it
  * leaves out waits until it is cancelled. cancel_at: the caller's token fires
- * after so many pieces have ended. See rpc_steps.h for the answer.
+ * after so many pieces have ended; with EXPIRED, its reason is TIMED_OUT.
+ * See rpc_steps.h for the answer.
  *
  * The pieces wait for each other, so that work done one after the other gets
  * stuck: nobody has to measure whether it was done at the same time.
@@ -43,6 +44,7 @@ struct play {
     struct cond turn;              /* broadcast when one ends */
     struct cancel scope;           /* the caller's token */
     int64_t cancel_at;             /* when to fire it; -1: never */
+    bool expires;                  /* it fires with TIMED_OUT */
     struct future future;          /* future: what is worked out */
     bool is_let_go;                /* future: the work may end */
 };
@@ -69,6 +71,8 @@ static void play_release(struct play *play)
 static bool read_outcomes(struct client_request *request, struct play *play,
                           int place, int cancel_place)
 {
+    play->expires = cancel_place + 1 < request->argc &&
+                    word_is(request->argv[cancel_place + 1], "EXPIRED");
     play->count = steps_read_list(request->argv[place], MAX_FAN_OUT,
                                   play->outcomes);
     if (play->count >= 0 &&
@@ -138,7 +142,8 @@ static int await_piece(void *arg, int number)
 
         if (outcome == OK)
             continue;
-        if (outcome == TIMED_OUT)
+        if (outcome == TIMED_OUT &&
+            !(play->expires && cancel_reason(co_token())))
             step(&play->steps, "stuck %d", number);
         else
             await_clean_up(play, number);
@@ -151,7 +156,7 @@ static int await_piece(void *arg, int number)
     play->ended++;
     cond_broadcast(&play->turn);
     if (play->ended == play->cancel_at)
-        cancel_fire(&play->scope, CANCELLED);
+        cancel_fire(&play->scope, play->expires ? TIMED_OUT : CANCELLED);
     play_release(play);
     return outcome;
 }
@@ -298,8 +303,8 @@ void rpc_warmup_start(void)
 {
     client_command("WARMUP.AWAIT", 2, 2, await_await_command);
     client_command("WARMUP.START", 2, 2, await_start_command);
-    client_command("WARMUP.ALL", 3, 4, await_all_command);
-    client_command("WARMUP.RACE", 3, 3, await_race_command);
+    client_command("WARMUP.ALL", 3, 5, await_all_command);
+    client_command("WARMUP.RACE", 3, 5, await_race_command);
     client_command("WARMUP.FUTURE", 2, 2, await_future_command);
     rpc_pace_start();
 }

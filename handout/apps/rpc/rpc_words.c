@@ -63,6 +63,14 @@ static bool take_option(struct client_request *request, int place,
         return app_number(request, place + 1, INT64_MAX, &options->client);
     if (word_is(name, "SEQUENCE"))
         return app_number(request, place + 1, INT64_MAX, &options->sequence);
+    if (word_is(name, "FILL"))
+        return app_number(request, place + 1, UINT8_MAX, &options->fill);
+    if (word_is(name, "VOTER"))
+        return app_number(request, place + 1, MAX_NODES - 1, &options->voter);
+    if (word_is(name, "PREFIX")) {
+        options->prefix = request->argv[place + 1];
+        return true;
+    }
     if (word_is(name, "SESSION")) {
         options->session = request->argv[place + 1];
         return true;
@@ -88,7 +96,8 @@ static bool take_option(struct client_request *request, int place,
 bool app_options(struct client_request *request, int first,
                  struct call_options *options)
 {
-    *options = (struct call_options){.timeout_ms = APP_PATIENCE_MS};
+    *options = (struct call_options){.timeout_ms = APP_PATIENCE_MS,
+                                     .voter = MAX_NODES};
     if ((request->argc - first) % 2 != 0) {
         resp_error(request->reply, "ERR every option takes one value");
         return false;

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any, Awaitable, Callable
+from contextlib import asynccontextmanager
+from typing import Any, AsyncIterator, Awaitable, Callable
 
 from conclave import Cluster
 
-from .endings import (BEGINNINGS, ENDINGS, KINDS, _check_prompt_ends, end_call,
-                      start_too_late)
+from .endings import (BEGINNINGS, ENDINGS, KINDS, SLACK_MS,
+                      _check_prompt_ends, end_call, start_too_late)
 from .resources import REPEATS, REST_MS
 from .words import Seat, peer_test
 
@@ -19,6 +20,16 @@ def step_check(task: str, part: str, title: str, **spec: Any
     return peer_test(title, part=part, points=0, graded=False, needs=(),
                      peers=[node for node in ids if node != 1],
                      rule=f"labs/1-rpc/README.md, Task {task}", **spec)
+
+
+@asynccontextmanager
+async def arriving_together(c: Cluster) -> AsyncIterator[None]:
+    """Node 1 receives all frames of the block at once."""
+    with c.story.quiet():
+        await c.pause(1)
+        yield
+        await c.sleep(SLACK_MS)
+        await c.resume(1)
 
 
 async def check_freed(c: Cluster, what: str,

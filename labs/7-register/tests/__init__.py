@@ -10,7 +10,7 @@ from __future__ import annotations
 from conclave import Lab
 
 from . import (rules, replica, coordinator, drawn,
-               cluster, sizes, _steps)
+               cluster, sizes, _steps, _steps_contracts)
 from .messages import MESSAGES
 
 LAB = Lab(
@@ -22,4 +22,4 @@ LAB = Lab(
     rules=(rules.one_stamp, rules.replica_keeps))
 
 # In the order of the parts.
-FILES = (replica, coordinator, drawn, cluster, sizes, _steps)
+FILES = (replica, coordinator, drawn, cluster, sizes, _steps, _steps_contracts)
