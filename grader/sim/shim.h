@@ -24,6 +24,10 @@ void sim_free(void *block);
 size_t sim_heap_blocks(void);
 size_t app_heap_blocks(void);
 
+/* The most that the node's heap has held. The ledger uses the second name. */
+size_t sim_heap_peak_bytes(void);
+size_t app_heap_peak_bytes(void);
+
 /* Whole pages, for stacks; they go when the node does, too. */
 void *sim_map(size_t size_bytes);
 int sim_guard(void *base, size_t size_bytes);

@@ -28,6 +28,8 @@ PAIRS = (
     "reads-the-last-entry-under-lease",
     "applies-after-a-rest-under-membership",
     "slow-follower-under-membership",
+    "rewritten-election-under-membership",
+    "rewritten-replication-under-membership",
     "leader-checks-its-quorum-under-membership",
     "a-file-for-each-batch-under-membership",
     "syncs-twice-under-sharding",

@@ -42,6 +42,7 @@ struct memory {
     struct block blocks;      /* the list's head */
     struct mapping *mappings; /* stacks */
     size_t heap_bytes;        /* in blocks */
+    size_t peak_bytes;        /* the largest heap_bytes so far */
     size_t heap_blocks;       /* how many blocks */
 };
 

@@ -10,6 +10,8 @@
  *     INTERCEPTED         -> [calls of AppendEntries, handlers that changed tokens]
  *     LASTINDEX           -> the index of the log's last entry
  *     GIVEUP [bytes]      -> [enum proposed, last index, index, term]; see give_up
+ *     PAD pieces          -> OK; later snapshots have that many pieces of padding
+ *     HEAPPEAK            -> the most bytes that the heap has held (simulator only)
  *     SNAPSHOT            -> OK once a snapshot has been taken
  *
  * With a number of milliseconds the client gives up after that time: the call's
@@ -19,6 +21,8 @@
  * it knows the leader, else -CLUSTERDOWN. -LOST means that the leadership ended
  * first: the command may yet be committed, or never. -BUSY means not now.
  */
+#include <string.h>
+
 #include "app.h"
 #include "boot.h"
 #include "cancel.h"
@@ -216,8 +220,75 @@ static void report_intercepted(struct client_request *request)
     resp_int(request->reply, intercepted.changed_tokens);
 }
 
+/* For tests: padding makes a snapshot large, although the state needs no memory.
+ * It is no valid piece of a ledger, because its first length is too large. */
+#define PADDING_BYTE       0xff
+#define MAX_PADDING_PIECES 250
+
+static uint64_t padding_pieces;
+
+static void set_padding(struct client_request *request)
+{
+    uint64_t pieces;
+
+    if (word_to_uint(request->argv[1], &pieces) != OK ||
+        pieces > MAX_PADDING_PIECES) {
+        resp_error(request->reply, "ERR the number of pieces must be 0 to %d",
+                   MAX_PADDING_PIECES);
+        return;
+    }
+    padding_pieces = pieces;
+    resp_simple(request->reply, "OK");
+}
+
+static void snapshot_padded(bool is_first, struct buf *piece)
+{
+    static uint64_t pieces_left;
+
+    if (is_first)
+        pieces_left = padding_pieces;
+    ledger_machine.snapshot(is_first, piece);
+    if (piece->len == 0 && pieces_left > 0) {
+        pieces_left--;
+        memset(buf_room(piece, MACHINE_PIECE_BYTES), PADDING_BYTE,
+               MACHINE_PIECE_BYTES);
+        piece->len = MACHINE_PIECE_BYTES;
+    }
+}
+
+static int restore_padded(bool is_first, struct bytes piece)
+{
+    struct wire_in in = wire_in(piece);
+
+    if (is_first)
+        padding_pieces = 0;
+    if (is_first || piece.len != MACHINE_PIECE_BYTES ||
+        get_u32(&in) != UINT32_MAX)
+        return ledger_machine.restore(is_first, piece);
+    padding_pieces++;
+    return OK;
+}
+
+/* Only the simulator measures the heap. It replaces this function. */
+size_t app_heap_peak_bytes(void);
+
+__attribute__((weak)) size_t app_heap_peak_bytes(void)
+{
+    return 0;
+}
+
+static void report_heap_peak(struct client_request *request)
+{
+    resp_int(request->reply, (int64_t)app_heap_peak_bytes());
+}
+
 void app_start(void)
 {
+    static struct machine machine;
+
+    machine = ledger_machine;
+    machine.snapshot = snapshot_padded;
+    machine.restore = restore_padded;
     client_command("PROPOSE", 2, 3, propose);
     client_command("ANSWER", 2, 3, answer);
     client_command("CONFIRM", 1, 2, confirm);
@@ -226,5 +297,7 @@ void app_start(void)
     client_command("INTERCEPTED", 1, 1, report_intercepted);
     client_command("LASTINDEX", 1, 1, last_index);
     client_command("GIVEUP", 1, 2, give_up);
-    boot_start(&ledger_machine);
+    client_command("PAD", 2, 2, set_padding);
+    client_command("HEAPPEAK", 1, 1, report_heap_peak);
+    boot_start(&machine);
 }

@@ -8,6 +8,8 @@
 
 #define MARK 255 /* the first byte: other entries begin otherwise */
 
+uint64_t get_voters_calls; /* for the command DECODED in members_app.c */
+
 void put_voters(struct buf *out, uint32_t voters)
 {
     put_u8(out, MARK);
@@ -22,6 +24,7 @@ bool get_voters(struct bytes *data, uint32_t *voters)
     size_t len = data->len < 2 ? 0 : 2 + (size_t)data->data[1];
     uint32_t found = 0;
 
+    get_voters_calls++;
     if (len <= 2 || data->len < len || data->data[0] != MARK)
         return false;
     for (size_t i = 2; i < len; i++) {

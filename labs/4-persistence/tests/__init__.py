@@ -15,7 +15,7 @@ from . import (log, damage, batches, power, crash,
                growth, lagging, steps, overlap,
                files, states, terms, explore,
                _log_checks, _snapshot_checks, _transfer_checks)
-from . import _large_checks
+from . import _large_checks, _segment_checks, _taking_checks
 
 LAB = Lab(
     title="Lab 4: Persistence",
@@ -28,4 +28,4 @@ FILES = (log, damage, batches, power, crash, install,
          send, lagging, snapshot, growth, faults,
          steps, overlap, files, states, terms, explore,
          _log_checks, _snapshot_checks, _transfer_checks,
-         _large_checks)
+         _large_checks, _segment_checks, _taking_checks)

@@ -9,6 +9,7 @@ import itertools
 from conclave import Cluster, Method, test
 from conclave.language import terms
 
+from .faults import said
 from .lagging import COMMAND, SEDATE, TASK, WORTH, Lagger, Turn
 from .leader import Leader, Transfer
 from .overlap import Event, entries_beyond, overlap, repeat_chunk
@@ -189,6 +190,34 @@ async def install_is_overtaken(c: Cluster) -> None:
     c.check(not errors, expected="no error reply, because the disk works",
             observed=f"errors in frames {errors}",
             hint="CANCELLED from the restore is a success.")
+
+
+@_test("A failed transfer leaves no partial file",
+       rule="labs/4-persistence/README.md, Task 13f")
+async def failed_transfer_is_removed(c: Cluster) -> None:
+    """The first disk operation for a middle chunk fails, and in another
+    transfer the first one for the last chunk."""
+    for term, end in (5, 100), (6, len(_STATE)):
+        two, _ = await sit_again(c, 2, 3)
+        await two.install(term, 40, 1, _STATE[:50], 0, False)
+        await c.sleep(500)
+        c.may_give_up(1)
+        await c.disk.set(1, error_at=(1, 1))
+        reply = await said(c, two, Method.INSTALL_SNAPSHOT, term=term,
+                           leader=2, last_included_index=40,
+                           last_included_term=1, offset=50,
+                           data=_STATE[50:end], done=end == len(_STATE))
+        await c.sleep(500)
+        await c.disk.set(1, error_at=(0, 0), through=1)
+        await c.disk.set(1, through=0)
+        if reply or not c.alive(1):
+            continue
+        for name, data in (await c.disk.image(1)).items():
+            c.check(_STATE[:50] not in data, node=1,
+                    expected="no partial file after the handler has failed",
+                    observed=f"{name} still holds the first chunk",
+                    hint="After any error, remove RECEIVED_FILE and start "
+                         "again at offset 0.")
 
 
 @_test("A leader sends the chunks that the follower asks for", config=CHUNKS)

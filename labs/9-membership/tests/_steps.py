@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
+import math
 from typing import Any, Callable
 
-from conclave import Cluster, power_cut, test
+from conclave import Cluster, follow, leads, power_cut, test
 
 from .leader import TERM_OF_ANOTHER
 from .log import OLD, Log
-from .words import (ANSWERS, EAGER, TERM, Change, entry, fall_silent, hold,
-                    led, members, voters)
+from .words import (ANSWERS, EAGER, ROUNDS, TERM, WATCH, Change, entry,
+                    fall_silent, hold, leads_again, led, members, voters)
 
 _FOLLOWER = {"ids": [1, 2, 3, 4, 5], "peers": [2, 3], "spares": [4, 5],
              "config": dict(EAGER, apply_ms=150), "seeds": 3}
 
 
 def _step(task: str, title: str, **spec: Any) -> Callable[[Any], Any]:
-    return test(title, part="A" if task < "4" else "B", points=0, graded=False,
+    part = "A" if task < "4" else "B" if task < "6" else "C"
+    return test(title, part=part, points=0, graded=False,
                 worlds=("sim",),
                 rule=f"labs/9-membership/README.md, Task {task}",
                 **{"config": EAGER, **spec})
@@ -37,6 +40,28 @@ async def after_truncations(c: Cluster) -> None:
             await power_cut(c, *log.seats)
         await log.check_voters(None if has_restarted else OLD)
     await log.changes_its_end(TERM * 21)
+
+
+@_step("1", "Finding the voters does not scan the whole log", peers=[2, 3],
+       config=WATCH)
+async def log_is_not_rescanned(c: Cluster) -> None:
+    """A follower has applied 200 entries. It is asked for the voters 20
+    times, and the test counts the calls of get_voters."""
+    two, _ = await voters(c, 2, 3)
+    length, rounds = 200, 20
+    await two.give(TERM, entries=[(TERM, b"")] * length, commit=length)
+    await c.until(lambda: c.log.reached(1) >= length,
+                  what=f"entry {length} is applied")
+    before = await c.cmd(1, "DECODED")
+    for _ in range(rounds):
+        await members(c, 1)
+    calls = await c.cmd(1, "DECODED") - before
+    c.check(calls < length * rounds // 2, node=1,
+            expected="members_voters does not read the whole log each time",
+            observed=f"{rounds} MEMBERS commands caused {calls} calls of "
+                     f"get_voters, for an unchanged log of {length} entries",
+            hint="`applied` already covers the entries up to machine_index(). "
+                 "Also remember how far you have read.")
 
 
 @_step("2", "A node campaigns as its current log says", **_FOLLOWER)
@@ -99,6 +124,46 @@ async def one_change(c: Cluster) -> None:
                                      why="node 1 is not the leader")
 
 
+@_step("4b", "An uncommitted write does not delay a change", peers=[2, 3])
+async def change_after_write(c: Cluster) -> None:
+    """The leader has committed entries of its term. A change arrives while
+    a write is only in the leader's log."""
+    two, three = await led(c, 2, 3)
+    hold(two, three)
+    write = asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
+    await c.sleep(50)
+    removal = Change(c, "REMOVE", 3)
+    await c.sleep(50)
+    two.most = three.most = None
+    await write
+    await removal.says(b"OK", why="no other change can take effect",
+                       hint="One committed entry of this term is enough.")
+
+
+@_step("4c", "A new or deposed leader does not confirm the voters",
+       ids=[1, 2, 3, 4], peers=[2, 3], spares=[4], seeds=2)
+async def unsure_leader(c: Cluster) -> None:
+    """Requests that change nothing arrive before the leader has committed an
+    entry, and again just before it learns that it was deposed."""
+    two, three = await follow(c, 2, 3)
+    hold(two, three)
+    await leads(c, two, three, limit_s=20)
+    requests = ("ADD", 2), ("REMOVE", 4)
+    for args in requests:
+        await Change(c, *args).says(
+            "-BUSY", why="node 1 has committed no entry of its term",
+            hint="Apply the same conditions as for a real change.")
+    two.most = three.most = None
+    await leads_again(c)
+    if not await fall_silent(c, two, three):
+        return
+    unchanged = Change(c, *requests[c.seed % 2])
+    await c.sleep(20)
+    await two.append(TERM_OF_ANOTHER)
+    await unchanged.says("-MOVED or -CLUSTERDOWN", why="node 1 was deposed",
+                         hint="Check the result of await_leadership.")
+
+
 @_step("4c", "A request that changes nothing gets OK only if that is true",
        ids=[1, 2, 3, 4], peers=[2, 3], spares=[4])
 async def nothing_to_change(c: Cluster) -> None:
@@ -124,3 +189,47 @@ async def nothing_to_change(c: Cluster) -> None:
         await one.says(b"OK")
     for _ in range(2):
         await Change(c, "REMOVE", 2).says(b"OK")
+
+
+@_step("6", "A new node counts as silent after several election timeouts",
+       ids=[1, 2, 4], peers=[2, 4], spares=[4])
+async def limits_of_silence(c: Cluster) -> None:
+    """Node 4 lacks a write, and stops replying while it is being added."""
+    _, four = await led(c, 2, 4, spares=[4])
+    four.most = len(four.log)
+    await c.cmd(1, "SET", "x", "2")
+    addition = Change(c, "ADD", 4)
+    await c.sleep(20)
+    four.holding = True
+    c.note("node 4 stops replying")
+    timeout_s = c.config["election_max_ms"] / 1000
+    with c.hint("Wait several times election_max_ms, but at most ten times."):
+        await addition.waits("node 4 has been silent for less than twice "
+                             "election_max_ms", ROUNDS, 1.6 * timeout_s)
+        await addition.says("-SLOW", ROUNDS, "node 4 has been silent for over "
+                            "ten times election_max_ms",
+                            limit_s=math.ceil(11 * timeout_s))
+
+
+@_step("6", "A leader gives up after ten slow rounds",
+       ids=[1, 2, 4], peers=[2, 4], spares=[4])
+async def limit_of_rounds(c: Cluster) -> None:
+    """Node 4 stores one write per round, and always lacks the next one. Each
+    round takes twice election_min_ms. The count may be off by two."""
+    _, four = await led(c, 2, 4, spares=[4])
+    four.most = len(four.log)
+    await c.cmd(1, "SET", "x", "2")
+    addition = Change(c, "ADD", 4)
+    await c.sleep(c.config["election_min_ms"])
+    rounds = 0
+    while rounds < 12 and not addition.task.done():
+        await c.cmd(1, "SET", "x", rounds)
+        await c.sleep(c.config["election_min_ms"])
+        four.most += 1
+        rounds += 1
+        await c.sleep(c.config["election_min_ms"])
+    c.check(addition.task.done() and rounds >= 8, node=1,
+            expected="MEMBER ADD 4 returns -SLOW after ten slow rounds",
+            observed=f"it returned after {rounds}" if addition.task.done()
+            else f"it still waits after {rounds}")
+    await addition.says("-SLOW", ROUNDS, "every round was slow")

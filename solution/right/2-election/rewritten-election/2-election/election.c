@@ -122,8 +122,10 @@ static bool is_standing(uint64_t term)
 
 static void count_vote(int voter)
 {
+    uint32_t voters = members_voters();
+
     ballots |= 1u << voter;
-    if (members_count(ballots) > node_config()->node_count / 2) {
+    if (members_count(ballots & voters) > members_count(voters) / 2) {
         set_role(LEADER, node_id());
         replication_lead();
     }
@@ -202,7 +204,7 @@ static void ticker(void *arg)
     while (await_sleep(TICK_MS) == OK) {
         if (raft.role == LEADER || node_now_us() - quiet_since_us < patience_us)
             continue;
-        if (!raft.await_prevote || raft.await_prevote())
+        if (members_may_lead() && (!raft.await_prevote || raft.await_prevote()))
             start_campaign();
         else
             restart_timer();
