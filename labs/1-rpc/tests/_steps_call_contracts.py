@@ -177,14 +177,17 @@ async def cancel_frame(c: Cluster) -> None:
 
 
 @step_check("6c", "A", "A handler can read its request's deadline",
-            hint="Store the deadline in the request's deadline_us too.")
+            hint="Store the deadline in the request's deadline_us. The "
+                 "budget is unsigned.")
 async def deadline_stored(c: Cluster) -> None:
-    """A request has a budget of five seconds."""
+    """One request has a budget of five seconds, and one has the largest."""
     [seat] = await around(c, 1, 2)
-    await seat.call(Service.ECHO, budget_ms=5000)
-    left_ms = await c.cmd(1, "SERVICE.LEFT")
-    c.check(abs(left_ms - 5000) <= SLACK_MS, observed=f"{left_ms} ms",
-            expected="deadline_us minus the current time is about 5000 ms")
+    for budget_ms in 5000, 2**32 - 1:
+        await seat.call(Service.ECHO, budget_ms=budget_ms)
+        left_ms = await c.cmd(1, "SERVICE.LEFT")
+        c.check(abs(left_ms - budget_ms) <= SLACK_MS, observed=f"{left_ms} ms",
+                expected="deadline_us minus the current time is about the "
+                         f"budget of {budget_ms} ms")
 
 
 @step_check("7b", "A", "The text of any error is cut",

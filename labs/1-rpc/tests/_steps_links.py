@@ -39,7 +39,7 @@ async def pauses_double(c: Cluster) -> None:
     await c.cmd(1, "WARMUP.RETRY", 6, 300, 3000, words([FAILED] * 6), -1)
     took_ms = c.now_ms() - start_ms
     c.check(abs(took_ms - sum(pauses_ms)) <= len(pauses_ms) * SLACK_MS,
-            expected=f"pauses of {pauses_ms} ms, or {sum(pauses_ms)} ms in all",
+            expected=f"pauses of {pauses_ms} ms, {sum(pauses_ms)} ms in all",
             observed=f"await_retry took {took_ms:.0f} ms")
 
 

@@ -84,7 +84,7 @@ async def sessions_numbered(c: Cluster) -> None:
                  "opened", hint="The struct arrives uninitialized.")
 
 
-@step_check("10c", "B", "A request that is cancelled while it waits never runs",
+@step_check("10c", "B", "A waiting request that is cancelled never runs",
             hint="Wait for the earlier operation under the request's token, "
                  "and return the result of a cancelled wait.")
 async def waiter_gives_up(c: Cluster) -> None:
@@ -204,13 +204,15 @@ async def quorum_joined(c: Cluster) -> None:
     await _check_joined(c, "GROUP.QUORUM", 1)
 
 
-@step_check("13a", "C", "A PING ends with its stream",
+@step_check("13a", "C", "A PING is empty, and ends with its stream",
             hint="Fail a pending PING like a call, and return that outcome.")
 async def ping_loses_stream(c: Cluster) -> None:
     """Node 2 resets the stream instead of answering."""
     [seat] = await around(c, 1, 2)
     order = await begin(c, 1, "RPC.PING", 2, SHORT_MS)
-    await seat.asked_on.recv_of("PING", 1)
+    ping = await seat.asked_on.recv_of("PING", 1)
+    check_answer(c, ping.size, 0, "bytes in the payload of the PING",
+                 hint="Send only the header.")
     seat.asked_on.reset()
     check_answer(c, await order.answer(), "RPC_UNREACHABLE",
                  "outcome of a PING whose stream is reset")
@@ -221,7 +223,8 @@ async def ping_loses_stream(c: Cluster) -> None:
             hint="Return OK if no request is left, and otherwise TIMED_OUT "
                  "(shown as RPC_TIMEOUT).")
 async def drain_outcomes(c: Cluster) -> None:
-    """One request ends within drain_ms. After a restart, another does not."""
+    """One request ends within drain_ms. After a restart, another does not.
+    After a second restart, there is no request."""
     peer = await c.peer(2)
     for delay_ms, wanted in (SHORT_MS, b"OK"), (LONG_MS, b"RPC_TIMEOUT"):
         await c.start()
@@ -232,3 +235,10 @@ async def drain_outcomes(c: Cluster) -> None:
         check_answer(c, await c.cmd(1, "SERVICE.DRAIN"), wanted,
                      f"result of a drain during a request of {delay_ms} ms")
         await c.kill(1)
+    await c.start()
+    start_ms = c.now_ms()
+    await c.cmd(1, "SERVICE.DRAIN")
+    took_ms = c.now_ms() - start_ms
+    c.check(took_ms <= SLACK_MS, expected="an idle node's drain ends at once",
+            observed=f"it took {took_ms:.0f} ms",
+            hint="Look at the number of requests before you wait.")
