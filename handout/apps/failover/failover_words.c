@@ -3,6 +3,7 @@
  *
  *     VIEW      its newest view: [number, [id, life], ...], the primary first
  *     TRUSTS    of each other node: [id, 1 or 0, life, how often suspected]
+ *     TRUSTS id 1 or 0: whether it trusts that node, which may be itself
  */
 #include "app.h"
 #include "client.h"
@@ -30,11 +31,26 @@ static void await_view_command(struct client_request *request)
     }
 }
 
+static void put_trust(struct buf *reply, struct bytes word)
+{
+    uint64_t id;
+
+    if (word_to_uint(word, &id) == OK && id < MAX_NODES &&
+        config_find(node_config(), (int)id))
+        resp_int(reply, detector_trusts((int)id));
+    else
+        resp_error(reply, "ERR TRUSTS takes the id of a node of this cluster");
+}
+
 static void await_trusts_command(struct client_request *request)
 {
     const struct config *config = node_config();
 
     await_app_begun();
+    if (request->argc == 2) {
+        put_trust(request->reply, request->argv[1]);
+        return;
+    }
     resp_array(request->reply, config->node_count - 1);
     for (int i = 0; i < config->node_count; i++) {
         int id = config->nodes[i].id;
@@ -70,7 +86,7 @@ static void count_suspicions(void *arg)
 void failover_words_start(void)
 {
     client_command("VIEW", 1, 1, await_view_command);
-    client_command("TRUSTS", 1, 1, await_trusts_command);
+    client_command("TRUSTS", 1, 2, await_trusts_command);
 }
 
 void failover_suspicions_start(void)

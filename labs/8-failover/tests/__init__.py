@@ -11,7 +11,7 @@ from conclave import Lab
 
 from . import (active, backup, cluster, detector,
                drawn, equal, front, primary, rules,
-               sizes, views, _backup_steps, _steps)
+               sizes, views, _active_steps, _backup_steps, _join_steps, _steps)
 from .messages import MESSAGES
 
 LAB = Lab(
@@ -24,4 +24,5 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (detector, views, primary, drawn, backup,
-         front, cluster, active, equal, sizes, _steps, _backup_steps)
+         front, cluster, active, equal, sizes, _steps, _backup_steps,
+         _join_steps, _active_steps)

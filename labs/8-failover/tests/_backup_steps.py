@@ -10,14 +10,13 @@ from typing import Any
 
 from conclave import Cluster
 
-from ._steps import check, outcome, returns
-from .active import FIRST, follows
+from ._steps import check, ends_with, outcome, rejects_truncated, returns
 from .backup import replaced_in_a_pause
-from .equal import EQUAL, execute, leads_after, repeats_own_updates
+from .equal import execute, leads_after
 from .messages import Member, Method, view_in
-from .primary import LONG_MS, asks_to_join, places
-from .words import (CALM, HELD, JOINING, ONCE, ORDER, REFUSED, Monitor, Place,
-                    lead, restart, says, until_known)
+from .primary import LONG_MS, places
+from .words import (CALM, HELD, ONCE, REFUSED, Monitor, Place, lead, restart,
+                    says, until_known)
 
 _TWO = Member(2, 1)
 _RETRY_S = 4.1
@@ -25,15 +24,25 @@ _SENT = ("labs/8-failover/README.md, failover/10b: every member gets an "
          "update after each request")
 _RESENT = ("labs/8-failover/README.md, failover/10c: the primary resends an "
            "update until each member has accepted it")
-_WATCHFUL = {"detect_ms": 1000}
+_NEW_VIEW = ("labs/8-failover/README.md, failover/10d: after a view change, a "
+             "request needs an update of the new view, or is refused")
+_DEPOSED = ("labs/8-failover/README.md, failover/10b: only the current "
+            "primary makes or sends updates")
 
 
-async def _unanswered(seat: Place, call: int, why: str,
-                      wait_ms: int = LONG_MS, rule: str = HELD) -> None:
+async def unanswered(seat: Place, call: int, why: str,
+                     wait_ms: int = LONG_MS, rule: str = HELD) -> None:
     await seat.c.sleep(wait_ms)
     seat.c.check(outcome(seat, Method.EXECUTE, call) != 0,
                  expected=f"the request has no reply yet: {why}",
                  observed="node 2 has replied with OK", node=2, rule=rule)
+
+
+async def breaks_connection(seat: Place) -> None:
+    seat.c.note(f"node 2's connection to node {seat.id} breaks")
+    seat.end()
+    await seat.hang_up()
+    seat.begin()
 
 
 async def _held(c: Cluster, backup: Place, limit_s: float = 10) -> Any:
@@ -47,22 +56,6 @@ async def _reject(backup: Place, frame: Any) -> None:
     backup.c.note(f"node {backup.id} rejects update {frame.msg['number']}")
     backup.held.clear()
     await backup.asked_on.reply(frame, taken=False, view=backup.view.span())
-
-
-@check("The primary has the monitor add a server that asks", rule=JOINING)
-async def admits_a_server(c: Cluster) -> None:
-    """Incarnation 5 of node 3 sends Join, and accepts any update."""
-    (three,) = await places(c, 3)
-    three.me = Member(3, 5)
-    monitor = await lead(c)
-    await until_known(c, monitor.view)
-    for _ in range(50):
-        if len(monitor.view.members) == 1:
-            await three.send(Method.JOIN, life=three.me.life)
-            await c.sleep(100)
-    c.check(monitor.view.members == (_TWO, three.me), node=2,
-            expected=f"node 2 has the monitor add {three.me}",
-            observed=f"the monitor has {monitor.view}")
 
 
 @check("Each request is followed by a new update to every member", nodes=4,
@@ -82,12 +75,82 @@ async def updates_sent(c: Cluster) -> None:
             await c.until(
                 lambda: one.updates and one.updates[-1].msg["number"] > last,
                 what=f"node {one.id} gets an update numbered above {last}",
-                limit_s=2)
+                limit_s=0.5)
             msg = one.updates[-1].msg
             text = "the update has {}, to = {} and is_state = {}".format
             wanted = text(monitor.view, one.me.life, True)
             seen = text(view_in(msg["view"]), msg["to"], bool(msg["is_state"]))
             c.check(seen == wanted, expected=wanted, observed=seen, node=2)
+            c.check(msg["held"] < msg["number"], node=2,
+                    expected="`held` is 0, or names an update that all "
+                    "members have accepted",
+                    observed=f"update {msg['number']} has held {msg['held']}")
+
+
+async def _second_update_arrives(c: Cluster, is_lost: bool) -> None:
+    """A second request arrives before node 4 has answered the first update.
+    If `is_lost`, node 4 loses all other updates until it does so."""
+    three, four = await places(c, 3, 4)
+    monitor = await lead(c, three, four)
+    await until_known(c, monitor.view)
+    await c.sleep(LONG_MS)
+    four.holding = True
+    await execute(monitor, 11, 1, "INCR", "n")
+    first = await _held(c, four)
+    number = first.msg["number"]
+    await execute(monitor, 12, 1, "INCR", "n")
+    await c.sleep(40)
+    if is_lost:
+        c.note("node 4 loses any later update that was sent so far")
+        four.held = [first]
+        four.updates.clear()
+    c.note(f"node 4 accepts update {number}")
+    await four.release()
+    await c.until(
+        lambda: any(frame.msg["number"] > number for frame in four.updates),
+        what=f"node 4 gets an update after {number}, for client 12's request",
+        limit_s=2 * _RETRY_S,
+        hint="A call concerns one update and one member. When it returns, "
+        "that member may need a newer update.")
+
+
+@check("A request during an update gets another update", nodes=4,
+       peers=[1, 3, 4], rule=_SENT)
+async def request_during_update(c: Cluster) -> None:
+    """A second request arrives while node 4 is slow to accept an update."""
+    await _second_update_arrives(c, is_lost=False)
+
+
+@check("A reply confirms one update for one member", nodes=4, peers=[1, 3, 4],
+       rule=_RESENT)
+async def each_member_confirms(c: Cluster) -> None:
+    """Node 3 accepts two updates. Node 4 accepts the first one late, and loses
+    the second one if it has already been sent."""
+    await _second_update_arrives(c, is_lost=True)
+
+
+async def _deposed_is_silent(c: Cluster, monitor: Monitor, heir: Place
+                             ) -> None:
+    await heir.tell(await monitor.set(heir.me))
+    await c.sleep(20)
+    heir.updates.clear()
+    await c.sleep(1000 * _RETRY_S)
+    c.check(not heir.updates, node=2, rule=_DEPOSED,
+            expected=f"node 2 sends no update once it knows {monitor.view}",
+            observed=f"it sent {len(heir.updates)}",
+            hint="Check server_leads again after every wait.")
+
+
+@check("A deposed primary makes no update", rule=_DEPOSED,
+       config=dict(CALM, checkpoint_ms=200))
+async def deposed_before_update(c: Cluster) -> None:
+    """Node 2 is deposed while it waits for checkpoint_ms."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    await c.sleep(1000)
+    await execute(monitor, 11, 1, "INCR", "n")
+    await c.sleep(50)
+    await _deposed_is_silent(c, monitor, three)
 
 
 @check("An update is sent again until the backup accepts it", rule=_RESENT)
@@ -120,6 +183,26 @@ async def updates_resent(c: Cluster) -> None:
             hint="Allow more time after an attempt has timed out.")
 
 
+@check("A primary retries an update for as long as it leads", rule=_RESENT)
+async def retries_continue(c: Cluster) -> None:
+    """The connection to node 3 breaks during an update, and eight more
+    attempts are lost. Then node 2 is deposed."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    await c.sleep(LONG_MS)
+    three.holding = True
+    await execute(monitor, 11, 1, "INCR", "n")
+    await _held(c, three)
+    await breaks_connection(three)
+    with c.hint("Retry after every error, and keep a growing timeout below "
+                "four seconds."):
+        for _ in range(8):
+            three.held.clear()
+            await _held(c, three, _RETRY_S)
+            c.note("node 3 loses that request")
+    await _deposed_is_silent(c, monitor, three)
+
+
 @check("Reads and errors wait for an accepted update too", rule=HELD)
 async def every_reply_waits(c: Cluster) -> None:
     """Node 3 first rejects the update after a read, and then after a command
@@ -130,9 +213,9 @@ async def every_reply_waits(c: Cluster) -> None:
     for client, verb in (11, "GET"), (12, "INCR"):
         three.holding = True
         call = await execute(monitor, client, 1, verb, "word")
-        await _unanswered(monitor, call, "node 3 has not replied", 50)
+        await unanswered(monitor, call, "node 3 has not replied", 50)
         await _reject(three, await _held(c, three))
-        await _unanswered(monitor, call, "node 3 has rejected the update")
+        await unanswered(monitor, call, "node 3 has rejected the update")
         await three.release()
         await monitor.answer_to(call)
 
@@ -147,8 +230,12 @@ async def replies_follow_the_view(c: Cluster) -> None:
     await until_known(c, monitor.view)
     four.holding = True
     call = await execute(monitor, 11, 1, "INCR", "n")
-    await _unanswered(monitor, call, "node 4 has not replied")
+    await unanswered(monitor, call, "node 4 has not replied", 4500)
+    three.holding = True
     three.view = await monitor.set(_TWO, three.me)
+    await unanswered(monitor, call, "node 3 has accepted no update of the new "
+                     "view", rule=_NEW_VIEW)
+    await three.release()
     await c.until(lambda: outcome(monitor, Method.EXECUTE, call) is not None,
                   what="the request ends, because node 4 was removed",
                   limit_s=10)
@@ -159,7 +246,9 @@ async def replies_follow_the_view(c: Cluster) -> None:
     await _reject(three, frame)
     with c.hint("Learn the view in every reply to an update."):
         await until_known(c, three.view)
-    await _unanswered(monitor, call, "no other server has the request")
+    await ends_with(monitor, Method.EXECUTE, call, REFUSED,
+                    "it was deposed, and no other server has the request",
+                    _NEW_VIEW)
 
 
 @check("A late acknowledgment confirms only the update that it answers",
@@ -179,8 +268,8 @@ async def late_acknowledgment(c: Cluster) -> None:
     await c.sleep(20)
     c.note(f"node 3 acknowledges update {frame.msg['number']}")
     await three.asked_on.reply(frame, taken=True, view=three.view.span())
-    await _unanswered(monitor, call, "node 3 has accepted no update that was "
-                      "made after client 12's request")
+    await unanswered(monitor, call, "node 3 has accepted no update that was "
+                     "made after client 12's request")
 
 
 @check("A checkpoint brings the state and the saved replies", rule=ONCE)
@@ -199,13 +288,32 @@ async def state_travels(c: Cluster) -> None:
     three.holding = True
     await leads_after(monitor, three, Member(2, 2), [state])
     call = await execute(monitor, *request)
-    await _unanswered(monitor, call, "node 3 has accepted no update from the "
-                      "new primary")
+    await unanswered(monitor, call, "node 3 has accepted no update from the "
+                     "new primary")
     await three.release()
     await returns(monitor, b":7\r\n", *request, why="it is a duplicate",
                   hint="Include the table of replies in each checkpoint.")
     await returns(monitor, b"$1\r\n7\r\n", 12, 1, "GET", "n",
                   why="the checkpoint has one INCRBY")
+
+
+@check("A backup's reply to an update carries its view",
+       rule="labs/8-failover/README.md, failover/11a")
+async def update_answered(c: Cluster) -> None:
+    """Node 2 becomes a backup. It gets a checkpoint, and then an update that
+    does not decode."""
+    (three,) = await places(c, 3)
+    monitor = await lead(c, three)
+    await says(c, 2, 1, "INCR", "n")
+    await monitor.set(three.me)
+    view = await monitor.set(three.me, _TWO)
+    await three.tell(view)
+    update = dict(view=view.span(), number=three.ahead(), held=0, to=_TWO.life,
+                  is_state=True, content=three.latest()["content"])
+    told = view_in((await three.ask(Method.UPDATE, **update))["view"])
+    c.check(told == view, node=2, observed=f"it carries {told}",
+            expected=f"node 2's reply to an update carries {view}")
+    await rejects_truncated(three, Method.UPDATE, **update)
 
 
 @check("A held reply is dropped if the state is replaced", rule=HELD)
@@ -216,111 +324,3 @@ async def state_replaced(c: Cluster) -> None:
     monitor = await lead(c, three)
     await says(c, 2, b"OK", "SET", "x", "1")
     await replaced_in_a_pause(c, monitor, three, three.latest())
-
-
-@check("A server that is no member keeps asking the current primary", nodes=4,
-       peers=[1, 3, 4])
-async def keeps_asking_to_join(c: Cluster) -> None:
-    """Node 2 is removed. Nodes 3 and 4 lead in turn, and never add it."""
-    three, four = await places(c, 3, 4)
-    await asks_to_join(c, await lead(c, three), three, four)
-
-
-async def _joins_and_dies(c: Cluster, server: Place) -> None:
-    server.holding = True
-    while not server.held:
-        await server.send(Method.JOIN, life=server.me.life)
-        await c.sleep(100)
-    c.note(f"node {server.id} dies before it accepts the state")
-    server.is_mute = True
-
-
-async def _proposed(c: Cluster, monitor: Monitor, server: Place) -> None:
-    async def is_proposed() -> int:
-        await server.send(Method.JOIN, life=server.me.life)
-        await c.sleep(100)
-        return monitor.asked_to(True, server.me)
-
-    await c.until(is_proposed, limit_s=10,
-                  what=f"node 2 asks the monitor to add {server.me}")
-
-
-@check("A joining server that dies early blocks no reply", config=_WATCHFUL,
-       rule=JOINING)
-async def dead_joiner(c: Cluster) -> None:
-    """Node 3 asks to join, and dies before it accepts the state."""
-    (three,) = await places(c, 3)
-    monitor = await lead(c)
-    await _joins_and_dies(c, three)
-    call = await execute(monitor, 11, 1, "INCR", "n")
-    await c.until(lambda: outcome(monitor, Method.EXECUTE, call) == 0,
-                  what="the request gets its reply", limit_s=10,
-                  hint="Stop waiting for a suspected server, if you have not "
-                  "asked the monitor to add it.")
-
-
-@check("A proposed server counts until the monitor has decided", nodes=4,
-       peers=[1, 3, 4], config=_WATCHFUL, rule=JOINING)
-async def proposed_joiner(c: Cluster) -> None:
-    """The request to add node 3 is delayed. Node 3 repeats its Join and falls
-    silent. Node 4 asks to join too, and is silent for a while. Then the
-    monitor works again."""
-    three, four = await places(c, 3, 4)
-    monitor = await lead(c)
-    await until_known(c, monitor.view)
-    monitor.idle = True
-    await _proposed(c, monitor, three)
-    c.note("node 3 repeats its Join, and falls silent")
-    three.holding = three.is_mute = four.holding = four.is_mute = True
-    call = await execute(monitor, 11, 1, "INCR", "n")
-    await c.sleep(100)
-    for one in three, four:
-        await one.send(Method.JOIN, life=one.me.life)
-    await _unanswered(monitor, call, "the monitor may still add node 3, which "
-                      "lacks the request", 4000, JOINING)
-    c.note("the monitor works again, but the earlier requests are lost")
-    monitor.idle = False
-    await c.until(lambda: monitor.view.number > 1, limit_s=10,
-                  what="node 2 asks the monitor again, to get a decision",
-                  hint="Repeat a proposal until the view changes, even if the "
-                  "server is suspected or lacks the latest update.")
-
-
-@check("A backup accepts only requests that continue its last update",
-       part="D", config=dict(CALM, active=1), needs="all_execute", rule=ORDER)
-async def requests_in_order(c: Cluster) -> None:
-    """Node 2 is a backup. It gets a state and the next update, an update after
-    a gap, and an update of a view whose state it lacks."""
-    (three,) = await places(c, 3)
-    monitor = await lead(c, three)
-    for key in "ab":
-        await says(c, 2, 1, "INCR", key)
-    state, requests = three.latest(), three.latest(is_state=False)
-    view, first = await follows(c, three, monitor), three.ahead()
-
-    async def sends(number: int, like: Any, is_taken: bool, why: str,
-                    rule: str = ORDER) -> None:
-        taken = await three.update(view, number, _TWO, like)
-        c.check(taken == is_taken, node=2, rule=rule,
-                expected=f"node 2 {'accepts' if is_taken else 'rejects'} "
-                f"update {number}: {why}",
-                observed=f"node 2 {'accepted' if taken else 'rejected'} it")
-
-    await sends(first, state, True, "it carries a state")
-    for _ in range(2):
-        await sends(first + 1, requests, True, f"node 2 has update {first}")
-    for _ in range(2):
-        await sends(first + 3, requests, False, f"it lacks update {first + 2}")
-    view = await monitor.set(three.me)
-    await sends(first + 2, requests, False, f"it lacks the state of {view}",
-                FIRST)
-
-
-@check("A backup that executes the updates has the primary's state", part="D",
-       config=dict(CALM, active=1, checkpoint_ms=50), needs="all_execute",
-       rule=EQUAL)
-async def same_state(c: Cluster) -> None:
-    """Node 2 is deposed with a request in progress, and leads again. Requests
-    share an update, including duplicates, reads and errors. Node 2 then
-    restarts, and gets these updates as a backup."""
-    await repeats_own_updates(c, ())

@@ -10,14 +10,15 @@ import functools
 from typing import Any, Optional
 
 from conclave import Cluster, coroutines, test
-from conclave.observed.frames import encode_request
+from conclave.observed.frames import OUTCOMES, encode_request
 
 from . import detector
 from .causes import lately
 from .equal import execute
 from .messages import Member, Method, View, view_in
-from .words import (ACCURATE, CALM, COMPLETE, FAILED, ONCE, TOLD, VIEWS,
-                    Place, around, beliefs, lead, until_known, view_of)
+from .words import (ACCURATE, CALM, COMPLETE, FAILED, LIVES, ONCE, REFUSED,
+                    TOLD, VIEWS, Place, around, beliefs, lead, until_known,
+                    view_of)
 
 check = functools.partial(test, part="C", points=0, graded=False, peers=[1, 3],
                           config=CALM, worlds=("sim",))
@@ -30,6 +31,30 @@ def outcome(seat: Place, method: Any, call: int) -> Optional[int]:
     return next((one.msg["outcome"] for one in reversed(seat.c.frames)
                  if one.type == "REPLY" and one.to == seat.id and one.msg
                  and (one.method, one.call_id) == (method, call)), None)
+
+
+async def ends_with(seat: Place, method: Any, call: int, wanted: int, why: str,
+                    rule: Optional[str] = None) -> None:
+    """Waits for the reply to a seat's call, and compares its outcome."""
+    c = seat.c
+    expected = f"node 2 returns {OUTCOMES[wanted]}: {why}"
+    with c.story.quiet():
+        await c.until(lambda: outcome(seat, method, call) is not None,
+                      what=expected, limit_s=5, rule=rule)
+    found = (await seat.outcome_of(call))["outcome"]
+    c.check(found == wanted, node=2, rule=rule, expected=expected,
+            observed=f"it returned {OUTCOMES.get(found, found)}")
+
+
+async def rejects_truncated(seat: Place, method: Any, **fields: Any) -> None:
+    call = 9000  # above the numbers of the seat's other calls
+    seat.c.note(f"node {seat.id} sends {method.name} without its last byte")
+    await seat.ask_on.send("REQUEST", method, call,
+                           encode_request(method, **fields)[:-1])
+    await ends_with(seat, method, call, FAILED,
+                    f"the {method.name} request does not decode",
+                    "labs/8-failover/README.md, failover/1a: every handler "
+                    "returns RPC_FAILED for a request that does not decode")
 
 
 async def returns(seat: Place, wanted: bytes, *request: Any, why: str,
@@ -62,25 +87,51 @@ async def heartbeats_flow(c: Cluster) -> None:
     for name, msg in ("heartbeat", sent[-1].msg), ("reply", reply):
         c.check(msg["life"] == 2, node=2, observed=f"it carries {msg['life']}",
                 expected=f"node 2's {name} carries its own incarnation, 2")
-    whole = encode_request(Method.HEARTBEAT, life=7, view=peer.view.span())
-    await peer.ask_on.send("REQUEST", Method.HEARTBEAT, 9000, whole[:-1])
-    await c.sleep(100)
-    found = outcome(peer, Method.HEARTBEAT, 9000)
-    c.check(found == FAILED, node=2, observed=f"the outcome is {found}",
-            expected=f"RPC_FAILED ({FAILED}) for a truncated heartbeat",
-            rule="labs/8-failover/README.md, Task 1a")
+    await rejects_truncated(peer, Method.HEARTBEAT, life=7,
+                            view=peer.view.span())
 
 
 @check("Nodes with the lowest and the highest id are suspected too", part="A",
-       ids=(0, 2, 15), peers=[], config={}, rule=COMPLETE)
+       ids=(0, 2, 15), peers=[], config={"detect_ms": 100}, rule=COMPLETE)
 async def any_id_suspected(c: Cluster) -> None:
     """Nodes 0 and 15 are killed."""
     await c.power_cut(0, 15)
-    await c.sleep(5000)
+    await c.sleep(500)
     for node in 0, 15:
         c.check(not (await beliefs(c, 2))[node].trusted, node=2,
-                expected=f"node 2 suspects node {node}, which is dead",
+                expected=f"node 2 suspects node {node}, which has been silent "
+                "for five times detect_ms",
                 observed="it still trusts that node")
+    c.check(await c.cmd(2, "TRUSTS", 2) == 1, node=2,
+            expected="node 2 trusts itself",
+            observed="detector_trusts(2) returned false",
+            rule="labs/8-failover/README.md, failover/1b")
+
+
+@check("A late message shows that its sender is alive", part="A", nodes=2,
+       peers=[], config={"detect_ms": 100}, rule=ACCURATE)
+async def distant_node_heard(c: Cluster) -> None:
+    """A round trip takes 150 ms, which is longer than detect_ms."""
+    await c.link("*", "*", delay_ms=75)
+    await c.sleep(2000)
+
+    async def is_trusted() -> bool:
+        return (await beliefs(c, 2))[1].trusted
+
+    await c.until(is_trusted, limit_s=5,
+                  what="node 2 trusts node 1, at least for a moment",
+                  hint="Count the peer's own heartbeats, or wait longer for "
+                  "its replies.")
+
+
+@check("A node that was never heard has incarnation 0", part="A", nodes=2,
+       peers=[1], config={}, rule=LIVES)
+async def never_heard(c: Cluster) -> None:
+    """Node 1 sends nothing."""
+    await c.sleep(1000)
+    life = (await beliefs(c, 2))[1].life
+    c.check(life == 0, node=2, observed=f"it returned {life}",
+            expected="detector_life(1) returns 0: node 1 was never heard")
 
 
 @check("No node is suspected while all nodes run", part="A", peers=[],
@@ -107,7 +158,7 @@ async def restart_keeps_timeout(c: Cluster) -> None:
        rule="labs/8-failover/view.h, await_view_beyond", about="beyond")
 async def view_calls_wait(c: Cluster) -> None:
     """Node 2 learns views 3 and 7 while calls wait for a view above 0 and
-    above 5. Then twenty calls are cancelled."""
+    above 5. Then twenty calls are cancelled, and one does not decode."""
     monitor, three = await around(c, 2, 1, 3)
     monitor.idle = True
     calls = [await three.send(Method.VIEW, after=after, budget_ms=60_000)
@@ -129,6 +180,7 @@ async def view_calls_wait(c: Cluster) -> None:
     c.check(left < 10, node=2, observed=f"node 2 has {left} more coroutines",
             expected="twenty cancelled View calls leave no coroutines behind",
             hint="Return from await_view_beyond when its wait is cancelled.")
+    await rejects_truncated(three, Method.VIEW, after=0)
 
 
 @check("Heartbeats and their replies spread the newest view", part="B",
@@ -163,6 +215,13 @@ async def first_member(c: Cluster) -> None:
                   what="node 2 asks the monitor to add node 2 to view 0")
     with c.hint("Learn the view in the reply to Change."):
         await until_known(c, View(1, (Member(2, 2),)))
+    await c.sleep(1000)
+    monitor.changes.clear()
+    await c.sleep(1000)
+    c.check(not monitor.changes, node=2,
+            expected="node 2 asks to be added only while it knows only view 0",
+            observed="it still sends Change a second after it learned view 1",
+            rule="labs/8-failover/README.md, failover/8a")
 
 
 @check("A repeated request gets its original reply", nodes=2, peers=[1],
@@ -187,18 +246,31 @@ async def executes_once(c: Cluster) -> None:
             "it got OK")
     await returns(seat, b"$1\r\n2\r\n", 12, 2, "GET", "n",
                   why="two INCRs were executed")
+    await seat.answer_to(await execute(seat, 11, 3, "SET", "n", "word"))
+    error = await seat.answer_to(await execute(seat, 12, 3, "INCR", "n"))
+    await seat.answer_to(await execute(seat, 11, 4, "SET", "n", "5"))
+    await returns(seat, error["answer"], 12, 3, "INCR", "n",
+                  why="the request is a duplicate",
+                  hint="Save every reply, even an error of the store.")
 
 
 @check("A server that is not the primary executes nothing",
        rule="labs/8-failover/README.md, failover/8b: other servers refuse")
 async def only_the_primary_executes(c: Cluster) -> None:
-    """Node 3 is the only member, and a request reaches node 2."""
+    """Node 2 gets a request while its earlier incarnation is the primary, one
+    as no member, and one as a backup. Then it becomes the primary."""
+    await c.restart(2)
     monitor, three = await around(c, 2, 1, 3)
     monitor.idle = True
-    await three.tell(await monitor.set(three.me))
-    call = await execute(three, 11, 1, "INCR", "n")
-    await c.sleep(300)
-    result = outcome(three, Method.EXECUTE, call)
-    c.check(result not in (0, FAILED), node=2,
-            expected="node 2 refuses the request with RPC_REFUSED",
-            observed=f"it returned {'RPC_FAILED' if result else 'OK'}")
+    me = Member(2, 2)
+    await monitor.set(Member(2, 1))
+    views = (Member(2, 1), three.me), (three.me,), (three.me, me)
+    for client, members in enumerate(views, 11):
+        await three.tell(await monitor.set(*members))
+        call = await execute(three, client, 1, "INCR", "n")
+        await ends_with(three, Method.EXECUTE, call, REFUSED,
+                        f"{me} is not the primary of {monitor.view}")
+    await three.tell(await monitor.set(me))
+    await returns(three, b":1\r\n", 14, 1, "INCR", "n",
+                  why="the earlier INCRs were refused",
+                  hint="Check server_leads before you execute a request.")
