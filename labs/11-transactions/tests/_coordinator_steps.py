@@ -201,7 +201,9 @@ async def waits_for_locks(c: Cluster) -> None:
                   c.spec.rule)
     await c.sleep(_PLACE_MS)
     await commit(c, SPREAD[2], counter, writer=writer + 1)
-    await becomes(c, task, [2, 2, 3], c.spec.rule)
+    with c.hint("Another transaction ran on node 4 during the wait. Check "
+                "that transactions share no buffer."):
+        await becomes(c, task, [2, 2, 3], c.spec.rule)
 
 
 @check("7d", "Each transaction waits in await_lock", lock_ms=1000)

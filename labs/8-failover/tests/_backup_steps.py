@@ -75,7 +75,8 @@ async def updates_sent(c: Cluster) -> None:
             await c.until(
                 lambda: one.updates and one.updates[-1].msg["number"] > last,
                 what=f"node {one.id} gets an update numbered above {last}",
-                limit_s=0.5)
+                limit_s=0.5, hint="Send an update about checkpoint_ms after "
+                "every request, even a read or a duplicate.")
             msg = one.updates[-1].msg
             text = "the update has {}, to = {} and is_state = {}".format
             wanted = text(monitor.view, one.me.life, True)

@@ -38,12 +38,17 @@ async def ends_with(seat: Place, method: Any, call: int, wanted: int, why: str,
     """Waits for the reply to a seat's call, and compares its outcome."""
     c = seat.c
     expected = f"node 2 returns {OUTCOMES[wanted]}: {why}"
+
+    def has_reply() -> bool:
+        return any((frame.type, frame.to, frame.method, frame.call_id)
+                   == ("REPLY", seat.id, method, call)
+                   for frame in reversed(c.frames))
+
     with c.story.quiet():
-        await c.until(lambda: outcome(seat, method, call) is not None,
-                      what=expected, limit_s=5, rule=rule)
+        await c.until(has_reply, what=expected, limit_s=5, rule=rule)
     found = (await seat.outcome_of(call))["outcome"]
     c.check(found == wanted, node=2, rule=rule, expected=expected,
-            observed=f"it returned {OUTCOMES.get(found, found)}")
+            observed=f"the outcome is {OUTCOMES.get(found, found)}")
 
 
 async def rejects_truncated(seat: Place, method: Any, **fields: Any) -> None:
