@@ -8,8 +8,8 @@
 
 #include "kv.h"
 
-/* Answers a read from the state as it is. now_ms is kv_now_ms(), for
- * KV_TTL alone. */
+/* Answers a read from the state as it is. now_ms is the moment of the read, for
+ * KV_TTL alone. Inside an entry, it is the state's time. */
 void state_read(const struct kv_command *command, uint64_t now_ms,
                 struct buf *answer);
 

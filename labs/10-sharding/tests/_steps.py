@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any, Callable, List, Sequence
 
 from conclave import Cluster, test
@@ -17,6 +18,7 @@ from .words import (ALONE, HOUR_MS, ONES, all_have_left, ask, ask_together,
                     refuses, says, word_of)
 
 _AWAY = "a redirect"
+_PHASES = {0: "SHARD_ABSENT", 1: "SHARD_SERVING", 2: "SHARD_FROZEN"}
 
 
 def _step(task: str, part: str, title: str,
@@ -41,7 +43,7 @@ async def _batch(c: Cluster, node: int, commands: Sequence[Sequence[Any]],
 @_step("1", "A", "Each command of a batch gets its own reply")
 async def mixed_batches(c: Cluster) -> None:
     """Both groups get batches of reads, and batches with writes. Group 2 has
-    no shard, but DBSIZE has no key."""
+    no shard, but DBSIZE has no key. Then group 2 replays its log."""
     one, other = key_in(0), key_in(15)
     await _batch(c, 1, [("SET", one, "1"), ("SET", other, "2")], [b"OK"] * 2)
     reads = [("MGET", one, other), ("DBSIZE",), ("GET", other)]
@@ -50,6 +52,9 @@ async def mixed_batches(c: Cluster) -> None:
     await _batch(c, 2, [("SET", one, "x"), ("DBSIZE",), ("GET", one),
                         ("SET", other, "x", "NX"), ("DBSIZE",)],
                  [_AWAY, 0, _AWAY, _AWAY, 0])
+    await c.restart(2)
+    await says(c, 2, 0, "DBSIZE", hint="Check ownership whenever an entry is "
+               "applied, even if no client waits for its replies.")
 
 
 @_step("2", "B", "A shard's keys move, and its old copy goes")
@@ -84,6 +89,27 @@ async def keys_move(c: Cluster) -> None:
                 observed=f"GETM returned {found!r:.100}")
 
 
+@_step("2", "B", "Each step of a move sets the shard's phase")
+async def phases_change(c: Cluster) -> None:
+    """A shard with 300 keys moves. SHARD PHASES shows a node's phases."""
+    async def check_phase(node: int, wanted: int, step: str) -> None:
+        phase = (await ask(c, node, "SHARD", "PHASES"))[3]
+        c.check(phase == wanted, node=node,
+                expected=f"after {step}, shard 3 is {_PHASES[wanted]} in group {node}",
+                observed=f"its phase is {_PHASES.get(phase, phase)}")
+
+    tag = f"{{{key_in(3)}}}"
+    await says(c, 1, b"OK", "MSET", *(f"{tag}{number}" for number in range(600)))
+    contents = await freeze(c, 1, 3, 2)
+    await check_phase(1, 2, "Freeze")
+    await install(c, 2, 3, 2, contents)
+    await check_phase(2, 1, "Install")
+    await delete(c, 1, 3, 2)
+    await check_phase(1, 0, "Delete")
+    await says(c, 2, 300, "DBSIZE", rule=c.spec.rule,
+               hint="A shard can have thousands of keys, and all of them move.")
+
+
 @_step("4", "B", "A retry gets its first reply, unless that was a redirect")
 async def retried_writes(c: Cluster) -> None:
     """A write is the second command of its batch, and the next write reaches a
@@ -100,7 +126,7 @@ async def retried_writes(c: Cluster) -> None:
                           (("REQ", 10**6, 1, "INCR", key), "NOSESSION"),
                           (("GET", key), b"2")):
         await _batch(c, 2, [words], [wanted])
-    await ask(c, 2, *first)
+    await _batch(c, 2, [first], ["OLDSEQUENCE"])
     await says(c, 2, b"2", "GET", key, rule=c.spec.rule,
                hint="A request with an old sequence number must not execute.")
 
@@ -160,6 +186,25 @@ async def late_steps(c: Cluster) -> None:
             await asked(c, c.rng.choice((one.at, 1, 2, 3)), shards)
 
 
+@_step("7", "B", "A snapshot covers all shards",
+       hint="Save and restore every shard below SHARDS, whatever its phase.")
+async def all_shards_saved(c: Cluster) -> None:
+    """The first and the last shard move, each with a session. Both groups
+    restart from snapshots."""
+    requests = []
+    for shard in 0, 15:
+        key = key_in(shard)
+        requests.append(("REQ", await ask(c, 1, "SESSION", key), 1, "INCR", key))
+        await says(c, 1, 1, *requests[-1])
+        await carry(c, shard, 1, 2, 2)
+    for node in 1, 2:
+        await says(c, node, b"OK", "SNAPSHOT")
+        await c.restart(node)
+    for request in requests:
+        await refuses(c, 1, "GET", request[-1], rule=c.spec.rule)
+        await says(c, 2, 1, *request, rule=c.spec.rule)
+
+
 @_step("8", "C", "A move sends all three steps, and finishes its map",
        groups=FIVE)
 async def map_is_finished(c: Cluster) -> None:
@@ -180,14 +225,34 @@ async def map_is_finished(c: Cluster) -> None:
                 f"{newest(c)}")
 
 
-@_step("8", "C", "A cancelled move returns at once", groups=FIVE)
+@_step("8", "C", "A cancelled move returns at once", groups=FIVE, seeds=7)
 async def move_is_cancelled(c: Cluster) -> None:
-    """The controller's token fires while it waits for a slow Install."""
+    """The controller's token fires during one of its waits, depending on the
+    seed. Each of its requests takes 200 ms."""
     await move(c, 4, 2, 3)
-    await c.link(2, 4, delay_ms=400)
-    fired_ms = c.now_ms() + 200
-    reply = await ask(c, 4, "SHARD", "MOVE", 2, 9, "WITHIN", 200)
-    c.check(word_of(reply) == "LOST", node=4,
-            expected="await_shards_move returns CANCELLED",
-            observed=f"SHARD MOVE returned {reply!r}")
+    await c.link(4, "*", delay_ms=200)
+    within_ms = 100 + 200 * (c.seed % 7)
+    fired_ms = c.now_ms() + within_ms
+    reply = await ask(c, 4, "SHARD", "MOVE", 2, 9, "WITHIN", within_ms)
     check_prompt(c, fired_ms, "await_shards_move")
+    is_finished = (await map_of(c, 5))[1 + 2 * 9] == 2
+    c.check(word_of(reply) == "LOST" or reply == b"OK" and is_finished, node=4,
+            expected="await_shards_move returns CANCELLED, because its token "
+                     "fired before the map was finished",
+            observed=f"SHARD MOVE returned {reply!r}",
+            hint="Check the result of every await_ call.")
+
+
+@_step("8", "C", "The map announces a move before its first step", groups=FIVE)
+async def map_comes_first(c: Cluster) -> None:
+    """The controller's requests take 100 ms. The test reads the map as soon as
+    a group has applied a step."""
+    await c.link(4, "*", delay_ms=100)
+    moving = asyncio.ensure_future(move(c, 4, 2, 3))
+    await c.until(lambda: newest(c) > 1 or moving.done(), what="a step is applied")
+    number = (await map_of(c, 5))[0]
+    c.check(number >= newest(c), observed=f"the map still has the number {number}",
+            expected=f"map {newest(c)} is written before any of its steps is sent")
+    await moving
+    c.check(number == 2, expected="the map after map 1 has the number 2",
+            observed=f"it has the number {number}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from typing import Any
 
@@ -10,7 +11,7 @@ from conclave import Cluster, Method
 from ._steps import _COMPACTING, _send_snapshot, _step
 from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, SILENT, STALLED, stalled
-from .words import ALONE, HOUR_MS, leader, number, says
+from .words import HOUR_MS, leader, says
 
 _PIECE_BYTES = 64 << 10  # MACHINE_PIECE_BYTES
 
@@ -66,8 +67,7 @@ async def cas_owns_its_pair(c: Cluster) -> None:
 
 
 @_step("5b", "A", "A snapshot's chunks are bounded", nodes=3,
-       config=dict(_COMPACTING["config"], snapshot_log_bytes=0,
-                   snapshot_chunk_bytes=4000))
+       config=dict(_COMPACTING["config"], snapshot_chunk_bytes=4000))
 async def chunks_are_bounded(c: Cluster) -> None:
     """A follower is sent a snapshot with 40 values of 8 KB. In that snapshot,
     the kit has put a length before each chunk."""
@@ -90,6 +90,29 @@ async def chunks_are_bounded(c: Cluster) -> None:
         state = state[4 + size:]
 
 
+@_step("5b", "A", "A snapshot keeps a pair whose old expiry passes meanwhile",
+       hint="Save every frozen pair. The state's time advances between chunks, "
+            "but the snapshot shows the moment of the first chunk.")
+async def renewed_during_snapshot(c: Cluster) -> None:
+    """A key gets a later expiry just after a slow snapshot has begun. Its old
+    expiry passes, and the node restarts from the snapshot."""
+    await leader(c)
+    with c.story.quiet():
+        for key in range(40):
+            await says(c, 1, b"OK", "SET", key, bytes(_PIECE_BYTES))
+    await says(c, 1, b"OK", "SET", "lock", "me", "PX", 50)
+    await c.disk.set(1, op_us=50_000)
+    commands = []
+    for words in ("SNAPSHOT",), ("PEXPIRE", "lock", HOUR_MS), ("SET", "later", 1):
+        commands.append(asyncio.ensure_future(c.cmd(1, *words, timeout_s=60)))
+        await c.sleep(30)
+    _, renewed, _ = await asyncio.gather(*commands)
+    await c.disk.set(1, op_us=0)
+    await c.restart(1)
+    await leader(c)
+    await says(c, 1, renewed, "EXISTS", "lock", rule=c.spec.rule)
+
+
 @_step("9a", "C", "A read ends promptly with the leadership", nodes=3,
        peers=[2, 3], config=STALLED, seeds=3)
 async def refused_promptly(c: Cluster) -> None:
@@ -102,18 +125,3 @@ async def refused_promptly(c: Cluster) -> None:
                   what="the reads return when node 1 steps down", limit_s=0.1,
                   hint="Wait on raft.progress, and check the role and the "
                        "term after every wait.")
-
-
-@_step("12", "D", "Only a new write keeps a session young",
-       config=dict(ALONE, sessions_max=2))
-async def only_writes_count(c: Cluster) -> None:
-    """The older of two sessions repeats a request, sends an old one, and
-    reads. Then a third session opens."""
-    await leader(c)
-    older = await number(c, 1, "SESSION")
-    await says(c, 1, 1, "REQ", older, 2, "INCR", "n")
-    newer = await number(c, 1, "SESSION")
-    for sequence, command in (2, "INCR"), (1, "INCR"), (3, "GET"):
-        await c.cmd(1, "REQ", older, sequence, command, "n")
-    await number(c, 1, "SESSION")
-    await says(c, 1, 2, "REQ", newer, 1, "INCR", "n", rule=c.spec.rule)

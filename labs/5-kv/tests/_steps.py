@@ -9,7 +9,7 @@ from typing import Any, Callable, List
 from conclave import Cluster, test
 from conclave.common.failure import shows_harm
 from conclave.common.resp import encode_command
-from conclave.language.client import describe_reply
+from conclave.language.client import describe, describe_reply
 
 from . import pool
 from .drawn import Drawn, drawn
@@ -18,10 +18,9 @@ from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, SILENT, STALLED, Ask, stalled
 from .state import _check_one_moment
 from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
-                    number, others, restart_all, says, version_of, word_of)
+                    others, restart_all, says, version_of, word_of)
 
-_COMPACTING = {"nodes": 3, "config": dict(BRISK, snapshot_log_bytes=20_000,
-                                          segment_bytes=8192)}
+_COMPACTING = {"nodes": 3, "config": dict(BRISK, segment_bytes=8192)}
 _LOCK_MS = 60_000
 # Shows how many versions the commands before it have taken.
 _PROBE = ("SET", "probe", b"x"), ("GETM", "probe")
@@ -34,10 +33,44 @@ def _step(task: str, part: str, title: str, **spec: Any) -> Callable[[Any],
                 **{"nodes": 1, "config": ALONE, **spec})
 
 
+async def _no_asks(c: Cluster, turn: int) -> List[Ask]:
+    return []
+
+
+async def _check_logged(c: Cluster, *command: Any, error: str = "") -> None:
+    """Sends a write that changes nothing. `error` is Redis's error for it."""
+    await c.settle()
+    before = len(applied(c, 1))
+    reply = await c.cmd(1, *command)
+    await c.settle()
+    c.check(len(applied(c, 1)) > before, observed="no entry was applied",
+            expected=f"{command[0]} becomes an entry, even if it changes nothing",
+            hint="The leader's state may be stale. Decide the reply to a write "
+                 "only when its entry is applied.")
+    c.check(not error or str(reply) == error, observed=describe_reply(reply),
+            expected=f"{command[0]} returns the error '{error}'",
+            hint="Check the kind of your refusal.")
+
+
+async def _check_full_life(c: Cluster, *command: Any) -> None:
+    """The command gives the key 'a' 5000 ms, and its entry commits slowly."""
+    await c.disk.set(1, sync_us=10_000)
+    client = await c.client(1)
+    await client.send(encode_command(*command) + encode_command("PTTL", "a"))
+    await client.reply()
+    left_ms = await client.reply()
+    c.check(left_ms == 5000, observed=f"it returned {describe_reply(left_ms)}",
+            expected=f"in the same entry as {describe(command)}, PTTL a returns 5000",
+            hint="Store the command's expires_in_ms. Inside an entry, count "
+                 "from the state's time, and never read a clock.")
+    await c.disk.set(1, sync_us=0)
+
+
 @_step("1a", "A", "Pipelined SETs become one entry with a timestamp",
        hint="Encode all commands in one entry, and execute each of them.")
 async def writes_logged(c: Cluster) -> None:
-    """A client sends one SET, and a second later three SETs together."""
+    """A client sends one SET, and a second later three SETs together. Then one
+    MSET sets 300 keys."""
     await leader(c)
     await c.sleep(1000)
     before = len(applied(c, 1))
@@ -54,20 +87,26 @@ async def writes_logged(c: Cluster) -> None:
             expected="the timestamps of the entries are about 1000 ms apart",
             observed=f"they are {stamps[0]} and {stamps[-1]}",
             hint="Pass kv_now_ms() to put_kv_head.")
+    await says(c, 1, b"OK", "MSET", *range(600))
+    await c.settle()
+    most = max(int.from_bytes(act.head[9:13], "little") for act in applied(c, 1))
+    c.check(most >= 300, expected="one entry holds all 300 commands",
+            observed=f"the largest entry holds {most}")
 
 
-@_step("1a", "A", "await_entry returns the result of await_propose", nodes=3,
-       peers=[2, 3], config=dict(STALLED, proposals_max=8),
+@_step("1a", "A", "await_entry returns the result of await_propose", nodes=5,
+       peers=[2, 3, 4, 5], config=dict(STALLED, proposals_max=8),
        hint="Propose once, and return the result unchanged.")
 async def refusals_passed_on(c: Cluster) -> None:
-    """The leader is deposed while a SET waits to commit. Then more SETs arrive
-    than can wait."""
+    """The leader is deposed while a SET waits to commit. The second time, its
+    entry is also replaced. Then more SETs arrive than can wait."""
     async def write(_: Any, turn: int) -> List[Ask]:
         return [Ask([("SET", "waiting", turn)], b"OK", "waiting")]
 
     stalls = await stalled(c, write)
     await leader(c)
-    await stalls.run(SILENT, is_deposed=True)
+    for _ in range(2):
+        await stalls.run(SILENT, is_deposed=True)
     for seat in stalls.seats:
         seat.holding = True
     writes = [asyncio.ensure_future(c.cmd(1, "SET", key, "queued"))
@@ -100,11 +139,16 @@ async def reads_in_order(c: Cluster) -> None:
 @_step("2a", "A", "MGET, EXISTS and DBSIZE count every key",
        hint="Missing and repeated keys each get their own reply in MGET.")
 async def several_keys(c: Cluster) -> None:
-    """The commands name existing, missing and repeated keys."""
+    """The commands name existing, missing and repeated keys, and as many keys
+    as a command can have."""
     store = await drawn(c)
-    await store.send([("SET", "a", b"1"), ("SET", "b", b"")])
+    await store.send([("SET", "a", b"0"), ("SET", "a", b"1"), ("SET", "b", b"")])
     for words in ("MGET", *"acba"), ("EXISTS", *"acba"), ("DBSIZE",):
         await store.send([words])
+    with c.hint("A command can have up to KV_MAX_KEYS keys."):
+        keys = ["a"] * pool.MAX_KEYS
+        await says(c, 1, [b"1"] * len(keys), "MGET", *keys)
+        await says(c, 1, len(keys), "EXISTS", *keys)
 
 
 @_step("2b", "A", "DEL takes one version per key that it removes")
@@ -114,6 +158,7 @@ async def deletes_take_versions(c: Cluster) -> None:
     await store.send([("SET", key, b"1") for key in "abc"])
     for keys in "a", "a", "abcb":
         await store.send([("DEL", *keys), *_PROBE])
+    await _check_logged(c, "DEL", "missing")
 
 
 @_step("4a", "A", "Keys expire by the timestamps in the log",
@@ -148,6 +193,7 @@ async def time_in_the_log(c: Cluster) -> None:
     c.check(reply == [value] * 3, observed=describe_reply(reply),
             expected="three GETs and a KV_TICK return the three values",
             hint="KV_TICK appends exactly one reply.")
+    await _check_full_life(c, "SET", "a", "1", "PX", 5000)
     await _check_long_lives(c)
 
 
@@ -165,6 +211,8 @@ async def expiry_changed(c: Cluster) -> None:
         await store.send([("PTTL", "a")])
     await says(c, 1, 1, "PERSIST", "a")
     await says(c, 1, -1, "PTTL", "a")
+    await _check_full_life(c, "PEXPIRE", "a", 5000)
+    await _check_logged(c, "PEXPIRE", "missing", 5000)
 
 
 @_step("2c", "A", "INCRBY takes a version and keeps the expiry",
@@ -179,6 +227,9 @@ async def sums_stored(c: Cluster) -> None:
     for amount in pool.NUMBERS:
         await store.send([("DEL", "a"), ("INCRBY", "a", amount),
                           ("GETM", "a")])
+    for key in "a", "who leads":  # the largest number, and no number
+        await _check_logged(c, "INCR", key,
+                            error="ERR value is not an integer or out of range")
 
 
 @_step("2d", "A", "APPEND takes a version, keeps the expiry and has a limit",
@@ -192,6 +243,8 @@ async def values_appended(c: Cluster) -> None:
                           ("PTTL", key)])
     for size in pool.MAX_VALUE_BYTES - 1, 2, 1, 1, 0:
         await store.send([("APPEND", "long", bytes(size)), *_PROBE])
+    await _check_logged(c, "APPEND", "long", "x",
+                        error="ERR string exceeds maximum allowed size")
 
 
 @_step("3a", "A", "CAS writes only if the version is right",
@@ -208,6 +261,8 @@ async def versions_compared(c: Cluster) -> None:
         await store.send([("CAS", "a", version + error, b"z"), ("GETM", "a")])
     await says(c, 1, b"OK", "SET", "a", "x", "XX")
     await says(c, 1, None, "SET", "missing", "x", "XX")
+    await _check_full_life(c, "SET", "a", "x", "XX", "PX", 5000)
+    await _check_logged(c, "CAS", "a", 0, "x")
 
 
 @_step("3b", "A", "A failed check skips exactly the commands that it guards",
@@ -253,7 +308,7 @@ async def counters_restored(c: Cluster) -> None:
                      "earlier")
 
 
-async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
+async def _miss_entries(c: Cluster, node: int, *meanwhile: Any) -> None:
     """A follower misses a command and many more, and catches up from a
     snapshot."""
     await equal_states(c)
@@ -267,6 +322,11 @@ async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
     await c.cmd(node, "SNAPSHOT")
     await c.start(follower)
     await equal_states(c)
+
+
+async def _send_snapshot(c: Cluster, node: int, *meanwhile: Any) -> None:
+    """Also compares the replicas after the next write."""
+    await _miss_entries(c, node, *meanwhile)
     await leader(c)
     await equal_states(c)
 
@@ -293,14 +353,11 @@ async def pairs_are_frozen(c: Cluster) -> None:
 async def read_index_applied(c: Cluster) -> None:
     """Reads wait for a tick to commit. Then the node restarts, and a read
     arrives when the log is committed but not yet applied."""
-    async def nothing(_: Any, turn: int) -> List[Ask]:
-        return []
-
     stalls = await stalled(c, any_reads)
     await stalls.run(EXPIRED)
     for value in range(30):
         await says(c, 1, b"OK", "SET", "x", value)
-    stalls.prepare = nothing
+    stalls.prepare = _no_asks
     await stalls.begin(RESTARTED)
     await stalls.commit()
     write = asyncio.ensure_future(_write_soon(c))
@@ -379,46 +436,3 @@ async def lone_leader_waits(c: Cluster) -> None:
     with shows_harm():
         c.check(found == b"19", expected="GET x returns '19'",
                 observed=repr(found))
-
-
-@_step("10a", "D", "Only a write needs an open session",
-       hint="Refuse a write in an unknown session. Execute reads and commands "
-            "with session 0 directly.")
-async def sessions_opened(c: Cluster) -> None:
-    """Requests name an open and an unknown session."""
-    await leader(c)
-    session = await number(c, 1, "SESSION")
-    await says(c, 1, 1, "REQ", session, 1, "INCR", "n", rule=c.spec.rule)
-    await says(c, 1, "-NOSESSION", "REQ", 999, 1, "INCR", "n",
-               rule=c.spec.rule)
-    client = await c.client(1)
-    await client.send(encode_command("REQ", 999, 1, "GET", "n")
-                      + encode_command("INCR", "n"))
-    replies = [await client.reply(), await client.reply()]
-    c.check(replies == [b"1", 2], observed=repr(replies),
-            expected="in one entry, GET in an unknown session returns '1', "
-                     "and INCR without a session returns 2")
-
-
-@_step("10b", "D", "A session remembers only the reply to its own request")
-async def requests_pipelined(c: Cluster) -> None:
-    """Random new, repeated and old requests of two sessions share entries."""
-    store = await drawn(c)
-    await store.send([("SESSION",)] * 2)
-    store.given = list(store.model.sessions)
-    for _ in range(20):
-        await store.send([store.request() for _ in range(4)])
-
-
-@_step("11", "D", "A restored snapshot replaces all sessions", **_COMPACTING,
-       hint="Forget the current sessions first. Keep the order of the saved "
-            "ones, and all 64 bits of their numbers.")
-async def sessions_replaced(c: Cluster) -> None:
-    """A session writes while a follower is down. After the follower has caught
-    up, all nodes restart, and the request is repeated."""
-    node = await leader(c)
-    session, _, _ = [await number(c, node, "SESSION") for _ in range(3)]
-    request = "REQ", session, 2 ** 40, "INCR", "n"
-    await _send_snapshot(c, node, *request)
-    await restart_all(c)
-    await says(c, await leader(c), 1, *request, rule=c.spec.rule)

@@ -67,6 +67,14 @@ class Ask(NamedTuple):
         return _READ_HINT if self.is_read() else _WRITE_HINT
 
 
+def _with_expired_key(ask: Ask) -> Ask:
+    """Only a read that could show the expired key has to wait for a tick."""
+    last = ask.commands[-1]
+    if not ask.is_read() or last == ("DBSIZE",):
+        return ask
+    return ask._replace(commands=[ask.commands[0], ("EXISTS", "mortal"), last])
+
+
 Prepare = Callable[[Any, int], Awaitable[List[Ask]]]   # cluster, turn
 
 
@@ -99,6 +107,8 @@ class Stalls:
         self.asks, self.tasks = await self.prepare(c, self.turn), []
         if stall == EXPIRED:
             await says(c, 1, b"OK", "SET", "mortal", "x", "PX", 500)
+            if c.kit_at_least("1.9"):
+                self.asks = [_with_expired_key(ask) for ask in self.asks]
             self.asks.append(Ask([("GET", "mortal")], None))
         if stall == RESTORED:
             await says(c, 1, b"OK", "SNAPSHOT", rule=STATE)

@@ -9,12 +9,15 @@ from __future__ import annotations
 
 import functools
 
-from conclave import Cluster, Method, sit, test
+from conclave import Cluster, Method, follow, leads, sit, test
+
+from conclave_lab_5_kv.words import leader as find_leader
+from conclave_lab_5_kv.words import others
 
 from . import leader, voter
 from .words import (ENDS, LEASE, LED, LONG_MS, NEAR_MS, PROMISE, PROMISE_MS,
-                    WATCH, check_over, granted, led, refused, silence,
-                    until_ms)
+                    READ_MS, WATCH, Read, check_held, check_over, granted,
+                    lease_ms, led, refused, silence, until_ms)
 
 _voter = functools.partial(test, part="A", points=0, graded=False,
                            peers=[2, 3], config=WATCH, worlds=("sim",),
@@ -48,7 +51,7 @@ async def promise_expires(c: Cluster) -> None:
 async def any_request_promises(c: Cluster) -> None:
     """The leader sends each kind of request, one second after a heartbeat.
     Then a new leader sends a heartbeat. Finally, a candidate asks while the
-    voter is still syncing an entry."""
+    voter is still syncing an entry, and one of two requests is cancelled."""
     two, three = await sit(c, 2, 3)
     await two.give(7, 0, 0, [(6, b"")], commit=1)
     for what, term in (*((one, 7) for one in (
@@ -70,6 +73,7 @@ async def any_request_promises(c: Cluster) -> None:
     await refused(c, two, 40, "the leader's entry has arrived, even if node 1 "
                   "has not replied yet", hint="Start the promise before you "
                   "pass the request on, because its handler can wait.")
+    await voter.one_of_two_fails(c, two, three, 200)
 
 
 @_voter("A candidate's promise outlasts its role and its term", config=LED)
@@ -86,6 +90,20 @@ async def promise_outlasts_role(c: Cluster) -> None:
     await c.sleep(NEAR_MS)
     await two.append(term)  # Its rejection makes the new term durable.
     await refused(c, three, term + 4, why)
+
+
+@_voter("The promise after a start lasts election_min_ms", rule=ENDS)
+async def start_promise_ends(c: Cluster) -> None:
+    """The voter restarts with a wall clock that is an hour ahead."""
+    two, _ = await sit(c, 2, 3)
+    await two.append(3)
+    await c.restart(1, wall_offset_ms=voter.HOUR_MS)
+    _, three = await sit(c, 2, 3)
+    await refused(c, three, 9, "node 1 has just started, whatever the wall "
+                  "clock shows")
+    await c.sleep(PROMISE_MS + NEAR_MS)
+    await granted(c, three, 9, "node 1 started more than election_min_ms ago, "
+                  "so no promise can be left")
 
 
 @_leader("Without drift, a lease ends with the promises")
@@ -117,3 +135,45 @@ async def timers_are_late(c: Cluster) -> None:
         c, f"no request sent in the last {PROMISE_MS} ms got a reply",
         "Do not end the lease with a timer. Read the clock in lease_holds.")
     read.drop()
+
+
+@_leader("Voters that are down still count toward the size of a majority",
+         peers=[], nodes=3)
+async def voters_are_down(c: Cluster) -> None:
+    """Both followers crash, and their promises expire."""
+    node = await find_leader(c, limit_s=60)
+    await c.kv.client().set("x", "1")
+    for follower in others(c, node):
+        await c.kill(follower)
+    await c.sleep(LONG_MS)
+    read = Read(c, node)
+    c.check(not await read.within(READ_MS) or await read.reply() != b"1",
+            expected="one node of three has no lease", node=node,
+            observed=f"node {node} answered a read",
+            hint="Count the majority among all of members_voters().")
+    read.drop()
+
+
+@_leader("A lease's margin is at most a tenth",
+         config=dict(LED, election_min_ms=50_000, election_max_ms=51_000),
+         rule="labs/6-lease/README.md, Task 5")
+async def small_margin(c: Cluster) -> None:
+    """A promise lasts 50 s, and clocks drift by 10%. The voters stop replying."""
+    await c.sleep(45_000)
+    began_ms = silence(c, *await led(c, 2, 3))
+    least_ms = lease_ms(c) - c.config["election_min_ms"] / 10 - READ_MS
+    await until_ms(c, began_ms + least_ms)
+    await check_held(c, f"only {least_ms:.0f} of its {lease_ms(c):.0f} ms have passed",
+                     hint="Subtract at most a tenth from the longest safe "
+                          "lease, and compute in 64 bits.")
+
+
+@_leader("A leader that has no promises yet votes", rule=PROMISE)
+async def votes_are_no_promises(c: Cluster) -> None:
+    """The voters elect node 1, but reply to none of its AppendEntries."""
+    two, three = await follow(c, 2, 3)
+    two.holding = three.holding = True
+    term = await leads(c, two, three, limit_s=20)
+    await c.sleep(NEAR_MS)
+    await granted(c, three, term + 2, "node 1 has no lease",
+                  hint="A vote is no promise. Count only replies to AppendEntries.")
