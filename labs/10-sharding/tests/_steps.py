@@ -95,11 +95,13 @@ async def phases_change(c: Cluster) -> None:
     async def check_phase(node: int, wanted: int, step: str) -> None:
         phase = (await ask(c, node, "SHARD", "PHASES"))[3]
         c.check(phase == wanted, node=node,
-                expected=f"after {step}, shard 3 is {_PHASES[wanted]} in group {node}",
+                expected=f"after {step}, shard 3 is {_PHASES[wanted]} "
+                         f"in group {node}",
                 observed=f"its phase is {_PHASES.get(phase, phase)}")
 
     tag = f"{{{key_in(3)}}}"
-    await says(c, 1, b"OK", "MSET", *(f"{tag}{number}" for number in range(600)))
+    await says(c, 1, b"OK", "MSET",
+               *(f"{tag}{number}" for number in range(600)))
     contents = await freeze(c, 1, 3, 2)
     await check_phase(1, 2, "Freeze")
     await install(c, 2, 3, 2, contents)
@@ -107,7 +109,8 @@ async def phases_change(c: Cluster) -> None:
     await delete(c, 1, 3, 2)
     await check_phase(1, 0, "Delete")
     await says(c, 2, 300, "DBSIZE", rule=c.spec.rule,
-               hint="A shard can have thousands of keys, and all of them move.")
+               hint="A shard can have thousands of keys, and all of "
+                    "them move.")
 
 
 @_step("4", "B", "A retry gets its first reply, unless that was a redirect")
@@ -194,7 +197,8 @@ async def all_shards_saved(c: Cluster) -> None:
     requests = []
     for shard in 0, 15:
         key = key_in(shard)
-        requests.append(("REQ", await ask(c, 1, "SESSION", key), 1, "INCR", key))
+        requests.append(("REQ", await ask(c, 1, "SESSION", key), 1, "INCR",
+                         key))
         await says(c, 1, 1, *requests[-1])
         await carry(c, shard, 1, 2, 2)
     for node in 1, 2:
@@ -249,10 +253,13 @@ async def map_comes_first(c: Cluster) -> None:
     a group has applied a step."""
     await c.link(4, "*", delay_ms=100)
     moving = asyncio.ensure_future(move(c, 4, 2, 3))
-    await c.until(lambda: newest(c) > 1 or moving.done(), what="a step is applied")
+    await c.until(lambda: newest(c) > 1 or moving.done(),
+                  what="a step is applied")
     number = (await map_of(c, 5))[0]
-    c.check(number >= newest(c), observed=f"the map still has the number {number}",
-            expected=f"map {newest(c)} is written before any of its steps is sent")
+    c.check(number >= newest(c),
+            observed=f"the map still has the number {number}",
+            expected=f"map {newest(c)} is written before any of its "
+                     "steps is sent")
     await moving
     c.check(number == 2, expected="the map after map 1 has the number 2",
             observed=f"it has the number {number}")

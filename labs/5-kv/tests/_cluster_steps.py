@@ -31,17 +31,20 @@ async def set_everywhere(c: Cluster) -> None:
     await same_place(c)
     for replica in c.ids:
         info = await c.cmd(replica, "INFO", "Keyspace")
-        keys, expiring = map(int, re.findall(rb"keys=(\d+),expires=(\d+)", info)[0])
+        [counts] = re.findall(rb"keys=(\d+),expires=(\d+)", info)
+        keys, expiring = map(int, counts)
         c.check((keys, expiring) == (3, 1), node=replica,
-                expected=f"node {replica} has 3 keys, 1 of them with an expiry",
-                observed=f"it has {keys} keys, {expiring} of them with an expiry",
+                expected=f"node {replica} has 3 keys, 1 with an expiry",
+                observed=f"it has {keys} keys, {expiring} with an expiry",
                 hint="On every node, store the value and expires_in_ms under "
                      "keys[0].")
     with c.hint("Return the result of await_propose unchanged."):
-        await says(c, others(c, node)[0], "-MOVED", "SET", "a", "y", rule=c.spec.rule)
+        await says(c, others(c, node)[0], "-MOVED", "SET", "a", "y",
+                   rule=c.spec.rule)
 
 
-@_step("1a", "A", "A cancelled write may still take effect", nodes=3, peers=[2, 3],
+@_step("1a", "A", "A cancelled write may still take effect", nodes=3,
+       peers=[2, 3],
        config=dict(STALLED, min_room_mb=1),
        hint="Return the result of await_propose unchanged, also if it is "
             "PROPOSED_CANCELLED.")
@@ -55,7 +58,8 @@ async def cancelled_write(c: Cluster) -> None:
     await says(c, 1, "-LOST", "SET", "a", "1", rule=c.spec.rule)
 
 
-@_step("1b", "A", "A deposed leader returns no old value", nodes=3, config=BRISK,
+@_step("1b", "A", "A deposed leader returns no old value", nodes=3,
+       config=BRISK,
        hint="A node cannot tell from its own memory that it still leads. What "
             "keeps a deposed leader from acknowledging a write?")
 async def get_at_old_leader(c: Cluster) -> None:
@@ -85,7 +89,8 @@ async def counters_replaced(c: Cluster) -> None:
     await _miss_entries(c, node, "DBSIZE")
     index = await same_place(c)
     await c.restart(node)  # Unlike a write, the next no-op has no timestamp.
-    await c.until(lambda: all(c.log.reached(replica) > index for replica in c.ids),
+    await c.until(lambda: all(c.log.reached(replica) > index
+                              for replica in c.ids),
                   what="all nodes apply the next leader's no-op")
     await equal_states(c)
 

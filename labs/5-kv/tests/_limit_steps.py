@@ -90,9 +90,9 @@ async def chunks_are_bounded(c: Cluster) -> None:
         state = state[4 + size:]
 
 
-@_step("5b", "A", "A snapshot keeps a pair whose old expiry passes meanwhile",
-       hint="Save every frozen pair. The state's time advances between chunks, "
-            "but the snapshot shows the moment of the first chunk.")
+@_step("5b", "A", "A snapshot keeps a pair that expires meanwhile",
+       hint="Save every frozen pair. The state's time advances between "
+            "chunks, but the snapshot shows the moment of the first chunk.")
 async def renewed_during_snapshot(c: Cluster) -> None:
     """A key gets a later expiry just after a slow snapshot has begun. Its old
     expiry passes, and the node restarts from the snapshot."""
@@ -103,7 +103,8 @@ async def renewed_during_snapshot(c: Cluster) -> None:
     await says(c, 1, b"OK", "SET", "lock", "me", "PX", 50)
     await c.disk.set(1, op_us=50_000)
     commands = []
-    for words in ("SNAPSHOT",), ("PEXPIRE", "lock", HOUR_MS), ("SET", "later", 1):
+    for words in (("SNAPSHOT",), ("PEXPIRE", "lock", HOUR_MS),
+                  ("SET", "later", 1)):
         commands.append(asyncio.ensure_future(c.cmd(1, *words, timeout_s=60)))
         await c.sleep(30)
     _, renewed, _ = await asyncio.gather(*commands)

@@ -17,7 +17,8 @@ from .stalls import EXPIRED, NEW, STALLED, Ask, Stalls
 from .words import HOUR_MS, says, word_of
 
 _SCRIPTED = {"nodes": 3, "peers": [2, 3], "config": STALLED}
-_SLOW_MACHINE = dict(_SCRIPTED, config=dict(STALLED, apply_ms=400, min_room_mb=1))
+_SLOW_MACHINE = dict(_SCRIPTED,
+                     config=dict(STALLED, apply_ms=400, min_room_mb=1))
 _OP_NUMBERS = {name: op for op, name in _OPS.items()}
 _APPLYING = "node 1 has not applied the committed writes"
 
@@ -38,7 +39,8 @@ def _command(name: str, *keys: str, **fields: Any) -> bytes:
 
 
 def _entry(*commands: bytes, stamp_ms: int = HOUR_MS) -> bytes:
-    return struct.pack("<BQI", FORMAT, stamp_ms, len(commands)) + b"".join(commands)
+    head = struct.pack("<BQI", FORMAT, stamp_ms, len(commands))
+    return head + b"".join(commands)
 
 
 def _writes(count: int) -> List[bytes]:
@@ -47,15 +49,17 @@ def _writes(count: int) -> List[bytes]:
             for value in range(1, count + 1)]
 
 
-async def _take_over(c: Cluster, entries: Sequence[bytes], commit: int = 0) -> Stalls:
+async def _take_over(c: Cluster, entries: Sequence[bytes],
+                     commit: int = 0) -> Stalls:
     """Node 2 replicates the entries in term 1, and then node 1 is elected. The
     followers do not store its no-op yet."""
     stalls = Stalls(c, await follow(c, 2, 3), _no_asks)
     log = [(1, entry) for entry in (b"", *entries)]
     with c.story.quiet():
         await stalls.seats[0].give(1, 0, 0, log, commit)
-    c.note(f"node 2, the leader of term 1, replicates {len(log)} entries, which "
-           "end with " + " ".join(f"[{entry_text(entry)}]" for entry in entries[-3:]))
+    last = " ".join(f"[{entry_text(entry)}]" for entry in entries[-3:])
+    c.note(f"node 2, the leader of term 1, replicates {len(log)} entries, "
+           f"which end with {last}")
     for seat in stalls.seats:
         seat.log, seat.term = list(log), 1
     await stalls.elect()
@@ -81,7 +85,8 @@ async def old_timestamp(c: Cluster) -> None:
     """A KV_TICK is followed by an entry whose timestamp is an hour earlier, as
     can happen after a restart. That entry sets a key for a minute."""
     await _apply(c, _entry(_command("a timestamp"), stamp_ms=2 * HOUR_MS),
-                 _entry(_command("SET", "a", value=b"1", expires_in_ms=60_000)))
+                 _entry(_command("SET", "a", value=b"1",
+                                 expires_in_ms=60_000)))
     with c.hint("expires_in_ms counts from the state's time, which can be "
                 "later than the entry's timestamp."):
         await says(c, 1, b"1", "GET", "a", rule=c.spec.rule)
@@ -89,7 +94,8 @@ async def old_timestamp(c: Cluster) -> None:
         await says(c, 1, [b"1", 1], "GETM", "a", rule=c.spec.rule)
 
 
-@_step("3b", "A", "A failed check skips nothing in the next entry", **_SCRIPTED,
+@_step("3b", "A", "A failed check skips nothing in the next entry",
+       **_SCRIPTED,
        hint="Start every entry with no commands left to skip.")
 async def skips_end_with_entry(c: Cluster) -> None:
     """A check with an amount of 2 fails, and only one command follows it."""
@@ -134,7 +140,8 @@ async def _read_during_replay(c: Cluster) -> Stalls:
 async def deposed_during_replay(c: Cluster) -> None:
     """A new leader appears while node 1 is slowly applying its log."""
     stalls = await _read_during_replay(c)
-    [read] = [task for ask, task in zip(stalls.asks, stalls.tasks) if ask.is_read()]
+    [read] = [task for ask, task in zip(stalls.asks, stalls.tasks)
+              if ask.is_read()]
     await stalls.seats[0].append(stalls.term + 1)
     await c.until(read.done, limit_s=0.1,
                   what="the read returns when node 1 steps down",
@@ -161,21 +168,22 @@ async def cancelled_during_replay(c: Cluster) -> None:
 @_step("9b", "C", "A cancelled read is not reported as lost",
        **dict(_SCRIPTED, config=dict(STALLED, min_room_mb=1)))
 async def cancelled_not_lost(c: Cluster) -> None:
-    """The kit cancels a read that waits for the no-op, and later one that waits
-    for a tick."""
+    """The kit cancels a read that waits for the no-op, and later one that
+    waits for a tick."""
     stalls = await _take_over(c, _writes(1))
     stalls.asks = [Ask([("GET", "x")], b"1")]
     await stalls.ask(NEW)
     await _check_cancelled(c, stalls)
     await stalls.commit()
-    await c.sleep(2 * c.config["election_max_ms"])  # until the kit takes writes
+    await c.sleep(2 * c.config["election_max_ms"])  # until writes are taken
     await stalls.begin(EXPIRED)
     await _check_cancelled(c, stalls)
 
 
 @_step("10a", "D", "A new leader knows the sessions in its log", **_SCRIPTED)
 async def session_inherited(c: Cluster) -> None:
-    """A request arrives before node 1 has applied the KV_OPEN of its session."""
+    """A request arrives before node 1 has applied the KV_OPEN of its
+    session."""
     stalls = await _take_over(c, [_entry(_command("a new session"))])
     stalls.asks = [Ask([("REQ", 1, 1, "INCR", "n")], 1)]
     await stalls.ask(NEW)
@@ -183,7 +191,7 @@ async def session_inherited(c: Cluster) -> None:
     await stalls.check_answers()
 
 
-@_step("10a", "D", "A check and the commands that it skips ignore their sessions",
+@_step("10a", "D", "Checks and skipped commands ignore their sessions",
        **_SCRIPTED, hint="Handle KV_CHECK and skipped commands without "
        "consulting or changing the table of sessions.")
 async def checks_ignore_sessions(c: Cluster) -> None:
@@ -194,5 +202,6 @@ async def checks_ignore_sessions(c: Cluster) -> None:
         _command("SET", "a", session=9, sequence=2, value=b"1"),
         _command("INCRBY", "n", session=1, sequence=1, amount=1),
         _command("SET", "b", value=b"2")))
-    await says(c, 1, [None, None, b"2"], "MGET", "a", "n", "b", rule=c.spec.rule)
+    await says(c, 1, [None, None, b"2"], "MGET", "a", "n", "b",
+               rule=c.spec.rule)
     await says(c, 1, 1, "REQ", 1, 1, "INCR", "n", rule=c.spec.rule)

@@ -44,9 +44,10 @@ async def _check_logged(c: Cluster, *command: Any, error: str = "") -> None:
     reply = await c.cmd(1, *command)
     await c.settle()
     c.check(len(applied(c, 1)) > before, observed="no entry was applied",
-            expected=f"{command[0]} becomes an entry, even if it changes nothing",
-            hint="The leader's state may be stale. Decide the reply to a write "
-                 "only when its entry is applied.")
+            expected=f"{command[0]} becomes an entry, even if it "
+                     "changes nothing",
+            hint="The leader's state may be stale. Decide the reply to a "
+                 "write only when its entry is applied.")
     c.check(not error or str(reply) == error, observed=describe_reply(reply),
             expected=f"{command[0]} returns the error '{error}'",
             hint="Check the kind of your refusal.")
@@ -60,7 +61,8 @@ async def _check_full_life(c: Cluster, *command: Any) -> None:
     await client.reply()
     left_ms = await client.reply()
     c.check(left_ms == 5000, observed=f"it returned {describe_reply(left_ms)}",
-            expected=f"in the same entry as {describe(command)}, PTTL a returns 5000",
+            expected=f"in the same entry as {describe(command)}, PTTL a "
+                     "returns 5000",
             hint="Store the command's expires_in_ms. Inside an entry, count "
                  "from the state's time, and never read a clock.")
     await c.disk.set(1, sync_us=0)
@@ -89,7 +91,8 @@ async def writes_logged(c: Cluster) -> None:
             hint="Pass kv_now_ms() to put_kv_head.")
     await says(c, 1, b"OK", "MSET", *range(600))
     await c.settle()
-    most = max(int.from_bytes(act.head[9:13], "little") for act in applied(c, 1))
+    most = max(int.from_bytes(act.head[9:13], "little")
+               for act in applied(c, 1))
     c.check(most >= 300, expected="one entry holds all 300 commands",
             observed=f"the largest entry holds {most}")
 
@@ -142,7 +145,8 @@ async def several_keys(c: Cluster) -> None:
     """The commands name existing, missing and repeated keys, and as many keys
     as a command can have."""
     store = await drawn(c)
-    await store.send([("SET", "a", b"0"), ("SET", "a", b"1"), ("SET", "b", b"")])
+    await store.send([("SET", "a", b"0"), ("SET", "a", b"1"),
+                      ("SET", "b", b"")])
     for words in ("MGET", *"acba"), ("EXISTS", *"acba"), ("DBSIZE",):
         await store.send([words])
     with c.hint("A command can have up to KV_MAX_KEYS keys."):
@@ -229,7 +233,8 @@ async def sums_stored(c: Cluster) -> None:
                           ("GETM", "a")])
     for key in "a", "who leads":  # the largest number, and no number
         await _check_logged(c, "INCR", key,
-                            error="ERR value is not an integer or out of range")
+                            error="ERR value is not an integer or out "
+                                  "of range")
 
 
 @_step("2d", "A", "APPEND takes a version, keeps the expiry and has a limit",

@@ -158,12 +158,14 @@ async def voters_are_down(c: Cluster) -> None:
          config=dict(LED, election_min_ms=50_000, election_max_ms=51_000),
          rule="labs/6-lease/README.md, Task 5")
 async def small_margin(c: Cluster) -> None:
-    """A promise lasts 50 s, and clocks drift by 10%. The voters stop replying."""
+    """A promise lasts 50 s, and clocks drift by 10%. The voters stop
+    replying."""
     await c.sleep(45_000)
     began_ms = silence(c, *await led(c, 2, 3))
     least_ms = lease_ms(c) - c.config["election_min_ms"] / 10 - READ_MS
     await until_ms(c, began_ms + least_ms)
-    await check_held(c, f"only {least_ms:.0f} of its {lease_ms(c):.0f} ms have passed",
+    await check_held(c, f"only {least_ms:.0f} of its {lease_ms(c):.0f} ms "
+                     "have passed",
                      hint="Subtract at most a tenth from the longest safe "
                           "lease, and compute in 64 bits.")
 
@@ -176,4 +178,5 @@ async def votes_are_no_promises(c: Cluster) -> None:
     term = await leads(c, two, three, limit_s=20)
     await c.sleep(NEAR_MS)
     await granted(c, three, term + 2, "node 1 has no lease",
-                  hint="A vote is no promise. Count only replies to AppendEntries.")
+                  hint="A vote is no promise. Count only replies to "
+                       "AppendEntries.")
