@@ -18,4 +18,4 @@ class SameCommands(BackupCluster):
             shutil.rmtree(self.where / "1")
         self.assertIn("wait", names["kv"])
         self.assertEqual(names["kv"] ^ names["membership"],
-                         {"machine", "member", "members"})
+                         {"decoded", "machine", "member", "members"})
