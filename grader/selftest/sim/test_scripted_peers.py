@@ -24,7 +24,10 @@ MALFORMED = {
     "lease/ends_without_drift", "register/asks_again", "register/get_retries",
     "rpc/expired_not_intercepted", "election/malformed_request_fails",
     "replication/malformed_request_fails", "replication/wrong_hints",
-    "failover/heartbeats_flow"}
+    "failover/heartbeats_flow", "failover/admits_a_server",
+    "failover/update_answered", "failover/view_calls_wait",
+    "rpc/expired_outcome", "rpc/other_frames_ignored",
+    "rpc/streams_stay_open"}
 built = functools.lru_cache(maxsize=None)(reference)
 
 
