@@ -20,11 +20,11 @@ void *sim_alloc_zeroed(size_t count, size_t size_bytes);
 void *sim_resize(void *block, size_t size_bytes);
 void sim_free(void *block);
 
-/* The number of blocks that the node holds. Lab 1's app uses the second name. */
+/* The number of blocks that the node holds. Nodes use the second name. */
 size_t sim_heap_blocks(void);
 size_t app_heap_blocks(void);
 
-/* The most that the node's heap has held. The ledger uses the second name. */
+/* The most that the node's heap has held. Nodes use the second name. */
 size_t sim_heap_peak_bytes(void);
 size_t app_heap_peak_bytes(void);
 

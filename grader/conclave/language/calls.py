@@ -40,7 +40,7 @@ _TEMPLATES = {
     "SERVICE.SERVED": "{0} handlers [started, finished, cancelled]",
     "SERVICE.COUNTER": "the sum of the executed adds",
     "SERVICE.LAST": "the last request's [sender, client, sequence]",
-    "SERVICE.LEFT": "the milliseconds until the last request's deadline_us",
+    "SERVICE.BUDGET": "the milliseconds until the last request's deadline_us",
     "SERVICE.OUTCOME": "the last handler's result",
     "SERVICE.REFUSE": "the fail handler now returns RPC_REFUSED",
     "SERVICE.DRAIN": "await_service_drain()",

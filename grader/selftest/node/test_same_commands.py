@@ -18,4 +18,4 @@ class SameCommands(BackupCluster):
             shutil.rmtree(self.where / "1")
         self.assertIn("wait", names["kv"])
         self.assertEqual(names["kv"] ^ names["membership"],
-                         {"decoded", "machine", "member", "members"})
+                         {"callcounts", "machine", "member", "members"})

@@ -178,20 +178,6 @@ static void await_changed(struct client_request *request)
     resp_simple(request->reply, outcome_name(await_cond(&raft.changed)));
 }
 
-/* Only the simulator counts heap blocks. It replaces this function. */
-size_t app_heap_blocks(void);
-
-__attribute__((weak)) size_t app_heap_blocks(void)
-{
-    return 0;
-}
-
-/* HEAPBLOCKS, for tests: replies with the number of allocated blocks. */
-static void count_blocks(struct client_request *request)
-{
-    resp_int(request->reply, (int64_t)app_heap_blocks());
-}
-
 /* Everything that has to wait for the store. */
 static void boot(void *arg)
 {
@@ -220,7 +206,6 @@ void app_start(void)
     client_command("ASSUME", 3, 3, assume_state);
     client_command("SAWTERM", 2, 2, report_term);
     client_command("WAITCHANGED", 1, 1, await_changed);
-    client_command("HEAPBLOCKS", 1, 1, count_blocks);
     app_will_recover();
     co_spawn("boot", boot, NULL);
 }

@@ -11,7 +11,6 @@
  *     LASTINDEX           -> the index of the log's last entry
  *     GIVEUP [bytes]      -> [enum proposed, last index, index, term]; see give_up
  *     PAD pieces          -> OK; later snapshots have that many pieces of padding
- *     HEAPPEAK            -> the most bytes that the heap has held (simulator only)
  *     SNAPSHOT            -> OK once a snapshot has been taken
  *
  * With a number of milliseconds the client gives up after that time: the call's
@@ -121,6 +120,8 @@ static void ledger(struct client_request *request)
     resp_int(request->reply, (int64_t)ledger_digest());
 }
 
+/* ---- Commands that only tests use ---------------------------------------- */
+
 /* For tests: waits on raft.progress, as lab 5's reads do. */
 static void await_applied(struct client_request *request)
 {
@@ -150,13 +151,13 @@ static void last_index(struct client_request *request)
 /* The proposal of a GIVEUP, and the state when its call first waited. */
 static struct {
     struct proposal proposal;
-    struct proposal position;
+    struct proposal at_first_wait;
     uint64_t last_index;
 } watched;
 
 static void record_first_wait(void *arg)
 {
-    watched.position = watched.proposal;
+    watched.at_first_wait = watched.proposal;
     watched.last_index = store_last_index();
 }
 
@@ -180,8 +181,8 @@ static void give_up(struct client_request *request)
     resp_array(request->reply, 4);
     resp_int(request->reply, proposed);
     resp_int(request->reply, (int64_t)watched.last_index);
-    resp_int(request->reply, (int64_t)watched.position.index);
-    resp_int(request->reply, (int64_t)watched.position.term);
+    resp_int(request->reply, (int64_t)watched.at_first_wait.index);
+    resp_int(request->reply, (int64_t)watched.at_first_wait.term);
 }
 
 /* For tests: what the interceptors have seen since the first INTERCEPTED. */
@@ -221,7 +222,7 @@ static void report_intercepted(struct client_request *request)
 }
 
 /* For tests: padding makes a snapshot large, although the state needs no memory.
- * It is no valid piece of a ledger, because its first length is too large. */
+ * It cannot be mistaken for ledger data, because its first length is too large. */
 #define PADDING_BYTE       0xff
 #define MAX_PADDING_PIECES 250
 
@@ -269,19 +270,6 @@ static int restore_padded(bool is_first, struct bytes piece)
     return OK;
 }
 
-/* Only the simulator measures the heap. It replaces this function. */
-size_t app_heap_peak_bytes(void);
-
-__attribute__((weak)) size_t app_heap_peak_bytes(void)
-{
-    return 0;
-}
-
-static void report_heap_peak(struct client_request *request)
-{
-    resp_int(request->reply, (int64_t)app_heap_peak_bytes());
-}
-
 void app_start(void)
 {
     static struct machine machine;
@@ -298,6 +286,5 @@ void app_start(void)
     client_command("LASTINDEX", 1, 1, last_index);
     client_command("GIVEUP", 1, 2, give_up);
     client_command("PAD", 2, 2, set_padding);
-    client_command("HEAPPEAK", 1, 1, report_heap_peak);
     boot_start(&machine);
 }

@@ -8,7 +8,7 @@
 
 #define MARK 255 /* the first byte: other entries begin otherwise */
 
-uint64_t get_voters_calls; /* for the command DECODED in members_app.c */
+uint64_t get_voters_calls; /* for the command CALLCOUNTS in members_app.c */
 
 void put_voters(struct buf *out, uint32_t voters)
 {

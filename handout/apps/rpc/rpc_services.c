@@ -11,7 +11,7 @@
  *     SERVICE.PAD bytes                 echo appends this many zeros
  *     SERVICE.SERVED method             begun, ended, cut short
  *     SERVICE.LAST                      from, client, sequence of the last request
- *     SERVICE.LEFT                      ms until that request's deadline
+ *     SERVICE.BUDGET                    ms until that request's deadline
  *     SERVICE.OUTCOME                   of the handler that ended last
  *     SERVICE.REFUSE                    fail returns RPC_REFUSED from now on
  *     SERVICE.DRAIN                     drains, but does not exit
@@ -241,7 +241,7 @@ static void await_last(struct client_request *request)
     resp_int(request->reply, (int64_t)last_request.sequence);
 }
 
-static void await_left(struct client_request *request)
+static void await_budget(struct client_request *request)
 {
     resp_int(request->reply,
              (int64_t)(last_request.deadline_us - node_now_us()) / 1000);
@@ -275,7 +275,7 @@ void rpc_services_start(void)
     client_command("SERVICE.PAD", 2, 2, await_pad_command);
     client_command("SERVICE.SERVED", 2, 2, await_served);
     client_command("SERVICE.LAST", 1, 1, await_last);
-    client_command("SERVICE.LEFT", 1, 1, await_left);
+    client_command("SERVICE.BUDGET", 1, 1, await_budget);
     client_command("SERVICE.OUTCOME", 1, 1, await_outcome);
     client_command("SERVICE.REFUSE", 1, 1, await_refuse_command);
     client_command("SERVICE.DRAIN", 1, 1, await_drain_command);

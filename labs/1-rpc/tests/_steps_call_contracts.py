@@ -184,7 +184,7 @@ async def deadline_stored(c: Cluster) -> None:
     [seat] = await around(c, 1, 2)
     for budget_ms in 5000, 2**32 - 1:
         await seat.call(Service.ECHO, budget_ms=budget_ms)
-        left_ms = await c.cmd(1, "SERVICE.LEFT")
+        left_ms = await c.cmd(1, "SERVICE.BUDGET")
         c.check(abs(left_ms - budget_ms) <= SLACK_MS, observed=f"{left_ms} ms",
                 expected="deadline_us minus the current time is about the "
                          f"budget of {budget_ms} ms")

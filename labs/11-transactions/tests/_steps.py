@@ -111,6 +111,37 @@ async def abort_restores(c: Cluster) -> None:
             "last_version.")
 
 
+@check("2a", "An aborted transaction's memory is freed")
+async def abort_frees(c: Cluster) -> None:
+    """Transactions overwrite one key and abort. For comparison, plain writes
+    add as many entries to the log."""
+    key, count = key_in(3), 40
+
+    async def heap_blocks() -> int:
+        await c.cmd(1, "SNAPSHOT")  # The log holds memory too.
+        await c.sleep(1000)
+        return (await c.cmd(1, "SIM.HEAP"))[0]
+
+    growths = []
+    for first in 1, 1 + count:
+        with c.story.quiet():
+            before = await heap_blocks()
+            for _ in range(2 * count):
+                await says(c, 1, b"OK", "SET", key, "old")
+            between = await heap_blocks()
+            for counter in range(first, first + count):
+                await votes_yes(c, 3, counter, ["SET", key, "new"])
+                await abort(c, 3, counter)
+            growths.append(await heap_blocks() - between
+                           - max(0, between - before))
+        c.note(f"{count} transactions are prepared and aborted")
+    c.check(min(growths) < count // 2, node=1,
+            expected="an aborted transaction leaves no memory allocated",
+            observed=f"{count} transactions left {growths[-1]} more heap "
+                     "blocks than plain writes did",
+            hint="Call forget after an abort, and free your fields there.")
+
+
 @check("2a", "An abort restores keys that differ only after a zero byte")
 async def binary_keys(c: Cluster) -> None:
     """A transaction creates two such keys, and aborts."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 from conclave import Lab
 
 from . import (voter, candidate, timer, compacted, drawn, terms,
-               cluster, clocks, _steps, _state_steps, _downtime)
+               cluster, clocks, _steps, _candidate_steps, _state_steps, _downtime)
 
 LAB = Lab(
     title="Lab 2: Election",
@@ -22,4 +22,4 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (voter, candidate, timer, compacted, drawn, terms,
-         cluster, clocks, _steps, _state_steps, _downtime)
+         cluster, clocks, _steps, _candidate_steps, _state_steps, _downtime)

@@ -112,7 +112,7 @@ async def elections_are_freed(c: Cluster) -> None:
         with c.story.quiet():
             for _ in range(20):
                 await c.sleep(c.config["election_max_ms"] / 10)
-                blocks.append(await c.cmd(1, "HEAPBLOCKS"))
+                blocks.append((await c.cmd(1, "SIM.HEAP"))[0])
         fewest.append(min(blocks))
     c.check(fewest[1] < fewest[0] + 10,
             expected="node 1's heap does not grow with each election",

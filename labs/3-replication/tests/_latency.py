@@ -15,8 +15,8 @@ from conclave import Cluster, test
 from conclave.observed._measurement import (Curve, Measurement, percentiles,
                                             recorded)
 
-from ._latency_frames import (Command, calls_of, check_window, places_of_read,
-                              places_of_write)
+from ._latency_frames import (Command, calls_of, check_in_flight,
+                              places_of_read, places_of_write)
 
 _PLACES = ("before sending", "on the network", "at the follower",
            "after the reply")
@@ -75,7 +75,7 @@ def _measurement(c: Cluster, network: _Network, commands: Sequence[Command],
                  target_ms: int) -> Measurement:
     """The commands are all writes, or all reads."""
     calls = calls_of(c, network.leader)
-    in_flight = check_window(c, calls)
+    in_flight = check_in_flight(c, calls)
     others = f"the client's round trip ({network.client_ms:.1f})"
     if commands[0].index:
         kind, split = "write", places_of_write

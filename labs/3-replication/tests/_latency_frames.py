@@ -81,7 +81,7 @@ def calls_of(c: Cluster, leader: int) -> List[Call]:
     return sorted(calls, key=lambda call: call.returned_ms)
 
 
-def check_window(c: Cluster, calls: Sequence[Call]) -> int:
+def check_in_flight(c: Cluster, calls: Sequence[Call]) -> int:
     """Returns the most requests that were in flight to one follower."""
     ends: Dict[int, List[float]] = {}
     most, peer = 0, 0

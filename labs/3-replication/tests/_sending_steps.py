@@ -11,7 +11,7 @@ from conclave import Cluster, Frame, Method, follow
 from conclave.common.tolerance import TOLERANCE_MS
 
 from ._client_steps import _check, _commits_at_once, _idle_leader
-from ._latency_frames import calls_of, check_window
+from ._latency_frames import calls_of, check_in_flight
 from ._leader_steps import _until_no_op
 from .traffic import BUDGET, propose_all
 from .words import (BACKTRACK, LEADERS, READS, SLOW, next_appends, requests,
@@ -226,7 +226,7 @@ async def window_counts_all(c: Cluster) -> None:
         await three.release()
     with c.hint("A request counts until its own call returns, and a full "
                 "window holds back heartbeats too."):
-        check_window(c, calls_of(c, 1))
+        check_in_flight(c, calls_of(c, 1))
     await asyncio.gather(*proposals)
 
 

@@ -14,7 +14,8 @@ from . import (log, damage, batches, power, crash,
                faults, install, send, snapshot,
                growth, lagging, steps, overlap,
                files, states, terms, explore,
-               _log_checks, _snapshot_checks, _transfer_checks)
+               _log_checks, _disk_fault_checks, _snapshot_checks,
+               _transfer_checks)
 from . import _large_checks, _segment_checks, _taking_checks
 
 LAB = Lab(
@@ -27,5 +28,5 @@ LAB = Lab(
 FILES = (log, damage, batches, power, crash, install,
          send, lagging, snapshot, growth, faults,
          steps, overlap, files, states, terms, explore,
-         _log_checks, _snapshot_checks, _transfer_checks,
+         _log_checks, _disk_fault_checks, _snapshot_checks, _transfer_checks,
          _large_checks, _segment_checks, _taking_checks)

@@ -12,7 +12,8 @@ from conclave import Lab
 from . import (_steps, state, drawn, values, expiry, writes,
                clocks, front, text, reads, history,
                sessions)
-from . import _cluster_steps, _limit_steps, _log_steps, _session_steps
+from . import (_cluster_steps, _limit_steps, _log_steps, _read_steps,
+               _session_steps)
 
 LAB = Lab(
     title="Lab 5: A key-value store", hours="10-14",
@@ -23,5 +24,5 @@ LAB = Lab(
 
 # In the order of the parts.
 FILES = (state, drawn, values, expiry, writes, clocks,
-         front, text, reads, history, sessions, _steps,
+         front, text, reads, history, sessions, _steps, _read_steps,
          _limit_steps, _cluster_steps, _log_steps, _session_steps)

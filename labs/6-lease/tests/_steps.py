@@ -106,6 +106,27 @@ async def start_promise_ends(c: Cluster) -> None:
                   "so no promise can be left")
 
 
+@_voter("A promise is not written to disk",
+        rule="labs/6-lease/README.md, Task 3")
+async def promise_not_stored(c: Cluster) -> None:
+    """A leader renews the voter's promise with heartbeats in one term."""
+    two, _ = await sit(c, 2, 3)
+    await two.append(3)
+    before = await c.disk.counts(1)
+    heartbeats = 20
+    with c.story.quiet():
+        for _ in range(heartbeats):
+            await c.sleep(PROMISE_MS // 2)
+            await two.append(3)
+    c.note(f"node 2 sends {heartbeats} more heartbeats")
+    writes = (await c.disk.counts(1)).writes - before.writes
+    c.check(writes < heartbeats // 4, node=1,
+            expected="renewing a promise writes nothing to disk",
+            observed=f"{writes} writes during {heartbeats} heartbeats",
+            hint="What is the latest time at which a node that starts now "
+                 "can have made a promise?")
+
+
 @_leader("Without drift, a lease ends with the promises")
 async def ends_without_drift(c: Cluster) -> None:
     """The voters stop replying, later calls fail, and the wall clock jumps."""

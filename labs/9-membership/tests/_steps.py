@@ -6,7 +6,8 @@ import asyncio
 import math
 from typing import Any, Callable
 
-from conclave import Cluster, follow, leads, power_cut, test
+from conclave import RESTORE, Cluster, Method, follow, leads, power_cut, test
+from conclave_lab_4_persistence.words import latest_life
 
 from .leader import TERM_OF_ANOTHER
 from .log import OLD, Log
@@ -52,10 +53,10 @@ async def log_is_not_rescanned(c: Cluster) -> None:
     await two.give(TERM, entries=[(TERM, b"")] * length, commit=length)
     await c.until(lambda: c.log.reached(1) >= length,
                   what=f"entry {length} is applied")
-    before = await c.cmd(1, "DECODED")
+    before, _ = await c.cmd(1, "CALLCOUNTS")
     for _ in range(rounds):
         await members(c, 1)
-    calls = await c.cmd(1, "DECODED") - before
+    calls = (await c.cmd(1, "CALLCOUNTS"))[0] - before
     c.check(calls < length * rounds // 2, node=1,
             expected="members_voters does not read the whole log each time",
             observed=f"{rounds} MEMBERS commands caused {calls} calls of "
@@ -91,6 +92,32 @@ async def long_snapshot(c: Cluster) -> None:
     c.check(found == ([1], 4), node=1,
             expected="the voters are [1], and there are 4 keys",
             observed=f"the voters are {found[0]}, and there are {found[1]}")
+
+
+@_step("3", "A chunk that the inner state machine rejects is not restored",
+       ids=[1, 2, 4], peers=[2], spares=[4])
+async def rejected_chunk(c: Cluster) -> None:
+    """Node 1 becomes the only voter and stores a key. It then receives its own
+    state as a later snapshot, with a damaged length before that key."""
+    two, = await voters(c, 2)
+    await two.give(TERM, entries=[(TERM, entry(1))], commit=1)
+    await c.kv.client([1]).set("damaged", "value")
+    state = await c.cmd(1, "MACHINE")
+    if not isinstance(state, bytes):
+        return  # This snapshot format is too large for one request.
+    c.may_give_up(1)
+    c.note("node 2 sends a snapshot in which a key's length is damaged")
+    await two.send(
+        Method.INSTALL_SNAPSHOT, term=TERM_OF_ANOTHER, leader=2, offset=0,
+        last_included_index=100, last_included_term=TERM_OF_ANOTHER, done=True,
+        data=state.replace(b"\7\0\0\0damaged", b"\7\0\1\0damaged"))
+    await c.sleep(200)
+    if c.alive(1) and any(act.kind == RESTORE for act in latest_life(c, 1)):
+        _, rejected = await c.cmd(1, "CALLCOUNTS")
+        c.check(not rejected, node=1,
+                expected="restore returns BAD_BYTES if inner->restore does",
+                observed="inner->restore failed, but restore returned OK",
+                hint="Return the inner function's result for every chunk.")
 
 
 @_step("4a", "A leader makes one change at a time, and reports its outcome",

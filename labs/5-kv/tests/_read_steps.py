@@ -1,0 +1,108 @@
+"""Lab 5: checks without points for reads that bypass the log."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+
+from conclave import Cluster
+from conclave.common.failure import shows_harm
+from conclave.common.resp import encode_command
+from conclave.language.client import describe_reply
+
+from ._steps import _LOCK_MS, _no_asks, _step
+from .reads import any_reads
+from .stalls import EXPIRED, RESTARTED, STALLED, stalled
+from .words import ALONE, BRISK, leader, says
+
+
+@_step("7", "C", "A read waits for the state machine and for its tick",
+       nodes=3, peers=[2, 3], config=STALLED,
+       hint="Wait in a loop until raft.last_applied reaches the read index. "
+            "Read only if every step returned PROPOSED_OK.")
+async def read_index_applied(c: Cluster) -> None:
+    """Reads wait for a tick to commit. Then the node restarts, and a read
+    arrives when the log is committed but not yet applied."""
+    stalls = await stalled(c, any_reads)
+    await stalls.run(EXPIRED)
+    for value in range(30):
+        await says(c, 1, b"OK", "SET", "x", value)
+    stalls.prepare = _no_asks
+    await stalls.begin(RESTARTED)
+    await stalls.commit()
+    write = asyncio.ensure_future(_write_soon(c))
+    await says(c, 1, b"29", "GET", "x", rule=c.spec.rule)
+    await write
+
+
+@_step("7", "C", "Reads are correct while keys keep expiring", nodes=3,
+       config=dict(BRISK, heartbeat_ms=150, rpc_timeout_ms=140,
+                   election_min_ms=600, election_max_ms=900))
+async def reads_while_keys_expire(c: Cluster) -> None:
+    """Links take 20 ms, and a key expires every 20 ms for three seconds. One
+    client reads, while others keep renewing a lock. A slow read only gets a
+    note, because kit 1.7 taught a loop of ticks that causes it."""
+    node = await leader(c)
+    reader, writer = await c.client(node), await c.client(node)
+    await c.link("*", "*", delay_ms=20)
+    for one in c.ids:  # so that several entries commit together
+        await c.disk.set(one, sync_us=20_000)
+    lives_ms = range(200, 3200, 20)
+    await writer.send(b"".join(
+        encode_command("SET", f"key {one}", 1, "PX", one) for one in lives_ms))
+    for _ in lives_ms:
+        await writer.reply()
+    set_ms, slowest_ms = c.now_ms(), 0.0
+    await c.sleep(lives_ms[0] + 20)
+
+    async def renew() -> None:
+        holders = [await c.client(node) for _ in range(5)]
+        for holder in itertools.cycle(holders):
+            await holder.send(encode_command("SET", "lock", 1, "PX", _LOCK_MS))
+            await c.sleep(17)
+
+    renewing = asyncio.ensure_future(renew())
+    try:
+        while (began_ms := c.now_ms()) < set_ms + 1500:
+            gone = max(one for one in lives_ms if set_ms + one < began_ms - 2)
+            await reader.send(encode_command("GET", f"key {gone}")
+                              + encode_command("PTTL", "lock"))
+            value, left_ms = await reader.reply(), await reader.reply()
+            slowest_ms = max(slowest_ms, c.now_ms() - began_ms)
+            c.check(value is None, observed=describe_reply(value), node=node,
+                    expected=f"'key {gone}' is gone, because it expired "
+                             "before the read began")
+            c.check(isinstance(left_ms, int) and left_ms <= _LOCK_MS,
+                    expected=f"a key that is set with PX {_LOCK_MS} has at "
+                             f"most {_LOCK_MS} ms left",
+                    observed=describe_reply(left_ms), node=node,
+                    hint="Writes are applied while a read waits. Do not pass "
+                         "a now_ms that is before the state's time.")
+    finally:
+        renewing.cancel()
+    if slowest_ms > 1000:
+        c.proxy.advice.append(  # type: ignore[attr-defined]
+            f"a read took {slowest_ms / 1000:.1f} s while keys kept expiring. "
+            "This costs no points, but one KV_TICK per read is enough: the "
+            "read may show keys that expire while it waits")
+
+
+async def _write_soon(c: Cluster) -> None:
+    """Causes a broadcast of raft.progress."""
+    await c.sleep(100)
+    await c.cmd(1, "SET", "y", "1")
+
+
+@_step("8", "C", "A node without peers replays its log before it reads",
+       config=dict(ALONE, apply_ms=40),
+       hint="A cluster of one node needs both waits too.")
+async def lone_leader_waits(c: Cluster) -> None:
+    """A client reads as soon as the restarted node is the leader."""
+    client = c.kv.client()
+    for value in range(20):
+        await client.set("x", str(value))
+    await c.restart(1)
+    found = await client.get("x")
+    with shows_harm():
+        c.check(found == b"19", expected="GET x returns '19'",
+                observed=repr(found))
