@@ -71,7 +71,9 @@ async def majority(c):
         four.holds.clear()
     for writer, words, wanted in ((7, ("SET", "x", "2"), b"OK"),
                                   (8, ("GET", "x"), b"new")):
-        newer = Cell((2**62, writer), b"new")
+        # The Set may have read the first of these stamps, and chosen a higher one.
+        counter = max(2**62, two.cells["x"].stamp[0] + 1)
+        newer = Cell((min(counter, 2**64 - 1), writer), b"new")
         four.holds = {LOCAL_READ, LOCAL_WRITE}
         if words[0] == "SET":
             three.holds = {LOCAL_READ}
