@@ -74,8 +74,9 @@ static const struct rule elections[] = {
      "a leader answers a read only after a majority has acknowledged its "
      "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
-     "Wait for more than half of the nodes. Count only replies to requests "
-     "sent after the read arrived, and do not count errors."},
+     "A read needs a log entry, or replies from more than half of the nodes. "
+     "Count only replies to requests sent after the read arrived, and do not "
+     "count errors."},
     {"leased",
      "a leader answers a read only while it holds a lease, or after a majority "
      "has acknowledged its leadership since the read arrived",

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -24,8 +25,11 @@ class Causes(unittest.TestCase):
     def failures(self, name, lab, *patterns):
         """Grades a seeded bug; maps each failed test to its report's text."""
         bug = planted.load(planted.path_of(ROOT / "solution", name))
+        planted.plant(bug, ROOT, self.work)
+        return self.grade(lab, *patterns)
+
+    def grade(self, lab, *patterns):
         work = self.work
-        planted.plant(bug, ROOT, work)
         ran = subprocess.run(
             ["grader/grade", lab, "--world", "sim", "--submission", work,
              "--json", work / "results.json",
@@ -96,3 +100,15 @@ class Causes(unittest.TestCase):
                                 "figure_8").values()
         self.assertIn("the leader of term", text)
         self.assertNotIn("follower", text)
+
+    def test_a_crash_during_recovery_is_not_called_a_silent_exit(self):
+        for folder in (ROOT / "solution").glob("[1-4]-*"):
+            shutil.copytree(folder, self.work / folder.name,
+                            dirs_exist_ok=True)
+        path = self.work / "4-persistence" / "recover.c"
+        self.addCleanup(shutil.rmtree, path.parent)
+        path.write_text(path.read_text().replace(
+            "node_fatal(", "*(volatile int *)0 = 1, node_fatal("))
+        (text,) = self.grade("persistence", "flip_in_the_middle").values()
+        self.assertIn("crashed", text)
+        self.assertNotIn("error message", text)
