@@ -13,7 +13,7 @@ from .seat import sit, sit_again
 from .words import DISK, FULL, SLOW_US, commands
 
 
-@_test("Nothing is acknowledged that a failed operation lost", rule=DISK)
+@_test("A failed disk operation loses no acknowledged entry", rule=DISK)
 async def log_operation_fails(c: Cluster) -> None:
     """Each disk operation for an entry fails in turn, while a heartbeat waits
     for the same batch. The leader repeats the entry, and the power fails."""
@@ -89,7 +89,7 @@ async def continues_with_space(c: Cluster) -> None:
     await c.disk.set(1, full=ROOM, op_us=0)
     if not c.alive(1):
         two, = await sit_after_fault(c, 2)
-    hint = ("If there is no room, put the batch back in front of the pending "
+    hint = ("If the disk is full, put the batch back in front of the pending "
             "records, with one header, and let the next caller try again.")
     with c.hint(hint):
         await _store(two, book)

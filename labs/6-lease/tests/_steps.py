@@ -123,8 +123,8 @@ async def promise_not_stored(c: Cluster) -> None:
     c.check(writes < heartbeats // 4, node=1,
             expected="renewing a promise writes nothing to disk",
             observed=f"{writes} writes during {heartbeats} heartbeats",
-            hint="What is the latest time at which a node that starts now "
-                 "can have made a promise?")
+            hint="Any earlier promise was made before this start. When does "
+                 "it end, at the latest?")
 
 
 @_leader("Without drift, a lease ends with the promises")
