@@ -183,6 +183,9 @@ class Older(Results):
     def test_kit_1_8(self):
         self.check_term("b101a9b6")
 
+    def test_kit_1_9(self):
+        self.check_term("f63cac10")
+
     def test_kit_1_1(self):
         self.check("f68a14c")
 
