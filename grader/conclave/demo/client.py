@@ -123,7 +123,7 @@ class Follower:
         for _ in range(2):            # a session may have been forgotten
             if not self._session:
                 _, opened = await self._insist(["SESSION"])
-                if not isinstance(opened, int):  # a student's, without any
+                if not isinstance(opened, int) or not opened:  # not written yet
                     return await self._insist(words)
                 self._session, self._sequence = opened, 0
             self._sequence += 1

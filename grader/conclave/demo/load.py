@@ -111,7 +111,7 @@ class Writer:
             self._session, self._sequence = int(opened[1:]), 0
         number = self.acknowledged + 1
         self._sequence += 1
-        once = ["REQ", self._session, self._sequence] if lab.sessions else []
+        once = ["REQ", self._session, self._sequence] if self._session else []
         data = encode_command(*once, *filled(lab.load, key=self.key,
                                              number=number))
         while not self._load.is_over:

@@ -1,0 +1,7 @@
+"""Lab 2 in `make demo`: nodes that elect a leader, and store nothing."""
+
+from conclave.demo.lab import Column, LabDemo
+
+DEMO = LabDemo(
+    what="leader election", sessions=False, load=(), probe=["PING"],
+    columns=[Column("term", width=5)])

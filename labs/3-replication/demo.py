@@ -1,0 +1,21 @@
+"""Lab 3 in `make demo`: a replicated log of commands."""
+
+from __future__ import annotations
+
+from typing import List, Tuple
+
+from conclave.demo.lab import Column, LabDemo
+
+
+def _entry(data: bytes) -> List[Tuple[str, str]]:
+    return [(data.decode(errors="replace"), "")]
+
+
+DEMO = LabDemo(
+    what="a replicated log", sessions=False, load=(), probe=["PING"],
+    reads={"LEDGER": ""}, writes={"PROPOSE": "COMMAND"}, entry=_entry,
+    columns=[Column("term", width=5), Column("commit", needs=44),
+             Column("applied", needs=54)],
+    formats={
+        "PROPOSE": lambda reply: "applied at index {}, in term {}".format(*reply),
+        "LEDGER": lambda reply: f"commands applied: {reply[0]}"})
