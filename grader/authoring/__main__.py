@@ -1,4 +1,4 @@
-"""Usage: python3 -m authoring new NAME | check LAB [GRADING OPTIONS]"""
+"""Usage: python3 -m authoring new NAME | check LAB [GRADING OPTIONS] | mutants ..."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from conclave.course import course_file
 from skeleton import SkeletonError
 
 from . import check_lab, new_lab
+from .mutation import command as mutants
 
 _ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -24,6 +25,8 @@ def main(args: Sequence[str]) -> int:
             return 0
         if len(args) >= 2 and args[0] == "check":
             return 0 if check_lab.check(_ROOT, args[1], args[2:]) else 1
+        if args and args[0] == "mutants":
+            return mutants.main(_ROOT, args[1:])
         print(__doc__, file=sys.stderr)
     except (GraderError, SkeletonError, OSError) as error:
         print(error, file=sys.stderr)

@@ -8,10 +8,9 @@ machines.
 
 from __future__ import annotations
 
-import bisect
 import re
 from dataclasses import dataclass
-from typing import List, Sequence
+from typing import List, NamedTuple, Sequence
 
 from ..common import c_source
 
@@ -34,11 +33,38 @@ class Statement:
     end: int
 
 
+class Parsed(NamedTuple):
+    """Any statement but a block, as positions of tokens. Declarations,
+    conditions and loops count too."""
+
+    function: str
+    first: int
+    last: int
+    own: range     # its tokens, without nested statements and the semicolon
+    parent: range  # the same of the condition or loop around it, if any
+    in_block: bool
+    is_declaration: bool
+
+    @property
+    def is_simple(self) -> bool:
+        """Whether it is an expression or a jump."""
+        return bool(self.own) and self.own == range(self.first, self.last) \
+            and not self.is_declaration
+
+
 def find(source: str) -> List[Statement]:
     """The statements of a file that compiles, in order."""
     regions = [one.span() for one in _SOLUTION.finditer(source)]
-    return [one for one in _Parser(source).file()
-            if any(start <= one.start < end for start, end in regions)]
+    parser = Parser(source)
+    found = []
+    for parsed in parser.statements:
+        start, stop = parser.start(parsed.first), parser.start(parsed.last)
+        if parsed.is_simple and any(first <= start < end
+                                    for first, end in regions):
+            found.append(Statement(
+                parsed.function, source.count("\n", 0, start) + 1,
+                " ".join(source[start:stop].split()), start, stop + 1))
+    return found
 
 
 def with_probes(source: str, statements: Sequence[Statement], first: int
@@ -52,65 +78,69 @@ def with_probes(source: str, statements: Sequence[Statement], first: int
     return "".join([*pieces, source[at:]])
 
 
-class _Parser:
+class Parser:
     """Knows only as much of C as it takes to tell where statements begin."""
 
     def __init__(self, source: str):
         self._matches = c_source.tokens_in(_CONDITIONAL.sub(
             lambda one: " " * len(one[0]), source))
-        self._tokens = [one[0] for one in self._matches]
-        self._breaks = [one.start() for one in re.finditer("\n", source)]
-        self._source = source
-        self._function = ""
-        self._found: List[Statement] = []
-        self._mate = c_source.paired(self._tokens)
-
-    def file(self) -> List[Statement]:
+        self.source = source
+        self.tokens = [one[0] for one in self._matches]
+        self.mate = c_source.paired(self.tokens)
+        self.statements: List[Parsed] = []
         at = 0
-        while at < len(self._tokens):
-            if self._tokens[at - 1:at + 1] == [")", "{"]:
-                self._function = self._tokens[self._mate[at - 1] - 1]
-                at = self._statement(at)
-            else:
-                at = self._skip(at)
-        return self._found
+        while at < len(self.tokens):
+            if self.tokens[at - 1:at + 1] == [")", "{"]:
+                self._function = self.tokens[self.mate[at - 1] - 1]
+                self._statement(at, range(0))
+            at = self._skip(at)
+        self.statements.sort(key=lambda parsed: parsed.first)
+
+    def start(self, at: int) -> int:
+        """The offset of a token in the file."""
+        return self._matches[at].start()
+
+    def end(self, at: int) -> int:
+        return self._matches[at].end()
 
     def _skip(self, at: int) -> int:
         """The position after a token, or after all that a bracket opens."""
-        return self._mate.get(at, at) + 1
+        return self.mate.get(at, at) + 1
 
     def _next(self, at: int, wanted: str) -> int:
-        while self._tokens[at] != wanted:
+        while self.tokens[at] != wanted:
             at = self._skip(at)
         return at
 
-    def _statement(self, at: int) -> int:
+    def _statement(self, at: int, parent: range, in_block: bool = False) -> int:
         """Reads the statement at a position; returns the position after it."""
-        token, second = self._tokens[at:at + 2]
+        token, second = self.tokens[at:at + 2]
         if token == "{":
-            end, at = self._mate[at], at + 1
+            end, at = self.mate[at], at + 1
             while at < end:
-                at = self._statement(at)
+                at = self._statement(at, parent, in_block=True)
             return end + 1
-        if token == "do":
-            return self._next(self._statement(at + 1), ";") + 1
         if token == "case" or second == ":":
             return self._next(at, ":") + 1
-        if second == "(" and self._has_body(at):
-            at = self._statement(self._skip(at + 1))
-            has_else = token == "if" and self._tokens[at] == "else"
-            return self._statement(at + 1) if has_else else at
-        end = self._next(at, ";")
-        if end > at and not _TYPE.fullmatch(token):
-            start, stop = self._matches[at].start(), self._matches[end].start()
-            self._found.append(Statement(
-                self._function, bisect.bisect(self._breaks, start) + 1,
-                " ".join(self._source[start:stop].split()), start, stop + 1))
-        return end + 1
+        if token == "do":
+            tail = self._statement(at + 1, range(at, at + 1))
+            own = range(tail, self._next(tail, ";"))
+            end = own.stop + 1
+        elif second == "(" and self._has_body(at):
+            own = range(at, self._skip(at + 1))
+            end = self._statement(own.stop, own)
+            if token == "if" and self.tokens[end] == "else":
+                end = self._statement(end + 1, own)
+        else:
+            own = range(at, self._next(at, ";"))
+            end = own.stop + 1
+        self.statements.append(Parsed(self._function, at, end - 1, own, parent,
+                                      in_block, bool(_TYPE.fullmatch(token))))
+        return end
 
     def _has_body(self, at: int) -> bool:
         """Whether `NAME(...)` is a condition or a loop, macros included."""
-        name, after = self._tokens[at], self._tokens[self._skip(at + 1)]
+        name, after = self.tokens[at], self.tokens[self._skip(at + 1)]
         return name in ("if", "for", "while", "switch") or \
             name.isidentifier() and name != "return" \
             and (after == "{" or after.isidentifier())

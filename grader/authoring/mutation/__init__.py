@@ -1,0 +1,1 @@
+"""`make mutants`: mechanical mutation testing of a lab's solution."""
