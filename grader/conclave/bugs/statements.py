@@ -44,12 +44,7 @@ class Parsed(NamedTuple):
     parent: range  # the same of the condition or loop around it, if any
     in_block: bool
     is_declaration: bool
-
-    @property
-    def is_simple(self) -> bool:
-        """Whether it is an expression or a jump."""
-        return bool(self.own) and self.own == range(self.first, self.last) \
-            and not self.is_declaration
+    is_simple: bool  # an expression or a jump
 
 
 def find(source: str) -> List[Statement]:
@@ -112,7 +107,8 @@ class Parser:
             at = self._skip(at)
         return at
 
-    def _statement(self, at: int, parent: range, in_block: bool = False) -> int:
+    def _statement(self, at: int, parent: range, in_block: bool = False
+                   ) -> int:
         """Reads the statement at a position; returns the position after it."""
         token, second = self.tokens[at:at + 2]
         if token == "{":
@@ -122,6 +118,7 @@ class Parser:
             return end + 1
         if token == "case" or second == ":":
             return self._next(at, ":") + 1
+        is_declaration, is_simple = bool(_TYPE.fullmatch(token)), False
         if token == "do":
             tail = self._statement(at + 1, range(at, at + 1))
             own = range(tail, self._next(tail, ";"))
@@ -134,8 +131,9 @@ class Parser:
         else:
             own = range(at, self._next(at, ";"))
             end = own.stop + 1
+            is_simple = bool(own) and not is_declaration
         self.statements.append(Parsed(self._function, at, end - 1, own, parent,
-                                      in_block, bool(_TYPE.fullmatch(token))))
+                                      in_block, is_declaration, is_simple))
         return end
 
     def _has_body(self, at: int) -> bool:
