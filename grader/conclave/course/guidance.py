@@ -18,8 +18,9 @@ from basics.lab_names import name_of
 
 from . import course_file
 from .course_file import CourseFile
+from .key_types import GUIDANCE_LEVELS
 
-GUIDED, GOALS, OPEN = LEVELS = course_file.GUIDANCE_LEVELS
+GUIDED, GOALS, OPEN = LEVELS = GUIDANCE_LEVELS
 
 
 def level(root: pathlib.Path, plan: Optional[CourseFile], folder: str) -> str:

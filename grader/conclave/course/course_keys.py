@@ -1,0 +1,172 @@
+"""The table of the course file's keys. Each key is declared here, once:
+
+    NAME: PYTHON_TYPE = key(TYPE, DEFAULT, READERS, "documentation")
+
+The parser, the course files of packages, and the table in docs/teaching.md
+all follow from it.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import math
+import pathlib
+from dataclasses import dataclass
+from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple
+
+from .key_types import (DATES, GRADE, GUIDANCE_LEVELS, NAMES, NUMBER, PATH,
+                        PERCENT, POINTS, SOLUTIONS, SWITCH, TEAMS, TEXT, TITLE,
+                        WHOLE_PERCENT, Teams, Type, choice)
+from .spec import SAFETY_PERCENT
+
+
+class Readers(enum.IntEnum):
+    """Who gets a key. Each also gets the keys of those listed before."""
+
+    STUDENTS = 1
+    AUTOGRADERS = 2  # the private packages that have the secret
+    STAFF = 3        # only the course file itself
+
+
+STUDENTS = Readers.STUDENTS
+AUTOGRADERS = Readers.AUTOGRADERS
+STAFF = Readers.STAFF
+
+
+class Key(NamedTuple):
+    type: Type
+    default: Any
+    readers: Readers
+    meaning: str  # in Markdown
+    name: str     # in the file
+    field: str = ""
+
+
+def key(type: Type, default: Any, readers: Readers, meaning: str,
+        name: str = "") -> Any:
+    """Declares a field as a key. `name` is needed only if the two differ."""
+    return dataclasses.field(
+        default_factory=lambda: default,
+        metadata={"key": Key(type, default, readers, meaning, name)})
+
+
+def keys_of(section: Any) -> Dict[str, Key]:
+    """The keys of one of the classes below, by their names in the file."""
+    found = {}
+    for field in dataclasses.fields(section):
+        declared = field.metadata["key"]
+        name = declared.name or field.name
+        found[name] = declared._replace(name=name, field=field.name)
+    return found
+
+
+@dataclass(frozen=True)
+class SharedKeys:
+    """In [course] or in [lab NAME]. A lab inherits the course's value."""
+
+    guidance: str = key(
+        choice("level", *GUIDANCE_LEVELS), "", STUDENTS,
+        "`guided`, `goals` or `open`: the "
+        "[level of guidance](#levels-of-guidance)")
+    safety_percent: int = key(
+        WHOLE_PERCENT, SAFETY_PERCENT, STUDENTS,
+        "The share that a lab with safety tests "
+        "[withholds](instructor.md#how-labs-are-scored): 0 to 100, or `off`")
+    partners: Teams = key(
+        TEAMS, (), STAFF,
+        "One team per indented line: `ann, bob`, or `Alder, Ann + Birch, "
+        "Bob`. If it is empty, students work alone.")
+    scale: bool = key(
+        SWITCH, False, STAFF,
+        "`on` [posts](instructor.md#posting-grades) grades on the platform's "
+        "scale")
+    missing: Optional[str] = key(
+        GRADE, None, STAFF, "The grade to post for no submission")
+
+
+@dataclass(frozen=True)
+class CourseKeys(SharedKeys):
+    """In [course]."""
+
+    name: str = key(
+        TITLE, "", STUDENTS,
+        "The title of the students' README and the class page")
+    zone: str = key(
+        TEXT, "", STUDENTS,
+        "The time zone of all deadlines, such as `Europe/Berlin`")
+    secret: Optional[pathlib.Path] = key(
+        PATH, None, STAFF, "The file from which official seeds are derived")
+    roster: Optional[pathlib.Path] = key(PATH, None, STAFF, "The class list")
+    tests: Optional[pathlib.Path] = key(
+        PATH, None, STUDENTS, "The directory of your public tests")
+    hidden: Optional[pathlib.Path] = key(
+        PATH, None, AUTOGRADERS, "The directory of your hidden tests")
+    kit: Optional[str] = key(
+        TEXT, None, STUDENTS,
+        "An earlier kit, such as `1.2`, whose tests and seeds all grades use")
+    hints: bool = key(
+        SWITCH, True, STUDENTS,
+        "`off` removes the hints, but not the recipes, from `make learn` and "
+        "the students' package")
+    solutions: Mapping[str, str] = key(
+        SOLUTIONS, {}, STUDENTS,
+        "Labs whose solution [is in the students' package]"
+        "(handing-out.md#the-reference-solution-of-a-past-lab), such as `rpc` "
+        "or `rpc: source`; `rpc: released` if you handed it out separately",
+        name="supply")
+    require_accept: bool = key(
+        SWITCH, False, STAFF,
+        "`on` withholds all uploads until you "
+        "[accept](instructor.md#accepting-grades) the grades without open "
+        "warnings")
+
+
+@dataclass(frozen=True)
+class LateKeys:
+    """In [late], and in late.json."""
+
+    grace_minutes: float = key(
+        NUMBER, 0.0, STUDENTS, "The delay without a penalty")
+    percent_a_day: float = key(
+        PERCENT, 0.0, STUDENTS,
+        "The daily [penalty](instructor.md#late-penalties-and-extensions), as "
+        "a percentage of the points earned")
+    most_percent: float = key(PERCENT, 100.0, STUDENTS, "The maximum penalty")
+    closed_after_days: float = key(
+        NUMBER, math.inf, STUDENTS, "Later submissions score 0")
+    free_days: float = key(
+        NUMBER, 0.0, STUDENTS, "Slip days per student and term")
+
+
+@dataclass(frozen=True)
+class LabKeys(SharedKeys):
+    """In [lab NAME]."""
+
+    due: str = key(
+        TEXT, "", STUDENTS,
+        "The deadline. A date without a time means the end of that day.")
+    extensions: Mapping[str, str] = key(
+        DATES, {}, STAFF, "One `student: deadline` per indented line")
+    parts: Tuple[str, ...] = key(
+        NAMES, (), STUDENTS,
+        "The parts to grade (default: all). The part `course`, with your "
+        "added tests, is graded unless `drop` removes it.")
+    drop: Tuple[str, ...] = key(
+        NAMES, (), STUDENTS,
+        "Tests or parts to remove. `*` and `?` are wildcards.")
+    drop_hidden: Tuple[str, ...] = key(
+        NAMES, (), AUTOGRADERS,
+        "Hidden tests to remove; `*` removes all. A hidden test is also "
+        "removed with the part that it needs.")
+    points: Mapping[str, int] = key(
+        POINTS, {}, STUDENTS,
+        "New points for public tests, such as `echo: 3, B: 20`. A part's "
+        "points are divided among its tests in proportion to their original "
+        "points.")
+    column: Optional[str] = key(
+        TEXT, None, STAFF, "The assignment's name in Canvas's gradebook")
+    results: pathlib.Path = key(
+        PATH, None, STAFF, "The results directory (default: `NAME-results`)")
+    weight: Optional[float] = key(
+        PERCENT, None, STAFF, "The weight in `grader/grade-class --term`")

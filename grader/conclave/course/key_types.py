@@ -1,0 +1,165 @@
+"""The types of the course file's values: how each is read and written."""
+
+from __future__ import annotations
+
+import configparser
+import difflib
+import os
+import pathlib
+import re
+from typing import Any, Callable, Dict, Iterable, Mapping, NamedTuple, Tuple
+
+from basics import lab_names
+
+from ..common.controls import escaped
+
+FORMS = ("objects", "source")  # of a supplied lab; the first is the default
+RELEASED = "released"          # a third form: by `make reference`
+GUIDANCE_LEVELS = ("guided", "goals", "open")  # see guidance.py
+Teams = Tuple[Tuple[str, ...], ...]  # each has the names of partners
+
+
+class Context(NamedTuple):
+    base: pathlib.Path       # the directory of the course file
+    labs: Mapping[str, str]  # the kit's labs and their directories
+
+
+class Type(NamedTuple):
+    """read() raises ValueError, with a message that follows the key's name."""
+
+    read: Callable[[str, Context], Any]
+    write: Callable[[Any], str] = str
+    may_be_empty: bool = False  # otherwise an empty value means the default
+
+
+def suggest(word: str, known: Iterable[str]) -> str:
+    """The end of an error message about a name that is not in `known`."""
+    known = list(known)
+    near = difflib.get_close_matches(word, known, 1)
+    return f"did you mean '{near[0]}'?" if near else \
+        f"use one of: {', '.join(known)}"
+
+
+def lab_name(word: str, context: Context) -> str:
+    directory = lab_names.find(word, context.labs.values())
+    if directory:
+        return lab_names.name_of(directory)
+    raise ValueError(f"unknown lab '{word}'; {suggest(word, context.labs)}")
+
+
+def _quoted(text: str) -> str:
+    """Quotes keep a "#" from starting a comment."""
+    if "#" not in text:
+        return text
+    return f"'{text}'" if '"' in text else f'"{text}"'
+
+
+def _switch(text: str, _: Context) -> bool:
+    found = configparser.ConfigParser.BOOLEAN_STATES.get(text.lower())
+    if found is None:
+        raise ValueError(f"expected 'on' or 'off', but got '{text}'")
+    return found
+
+
+def _number(text: str, _: Context) -> float:
+    if not re.fullmatch(r"[0-9]{1,9}(\.[0-9]+)?", text):
+        raise ValueError(f"expected a number such as 10 or 2.5, not '{text}'")
+    return float(text)
+
+
+def _decimal(number: float) -> str:
+    return f"{number:f}".rstrip("0").rstrip(".")
+
+
+def _whole_percent(text: str, _: Context) -> int:
+    bare = "0" if text.lower() in ("off", "no", "false") else text.rstrip("% ")
+    if not re.fullmatch(r"[0-9]{1,2}|100", bare):
+        raise ValueError("expected a whole number from 0 to 100, or 'off', "
+                         f"but got '{text}'")
+    return int(bare)
+
+
+def _grade(text: str, _: Context) -> str:
+    if not re.fullmatch(r"[0-9]+([.,][0-9]+)?|EX", text):
+        raise ValueError(f"expected a number or Canvas's EX, not '{text}'")
+    return text
+
+
+def choice(noun: str, *choices: str) -> Type:
+    """One of a few words. Errors call it `noun`."""
+    def read(text: str, _: Context) -> str:
+        if text.lower() not in choices:
+            raise ValueError(f"unknown {noun} '{text}'; "
+                             + suggest(text.lower(), choices))
+        return text.lower()
+
+    return Type(read)
+
+
+def _solutions(text: str, context: Context) -> Dict[str, str]:
+    """Items such as "rpc, election: source"."""
+    forms = choice("form", *FORMS, RELEASED)
+    found = {}
+    for item in re.sub(r"\s*:\s*", ":", text).replace(",", " ").split():
+        lab, _, form = item.lower().partition(":")
+        found[lab_name(lab, context)] = forms.read(form or FORMS[0], context)
+    return found
+
+
+def _teams(text: str, _: Context) -> Teams:
+    """Lines such as "ann, bob", or "Alder, Ann + Birch, Bob"."""
+    teams = []
+    for line in filter(str.strip, text.splitlines()):
+        sign = next((sign for sign in (" + ", ";", "&", ":") if sign in line),
+                    ",")
+        team = tuple(filter(None, map(str.strip, line.split(sign))))
+        if len(team) < 2:
+            raise ValueError(f"write '{line.strip()}' in the form 'ann, bob', "
+                             "with one team per line")
+        teams.append(team)
+    return tuple(teams)
+
+
+def _pairs(text: str, example: str) -> Dict[str, str]:
+    """Lines of the form "name: value"."""
+    found: Dict[str, str] = {}
+    for line in filter(str.strip, text.splitlines()):
+        name, _, value = map(str.strip, line.partition(":"))
+        if not name or not value:
+            raise ValueError(f"write '{line.strip()}' in the form '{example}'")
+        if name in found:
+            raise ValueError(f"'{name}' is listed twice")
+        found[name] = value
+    return found
+
+
+def _joined_pairs(separator: str) -> Callable[[Mapping[str, Any]], str]:
+    return lambda pairs: separator.join(
+        f"{name}: {value}" for name, value in pairs.items())
+
+
+def _points(text: str, _: Context) -> Dict[str, int]:
+    points = _pairs(text.replace(",", "\n"), "echo: 3")
+    for test, number in points.items():
+        if not re.fullmatch(r"[1-9][0-9]{0,5}", number):
+            raise ValueError(f"'{test}: {number}' needs a whole number above "
+                             "0; to remove a test, use drop")
+    return {test: int(number) for test, number in points.items()}
+
+
+TEXT = Type(lambda text, _: text, _quoted)
+TITLE = Type(lambda text, _: escaped(text), _quoted)
+PATH = Type(lambda text, context: context.base / os.path.expanduser(text))
+SWITCH = Type(_switch, lambda value: "on" if value else "off")
+NUMBER = Type(_number, _decimal)
+PERCENT = Type(lambda text, context: _number(text.rstrip("% "), context),
+               _decimal)
+WHOLE_PERCENT = Type(_whole_percent)
+GRADE = Type(_grade)
+NAMES = Type(lambda text, _: tuple(text.replace(",", " ").split()), " ".join)
+POINTS = Type(_points, _joined_pairs(", "))
+DATES = Type(lambda text, _: _pairs(text, "bob: 2027-02-08"),
+             _joined_pairs("\n"))
+SOLUTIONS = Type(_solutions, _joined_pairs(", "))
+TEAMS = Type(_teams, lambda teams: "\n".join(map(" + ".join, teams)),
+             may_be_empty=True)
