@@ -17,6 +17,7 @@ class Defect(str, enum.Enum):
     BAD_POINTER = "bad-pointer"
     COROUTINE_LIMIT = "coroutine-limit"
     DIVISION_BY_ZERO = "division-by-zero"
+    ENDLESS_APPLY = "endless-apply"
     ENDLESS_SNAPSHOT = "endless-snapshot"
     EXIT = "exit"
     EXPIRED_LOCAL = "expired-local"
@@ -44,7 +45,7 @@ class Defect(str, enum.Enum):
         """Whether the code ran until it reached a limit on its work."""
         return self in (Defect.LOOP, Defect.ZERO_WAIT, Defect.FLOOD,
                         Defect.MEMORY_LIMIT, Defect.COROUTINE_LIMIT,
-                        Defect.ENDLESS_SNAPSHOT)
+                        Defect.ENDLESS_APPLY, Defect.ENDLESS_SNAPSHOT)
 
 
 _HINTS = {
@@ -68,6 +69,9 @@ _HINTS = {
         "wait for something that never happens.",
     Defect.DIVISION_BY_ZERO:
         "Check the divisor of every / and % on this line.",
+    Defect.ENDLESS_APPLY:
+        "Check that raft.last_applied advances after each applied entry, and "
+        "that the next entry to apply is the one after it.",
     Defect.ENDLESS_SNAPSHOT:
         "A snapshot ends when the snapshot function of struct machine appends "
         "nothing. Check what it appends after the last of the state, and "

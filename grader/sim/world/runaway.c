@@ -19,6 +19,10 @@
  * which has no line. */
 #define MAX_WAKEUPS 90000
 
+/* Returns to an applied entry without a rest. machine.c pauses a long series of
+ * entries, so such a loop reaches no limit of a single upcall. */
+#define MAX_REAPPLIES 100
+
 /* A snapshot may exceed what the node's heap explains by this much. */
 #define SPARE_CHUNKS         2000
 #define SPARE_SNAPSHOT_BYTES (16u << 20)
@@ -93,10 +97,12 @@ void runaway_begin(struct host *host)
     upcall.allocations = 0;
     upcall.first_bytes = heap_bytes(host);
     host->woken_us = host->world->now_us;
-    if (gap_us > turn_us || host->ops == NULL || host->missed_ticks > 0)
+    if (gap_us > turn_us || host->ops == NULL || host->missed_ticks > 0) {
         host->wakeups = 1;
-    else
+        host->reapplies = 0;
+    } else {
         host->wakeups += 1 + gap_us;
+    }
     if (host->wakeups >= MAX_WAKEUPS) {
         void (**hook)(uint64_t) = image_symbol(host->image,
                                                "conclave_on_timer_set");
@@ -112,6 +118,22 @@ void runaway_count_write(void)
 {
     if (guest_running() != NULL && ++upcall.writes == MAX_WRITES)
         stop("wrote to its peers", MAX_WRITES, "times");
+}
+
+void runaway_count_apply(uint64_t index)
+{
+    struct host *host = guest_running();
+    char how[128];
+
+    if (host == NULL)
+        return;
+    if (index <= host->applied_index && ++host->reapplies == MAX_REAPPLIES) {
+        snprintf(how, sizeof(how),
+                 "endless loop: it applies entry %llu again and again",
+                 (unsigned long long)index);
+        guest_end(END_BUSY, "endless-apply", how);
+    }
+    host->applied_index = index;
 }
 
 bool runaway_count_line(void)

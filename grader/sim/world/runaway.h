@@ -9,6 +9,7 @@
 #define CONCLAVE_SIM_RUNAWAY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct host;
 
@@ -21,6 +22,7 @@ void runaway_begin(struct host *host);
 
 /* Each counts one action of the running node, and does not return at a limit. */
 void runaway_count_write(void);
+void runaway_count_apply(uint64_t index);
 void runaway_count_allocation(const struct host *host);
 
 /* The same for a log line. Returns whether the line should be kept. */
