@@ -12,26 +12,39 @@ from .limits import check_duration
 from .many import join
 from .messages import Service
 from .words import (CALM, GROUPS, LONG_MS, REFUSED, all_at_once, around, begin,
-                    check_answer, fields, result_of, short, until_served)
+                    check_answer, cluster_test, fields, linked, result_of,
+                    short, until_served)
 
 _HEALTH = 16
 _TIMEOUT = -1
 _DELAY_MS = 200  # of an interceptor in the modes DELAY and LINGER
 
 
-@step_check("8a", "B", "Each request and call has its own place in the chain",
-            hint="Keep the position only in the argument `rest`.")
+@cluster_test("Each request and call has its own place in the chain",
+              part="B", points=0, graded=False, needs=(), nodes=2,
+              worlds=("sim",), rule="labs/1-rpc/README.md, Task 8a",
+              hint="Follow one call through the chain. Its position must be "
+                   "only in the argument `rest`.")
 async def chains_overlap(c: Cluster) -> None:
-    """Three calls of node 1 to itself wait in the outer interceptor at the
-    same time, first on the server's side and then also on the client's."""
-    await around(c, 1, 2)
-    for side in "server", "client":
-        await c.cmd(1, "INTERCEPT", f"{side}-outer", "DELAY")
-        await c.cmd(1, "INTERCEPT", f"{side}-inner", "MARK")
+    """Three calls of node 1 to node 2 wait in the outer interceptor at the
+    same time, first on the server's side and then also on the client's. Then
+    each interceptor wraps a reply in its name."""
+    await linked(c, 1, 2)
+    sides = (2, "server"), (1, "client")
+    for node, side in sides:
+        await c.cmd(node, "INTERCEPT", f"{side}-outer", "DELAY")
+        await c.cmd(node, "INTERCEPT", f"{side}-inner", "MARK")
         c.note(f"the outer {side} interceptor now waits before it continues")
-        await all_at_once(c, 1, [("RPC.CALL", 1, "echo", "x")] * 3)
-        check_answer(c, await c.cmd(1, "INTERCEPT.SEEN", f"{side}-inner"), 3,
+        await all_at_once(c, 1, [("RPC.CALL", 2, "echo", "x")] * 3)
+        check_answer(c, await c.cmd(node, "INTERCEPT.SEEN", f"{side}-inner"), 3,
                      f"calls that reached the inner {side} interceptor")
+    if c.kit_at_least("1.10"):
+        for node, side in sides:
+            await c.cmd(node, "INTERCEPT", f"{side}-outer", "MARK")
+        check_answer(
+            c, await c.cmd(1, "RPC.CALL", 2, "echo", "x"),
+            b"client-outer(client-inner(server-outer(server-inner(x))))",
+            "reply after passing through all four interceptors in order")
 
 
 @step_check("8b", "B", "An expired request has the outcome RPC_TIMEOUT")
