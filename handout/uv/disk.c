@@ -21,6 +21,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "disk_guard.h"
 #include "disk_names.h"
 #include "outcome.h"
 #include "trace.h"
@@ -105,6 +106,21 @@ static struct list *queue_of(struct disk_sync *sync)
     return sync->file ? &sync->file->syncs : &sync->disk->syncs;
 }
 
+/* Labs are promised that a failed sync has no effect. Linux may keep any part of
+ * it, so the node continues only if the host could undo that part. */
+static void handle_failed_sync(const struct disk_sync *sync)
+{
+    const char *name = sync->file ? sync->file->name : "the data directory";
+
+    if (!sync->is_undone)
+        trace_fatal("a sync of %s failed (%s), and it is unknown which changes "
+                    "reached the disk. Repair the disk or free some space, and "
+                    "restart this node",
+                    name, outcome_name(sync->outcome));
+    trace_say("disk", "a sync of %s failed: %s", name,
+              outcome_name(sync->outcome));
+}
+
 /* Back in the loop: the next sync of the same file may start. */
 static void on_synced(uv_work_t *job, int status)
 {
@@ -117,11 +133,11 @@ static void on_synced(uv_work_t *job, int status)
     disk->usual_us += (sync->took_us - disk->usual_us) / 8;
     list_remove(&sync->link);
     if (sync->outcome != OK)
-        trace_say("disk", "a sync of %s failed: %s",
-                  file ? file->name : "the folder",
-                  outcome_name(sync->outcome));
+        handle_failed_sync(sync);
     if (file) {
         disk_file_settle(sync);
+        if (sync->outcome != OK && !list_empty(&sync->work))
+            buf_clear(&file->hashes); /* they include the lost changes */
         disk->unsynced_bytes -= disk_changes_free(&sync->work);
     } else {
         disk_names_settle(sync);
@@ -207,15 +223,19 @@ static int write_file(struct host_disk *disk, const struct disk_op *op,
         if (outcome != OK)
             return outcome;
     }
-    disk_file_write(file, op->kind == DISK_APPEND ? file->len : op->offset,
-                    bytes_of(op->data, op->len));
+    uint64_t offset = op->kind == DISK_APPEND ? file->len : op->offset;
+    int outcome = disk_guard_check(file, offset, op->len);
+    if (outcome != OK)
+        return outcome;
+    disk_file_write(file, offset, bytes_of(op->data, op->len));
+    disk_guard_update(file, offset, op->len);
     file->is_used = true;
     disk->unsynced_bytes += op->len;
     *size = file->len;
     return OK;
 }
 
-static int read_file(const struct disk_file *file, const struct disk_op *op,
+static int read_file(struct disk_file *file, const struct disk_op *op,
                      struct buf *data)
 {
     if (op->offset > file->len)
@@ -226,8 +246,24 @@ static int read_file(const struct disk_file *file, const struct disk_op *op,
     if (len == 0)
         return OK;
     int outcome = disk_file_read(file, op->offset, len, buf_room(data, len));
+    if (outcome == OK)
+        outcome = disk_guard_check(file, op->offset, len);
     data->len = outcome == OK ? len : 0;
     return outcome;
+}
+
+static int truncate_file(struct disk_file *file, uint64_t len)
+{
+    if (len > file->len)
+        return DISK_BAD_RANGE;
+    /* The last block that remains gets a new hash, which must not hide damage. */
+    int outcome = len > 0 ? disk_guard_check(file, len - 1, 1) : OK;
+    if (outcome != OK)
+        return outcome;
+    uint64_t removed_bytes = file->len - len;
+    disk_file_cut(file, len);
+    disk_guard_update(file, len, removed_bytes);
+    return OK;
 }
 
 /* An operation on a file that must exist; not a sync. */
@@ -245,10 +281,7 @@ static int use_file(struct host_disk *disk, const struct disk_op *op,
         completion->size = file->len;
         return OK;
     case DISK_TRUNCATE:
-        if (op->offset > file->len)
-            return DISK_BAD_RANGE;
-        disk_file_cut(file, op->offset);
-        return OK;
+        return truncate_file(file, op->offset);
     case DISK_RENAME:
         return disk_rename(disk, file, op->to);
     case DISK_REMOVE:

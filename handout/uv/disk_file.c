@@ -6,9 +6,9 @@
 #include "disk_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "outcome.h"
@@ -177,10 +177,12 @@ void disk_file_apply(struct disk_sync *sync)
 {
     int fd = sync->file->fd;
     uint64_t len = sync->durable_len;
+    bool has_overwritten = false;
     int error = 0;
     for (struct list *at = sync->work.next; at != &sync->work && error == 0;
          at = at->next) {
         const struct change *change = list_entry(at, struct change, link);
+        has_overwritten |= change->offset < sync->durable_len;
         error = make_change(fd, len, change);
         uint64_t end = change->offset + change->data.len;
         if (error == 0 && (change->is_cut ? end < len : end > len))
@@ -194,11 +196,11 @@ void disk_file_apply(struct disk_sync *sync)
         return;
     }
     /* What was lost must not come back when the file grows again. */
-    struct stat now;
-    if (len < sync->durable_len)
-        sync->durable_len = len;
-    if (fstat(fd, &now) == 0 && (uint64_t)now.st_size > sync->durable_len)
-        (void)!ftruncate(fd, (off_t)sync->durable_len);
+    sync->is_undone = !has_overwritten &&
+                      ftruncate(fd, (off_t)sync->durable_len) == 0;
+    /* Linux keeps pages that it could not write, and marks them as clean. The
+     * next process must read what the disk has. */
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
 void disk_file_settle(struct disk_sync *sync)

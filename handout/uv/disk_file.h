@@ -10,7 +10,8 @@
  *     changes       change, change, ...        no sync covers them yet
  *
  * So a process that is killed loses exactly what no sync has written. A sync
- * that fails drops its changes, and what lay below them shows again.
+ * that fails drops its changes, and what lay below them shows again. If it has
+ * already overwritten that, the node exits (disk.c).
  */
 #ifndef CONCLAVE_UV_DISK_FILE_H
 #define CONCLAVE_UV_DISK_FILE_H
@@ -43,6 +44,7 @@ struct disk_file {
     struct list changes;            /* that no sync covers yet */
     struct list syncs;              /* struct disk_sync, oldest first */
     bool is_used;                   /* the node has read or written it */
+    struct buf hashes;              /* a uint64_t per block: disk_guard.h */
 };
 
 /* A sync that has been issued: of a file, or of the folder. */
@@ -56,6 +58,7 @@ struct disk_sync {
     int outcome;            /* how it went */
     uint64_t durable_len;   /* of the file, afterwards */
     int64_t took_us;        /* from its start to its end */
+    bool is_undone;         /* it failed, and the real file is as it was */
 };
 
 /* Adds a change. */
@@ -73,7 +76,7 @@ int disk_file_read(const struct disk_file *file, uint64_t offset, size_t len,
 /*
  * Makes the changes of a file's sync durable and sets its outcome and
  * durable_len. Runs in the pool: it touches nothing but the real file and the
- * sync. If it fails, the real file is no longer than it was.
+ * sync. If it fails, it also sets is_undone.
  */
 void disk_file_apply(struct disk_sync *sync);
 

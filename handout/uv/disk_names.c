@@ -23,7 +23,6 @@
 /* One step in the real folder. */
 struct step {
     struct list link;               /* in the order they were issued */
-    bool is_taken;                  /* it is in the real folder now */
     char from[MAX_DISK_PATH_BYTES]; /* the name before */
     char to[MAX_DISK_PATH_BYTES];   /* the name after; "": none, removed */
 };
@@ -90,6 +89,7 @@ void disk_forget(struct host_disk *disk, struct disk_file *file)
 {
     list_remove(&file->link);
     disk->unsynced_bytes -= disk_changes_free(&file->changes);
+    buf_free(&file->hashes);
     close(file->fd);
     free(file);
 }
@@ -181,7 +181,6 @@ void disk_names_apply(struct disk_sync *sync)
          at = at->next) {
         struct step *step = list_entry(at, struct step, link);
         error = take_step(folder_fd, step);
-        step->is_taken = error == 0;
     }
     if (error == 0 && fsync(folder_fd) != 0)
         error = errno;
@@ -191,20 +190,7 @@ void disk_names_apply(struct disk_sync *sync)
 
 void disk_names_settle(struct disk_sync *sync)
 {
-    struct host_disk *disk = sync->disk;
-    struct list taken;
-    list_init(&taken);
-    list_each(at, &sync->work) {
-        if (list_entry(at, struct step, link)->is_taken) {
-            list_remove(at);
-            list_add(&taken, at);
-        }
-    }
-    disk_steps_free(&taken);
-    struct list *next = &disk->steps;
-    if (!list_empty(&disk->syncs))
-        next = &list_entry(disk->syncs.next, struct disk_sync, link)->work;
-    disk_prepend(next, &sync->work);
+    disk_steps_free(&sync->work);
 }
 
 void disk_steps_free(struct list *steps)

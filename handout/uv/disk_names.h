@@ -32,8 +32,7 @@ void disk_forget(struct host_disk *disk, struct disk_file *file);
  * that fails, and makes them durable. Runs in the pool. */
 void disk_names_apply(struct disk_sync *sync);
 
-/* After disk_names_apply, in the loop: steps that failed are for the next
- * sync. The sync must be out of disk->syncs. */
+/* After disk_names_apply has succeeded, in the loop: frees the steps. */
 void disk_names_settle(struct disk_sync *sync);
 
 void disk_steps_free(struct list *steps);

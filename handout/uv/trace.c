@@ -11,6 +11,8 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "uv_host.h"
+
 #define BUFFER_BYTES   (64u << 10) /* collected before it is written */
 #define MAX_LINE_BYTES 1024        /* a longer line is cut */
 
@@ -62,4 +64,16 @@ void trace_say(const char *topic, const char *format, ...)
     va_end(args);
     trace_line(topic, 0, text);
     trace_flush(); /* there may be no upcall that does */
+}
+
+void trace_fatal(const char *format, ...)
+{
+    char text[MAX_LINE_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    trace_flush();
+    dprintf(STDERR_FILENO, "node %d: %s\n", node, text);
+    _exit(EXIT_FATAL);
 }

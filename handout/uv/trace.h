@@ -22,6 +22,10 @@ void trace_line(const char *topic, uint64_t term, const char *text);
 void trace_say(const char *topic, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* Writes "node N: " and a sentence, and exits with EXIT_FATAL. */
+_Noreturn void trace_fatal(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+
 /* Writes what has been collected. May be called from a signal handler. */
 void trace_flush(void);
 

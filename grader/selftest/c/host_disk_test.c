@@ -52,7 +52,7 @@ static void fill_disk(void)
     make_durable("a");
     struct rlimit limit = {.rlim_cur = 16, .rlim_max = RLIM_INFINITY};
     setrlimit(RLIMIT_FSIZE, &limit);
-    issue(write_op("a", 8, "89abcdefGHIJ"));
+    issue(write_op("a", 10, "abcdefGHIJ"));
     issue(on_path(DISK_SYNC, "a"));
     issue(write_op("a", 12, "late"));
     finish_all();
