@@ -185,6 +185,24 @@ static void put_samples(struct buf *out, const struct history_summary *asker)
     }
 }
 
+/* The settings travel as a sample of index 0, which no log has. A node that does
+ * not know them therefore ignores them. */
+static void put_settings(struct buf *samples)
+{
+    put_u64(samples, 0);
+    put_u64(samples, 0);
+    put_u64(samples, node_config()->sessions_max);
+}
+
+static uint64_t sessions_max_in(struct bytes samples)
+{
+    struct wire_in in = wire_in(samples);
+
+    if (get_u64(&in) != 0 || get_u64(&in) != 0)
+        return 0;
+    return get_u64(&in);
+}
+
 static bool has_other_entry(struct bytes samples)
 {
     for (struct wire_in in = wire_in(samples); in.left >= SAMPLE_BYTES;) {
@@ -247,6 +265,7 @@ int history_put_reply(struct buf *out, struct bytes request,
     put_leaderships(&list, asker.from_term);
     put_span(out, buf_span(&list));
     buf_clear(&list);
+    put_settings(&list);
     put_samples(&list, &asker);
     put_span(out, buf_span(&list));
     buf_free(&list);
@@ -287,6 +306,7 @@ int history_compare(const struct history_summary *own, struct bytes reply,
         found = "this node's log conflicts with committed entries";
     if (!found && is_leader && add_leaderships(list))
         save();
-    *verdict = (struct history_verdict){term, is_leader, found, get_rest(&in)};
+    *verdict = (struct history_verdict){term, is_leader, found, get_rest(&in),
+                                        sessions_max_in(samples)};
     return OK;
 }

@@ -39,6 +39,7 @@ struct history_verdict {
     bool is_leader;            /* whether it leads that term */
     const char *contradiction; /* a static text, or NULL if there is none */
     struct bytes rest;         /* of the reply, after the history */
+    uint64_t sessions_max;     /* the peer's; 0 if it does not say */
 };
 
 /* Reads the recorded leaderships. Called once. */

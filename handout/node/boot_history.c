@@ -40,6 +40,19 @@ static void note_contradiction(int peer, bool is_leader, const char *reason)
                    peer, reason);
 }
 
+/* With another sessions_max, the same log would give this node another state. */
+static void check_settings(int leader, uint64_t sessions_max)
+{
+    if (sessions_max != 0 && sessions_max != node_config()->sessions_max)
+        node_fatal(
+            "this node has sessions_max %u, and the leader, node %d, has "
+            "%llu. All nodes need the same value. Correct the "
+            "one that is wrong, and start only that node on an empty "
+            "data directory",
+            node_config()->sessions_max, leader,
+            (unsigned long long)sessions_max);
+}
+
 /* Asks a peer once. Returns whether it answered and agrees. */
 static bool await_agreement(int peer, uint64_t unused)
 {
@@ -57,6 +70,8 @@ static bool await_agreement(int peer, uint64_t unused)
         &reply);
     if (outcome == OK)
         outcome = history_compare(&own, buf_span(&reply), &verdict);
+    if (outcome == OK && verdict.is_leader)
+        check_settings(peer, verdict.sessions_max);
     if (outcome == OK && verdict.contradiction) {
         note_contradiction(peer, verdict.is_leader, verdict.contradiction);
         outcome = RPC_FAILED;
