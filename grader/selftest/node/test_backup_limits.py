@@ -1,5 +1,4 @@
-"""A backup never stops a node, and a log at its limit of files can be
-compacted."""
+"""Neither a backup nor small segments stop a node that has disk space."""
 
 import unittest
 
@@ -100,29 +99,28 @@ async def expect_compaction(c, kv):
     c.check(count < 100, expected="few files", observed=f"{count} files")
 
 
-@test("A snapshot frees a log that is at its limit of files", points=1,
-      nodes=1, config={**UNCOMPACTED, "min_room_mb": 1})
-async def at_the_limit(c):
-    """Writes fill all files, until one write has to wait."""
+@test("A log without snapshots does not run out of files", points=1, nodes=1,
+      config=UNCOMPACTED)
+async def beyond_the_limit(c):
+    """More is written than 1,000 small files hold, and the node restarts."""
     kv = c.kv.client()
-    await kv.run("SET", "key", "value")
-    while await c.cmd(1, "SET", "key", VALUE) == b"OK":
-        pass
+    await kv.run("SET", "first", "value")
+    await write(c, kv, 1500)
+    await c.restart(1)
+    value = await kv.run("GET", "first")
+    c.check(value == b"value", expected="value", observed=repr(value))
     await expect_compaction(c, kv)
 
 
-@test("A node whose log is at its limit of files can restart", points=1,
-      nodes=1, config={**UNCOMPACTED, "min_room_mb": 1})
-async def restarts_at_the_limit(c):
-    """The last file has no space left for the records of an election."""
+@test("Small segments make a snapshot due earlier", points=1, nodes=1,
+      config={**SMALL, "snapshot_log_bytes": 16 << 20})
+async def early_snapshot(c):
+    """Labs whose segments never grow rely on this."""
     kv = c.kv.client()
     await kv.run("SET", "key", "value")
-    for value in VALUE, "":
-        while await c.cmd(1, "SET", "key", value) == b"OK":
-            pass
-        await c.restart(1)
-        await kv.run("GET", "other")  # waits for the election
-    await expect_compaction(c, kv)
+    await write(c, kv, 600)
+    count = await log_files(c)
+    c.check(count < 400, expected="few files", observed=f"{count} files")
 
 
 class BackupLimits(unittest.TestCase):
@@ -130,6 +128,6 @@ class BackupLimits(unittest.TestCase):
         for function in too_much_log, some_log, small_disk, deposed:
             holds(self, "kv", function, [1])
 
-    def test_a_full_log_can_be_compacted(self):
-        for function in at_the_limit, restarts_at_the_limit:
+    def test_small_segments_never_stop_a_node(self):
+        for function in beyond_the_limit, early_snapshot:
             holds(self, "kv", function, [1])
