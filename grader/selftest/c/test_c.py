@@ -3,9 +3,18 @@
 import os
 import unittest
 
-from c_programs import BUILD, Program, paths
+import c_programs
 
 
-def load_tests(_loader, _tests, _pattern):
-    return unittest.TestSuite(map(Program, paths(
-        f"{BUILD}/{os.environ.get('FLAVOUR') or 'release'}")))
+class Programs(unittest.TestCase):
+    """Has one method for each program."""
+
+
+def add_method(path):
+    setattr(Programs, "test_" + path.name.removesuffix("_test"),
+            lambda self: c_programs.Program(path).runTest())
+
+
+for program in c_programs.paths(
+        f"{c_programs.BUILD}/{os.environ.get('FLAVOUR') or 'release'}"):
+    add_method(program)

@@ -10,6 +10,7 @@ import unittest
 from unittest import mock
 
 from conclave.course.discover import package_of
+from lab_packages import link_lab_packages
 from paths import ROOT
 
 CONFIG = ROOT / "grader" / "setup.cfg"
@@ -58,15 +59,12 @@ class Code(unittest.TestCase):
     def test_mypy_on_the_calls_of_lab_tests(self):
         """Finds unknown methods and parameters, and a missing `await`. Tests
         need not annotate their values, so value types are not checked."""
-        top = ROOT / "build" / "lab-packages"
-        shutil.rmtree(top, ignore_errors=True)
-        top.mkdir(parents=True)
+        top = link_lab_packages()
         modules, checked = [], set(files("*.py"))
         for tests in ROOT.glob("labs/*/tests"):
             package = top / package_of(tests.parent.name)
             if package.name not in CONFIG.read_text():
                 continue  # An instructor added this lab.
-            package.symlink_to(tests)
             modules += [package / path.name for path in tests.glob("*.py")
                         if path.relative_to(ROOT).as_posix() in checked]
         with mock.patch.dict(os.environ, MYPYPATH=str(top)):

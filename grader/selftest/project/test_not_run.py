@@ -40,7 +40,7 @@ def chosen(*arguments):
 class NotRun(unittest.TestCase):
     def test_the_quick_and_the_slow_run_cover_every_file_once(self):
         self.assertCountEqual(chosen() + chosen("--slow"),
-                              runner.HERE.rglob("test_*.py"))
+                              runner.HERE.glob("*/**/test_*.py"))
 
     def test_the_slow_files_stay_within_their_budget(self):
         total_s = sum(map(runner.slow_s, chosen("--slow")))
@@ -72,9 +72,19 @@ class NotRun(unittest.TestCase):
                 (done.stdout.splitlines()[-1:], done.returncode),
                 ([summary], int(body != "pass")), done.stderr)
 
+    def test_a_method_is_selected_and_an_empty_selection_fails(self):
+        path, method = pathlib.Path(__file__), self._testMethodName
+        for member in method, f"NotRun.{method}":
+            self.assertEqual(runner.load(path, [member]).countTestCases(), 1)
+        self.assertEqual(chosen(f"not_run.{method}", "not_run"), [path])
+        with self.assertRaisesRegex(LookupError, "has no test test_a$"):
+            runner.load(path, [method, "test_a"])
+        with self.assertRaisesRegex(LookupError, "paths.py has no test"):
+            runner.load(pathlib.Path("paths.py"), [""])
+
     def test_released_options_leave_no_file_out(self):
         self.assertCountEqual(chosen("--all", "--since", "HEAD", "--rotate"),
-                              runner.HERE.rglob("test_*.py"))
+                              runner.HERE.glob("*/**/test_*.py"))
 
     def test_a_file_past_the_time_limit_fails(self):
         tests = runner.Tests()
