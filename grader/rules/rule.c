@@ -51,9 +51,7 @@ static const struct rule elections[] = {
      "a node does not start an election while it is hearing from the leader",
      FIGURE_2 "Followers, and section 5.2",
      "Every request from the current leader must reset the election timer, "
-     "whether or not it is accepted, and before any wait. The timeout must be "
-     "at least node_config()->election_min_ms, not a fixed number. "
-     "Multiply it by 1000 to get microseconds."},
+     "whether or not it is accepted, and before any wait."},
     {"stands",
      "a node starts an election if it does not hear from the current leader "
      "for the maximum election timeout",
@@ -74,7 +72,6 @@ static const struct rule elections[] = {
      "a leader answers a read only after a majority has acknowledged its "
      "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
-     "A read needs a log entry, or replies from more than half of the nodes. "
      "Count only replies to requests sent after the read arrived, and do not "
      "count errors."},
     {"leased",
@@ -82,8 +79,7 @@ static const struct rule elections[] = {
      "has acknowledged its leadership since the read arrived",
      "labs/6-lease/lease.h, lease_holds",
      "Count only replies from the current term, and measure the lease from the "
-     "time each request was sent. Also check where your lab 5 code calls "
-     "lease_holds."},
+     "time each request was sent."},
     {"promise",
      "after hearing from the current leader, a voter neither votes nor adopts "
      "a candidate's term for the minimum election timeout",
@@ -132,9 +128,8 @@ static const struct rule logs_rules[] = {
     {SAFETY("leader-completeness"),
      "a committed entry is in the log of every later leader",
      "Leader Completeness, Raft paper, Figure 3, and section 5.4.3",
-     "There are three usual causes: the leader committed the entry before a "
-     "majority had the entry on disk, a voter elected a candidate that lacked "
-     "the entry, or a node lost an entry that it had acknowledged."},
+     "The leader committed the entry before a majority had it on disk, or a "
+     "node lost an entry that it had acknowledged."},
     {SAFETY("commit-quorum"),
      "an entry is committed only when a majority has it",
      FIGURE_2 "Leaders, last rule",
@@ -193,8 +188,7 @@ static const struct rule logs_rules[] = {
      "that depends on them",
      FIGURE_2 "persistent state",
      "Every message, even a refusal, must wait for a sync that started after "
-     "the last change that it shows. From lab 4 on, await_store_sync must "
-     "also wait until the disk has synced that change."},
+     "the last change that it shows."},
     {"power-cut", "committed entries are on the disks of a majority",
      FIGURE_2 "persistent state",
      "Before an entry is acknowledged, everything that recovery needs for it "
@@ -209,8 +203,7 @@ static const struct rule trials[] = {
      "Raft paper, section 5.2",
      "Check that the leader keeps sending heartbeats to every peer, and that "
      "each heartbeat resets the follower's election timer."},
-    {"node-ends", "a node runs until the test stops it",
-     "handout/runtime/host.h", ""},
+    {"node-ends", "no node crashes or exits", "handout/runtime/host.h", ""},
     {"commits",
      "after faults stop, new proposals commit and every node applies them",
      "Raft paper, section 5.3", ""},
@@ -241,10 +234,7 @@ static const struct rule trials[] = {
      "sent. Check it, and do not suspend between that check and appending the "
      "entry. A new voter's match index counts only if it is from this term."},
     {"one-group", "after faults stop, exactly one group serves each key",
-     "labs/10-sharding/README.md, Background",
-     "Check that a delayed step of an old shard move is ignored. Check that "
-     "shard numbers survive snapshots and restarts. Check that refusing one "
-     "command does not affect the other commands in the same batch."},
+     "labs/10-sharding/README.md, Background", ""},
     {"held-by-all",
      "the primary replies to a client only after all members of the view hold "
      "the update",
@@ -260,10 +250,7 @@ static const struct rule trials[] = {
     {SAFETY("one-store"),
      "each command takes effect at a single moment between its call and its "
      "reply",
-     "linearizability: Raft paper, section 8",
-     "Check whether a node with stale state answers reads, such as a deposed "
-     "leader or a replica that missed writes. Also check whether a write runs "
-     "twice, or is reported as done when it was not."},
+     "linearizability: Raft paper, section 8", ""},
     {SAFETY("state"), "the same entries produce the same state on every node",
      "Raft paper, section 2",
      "Check that applying entries uses no clock, randomness or node ID."},

@@ -13,12 +13,13 @@ import linecache
 import os
 import traceback
 from types import FrameType
-from typing import Mapping, Optional, Tuple
+from typing import Any, Callable, List, Mapping, Optional, Tuple
 
 from .resp import RespError
 
 _LAB_PACKAGES = "conclave_"  # the prefix under which discover.py imports
 _REPLY_TYPES = (bytes, str, int, float, list, tuple, dict, RespError)
+_CHECKS = ("check", "until")  # methods of Cluster that fail for their caller
 
 
 def place(path: object, line: Optional[int]) -> str:
@@ -40,6 +41,23 @@ def location(error: BaseException) -> str:
         return place(error.filename, error.lineno)
     found = _lab_frame(error)
     return place(found[0].f_code.co_filename, found[1]) if found else ""
+
+
+def is_from_helper(error: BaseException, test: Callable[..., Any]) -> bool:
+    """Whether a shared helper, and not the test, chose what to expect.
+
+    A test's own checks are in its file, or in a lab's function that this file
+    calls directly, such as says(c, 1, b"OK", "SET", "a", 1).
+    """
+    below: List[str] = []
+    for frame, _ in traceback.walk_tb(error.__traceback__):
+        module = frame.f_globals.get("__name__", "")
+        if module == test.__module__:
+            below.clear()
+        elif frame.f_code.co_name not in _CHECKS:
+            below.append(module)
+    return len(below) > 1 or any(
+        not module.startswith(_LAB_PACKAGES) for module in below)
 
 
 def is_mistake_in_test(error: BaseException) -> bool:

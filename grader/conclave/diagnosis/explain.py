@@ -47,8 +47,7 @@ def explain(test: TestResult, sources: Sources) -> None:
     if "node_fatal(" in "".join(test.diagnosis[:2]):
         # The call has only noticed a problem.
         test.evidence.diagnosis_label = "exited"
-    if test.status == CRASHED:  # The student chooses the text of other ends.
-        test.evidence.hint_is_general = False
+    if test.headline.status == CRASHED:  # The student words other ends.
         test.hint = test.verdict.defect.hint or bug.hint or test.hint
         test.evidence.line_hint = bug.line_hint
 
@@ -59,7 +58,6 @@ def blame(test: TestResult, bug: Bug) -> None:
         return  # the graded run has shown the same crash
     test.location = str(bug.place)
     test.evidence.diagnosis_label = "cause"
-    test.evidence.hint_is_general &= not bug.hint
     test.diagnosis = textwrap.wrap(bug.title, WIDTH)
     test.diagnosis += bug.lines(MAX_DIAGNOSIS_ROWS - len(test.diagnosis))
     test.evidence.line_hint = bug.line_hint

@@ -22,9 +22,9 @@ _LOOP = re.compile(r"\s*(while|for|do|list_each\w*)\b")
 
 def unanswered(test: TestResult, sources: Sources) -> List[str]:
     """Where requests wait in lab code, if that can explain the failure."""
-    if test.broken and not test.verdict.waited:
+    if test.headline.broken and not test.headline.waited:
         return []
-    least_ms = MIN_WAIT_MS if test.verdict.waited else STUCK_MS
+    least_ms = MIN_WAIT_MS if test.headline.waited else STUCK_MS
     found: List[Tuple[waits.Wait, str, List[Place]]] = []
     sleeping: List[Place] = []
     for node, log in test.logs.items():
@@ -37,7 +37,7 @@ def unanswered(test: TestResult, sources: Sources) -> List[str]:
             if wait and stack and wait.ms >= least_ms and \
                     all(stack[0] != other[0] for _, _, other in found):
                 found.append((wait, node, stack))
-    if not test.verdict.waited:
+    if not test.headline.waited:
         # A sleep ends by itself, as does the queue behind it at a slow disk.
         found = [one for one in found if one[2][0] not in sleeping]
     found.sort(key=lambda one: -one[0].ms)

@@ -1,7 +1,7 @@
 """Runs that a local grade adds, only to explain the failure that it reports.
 
-They look for a shorter run with the same failure, and for a failing check of
-an earlier step. They are limited by counts, so every machine shows the same.
+They look for a shorter run with the same failure, and for a failing check
+without points. They are limited by counts, so every machine shows the same.
 No status and no score depends on them.
 """
 
@@ -14,7 +14,7 @@ from ..course import causes, tasks
 from ..course.results import LabResult, TestResult
 from ..course.spec import EXPLORATION, SIM, Test
 from ..reports import hints
-from ..reports.telling import assignment
+from ..reports.telling import assignment, did_fail
 from ..worlds import sim_process
 from . import workers
 from .trial import Trial
@@ -77,27 +77,29 @@ def _kind(result: TestResult) -> Tuple[object, ...]:
 
 def earlier_checks(lab: LabResult, failure: TestResult, checks: Sequence[Test]
                    ) -> List[Test]:
-    """Those checks that come before the step of a failed test, in order."""
+    """The checks of the steps up to that of a failed test, in order."""
     directory = assignment(lab).parent
     own = tasks.checked_by(directory, failure.name, failure.part)
     steps = tasks.of_lab(directory)
     found = []
-    for step in steps[:steps.index(own)] if own else ():
+    for step in steps[:steps.index(own) + 1] if own else ():
         if not step.optional:
             found += tasks.tests_of(directory, step, checks)
     return found
 
 
-def first_failing(trials: Sequence[Trial]) -> str:
-    """The name of the first of these tests that fails, or ""."""
-    def search() -> str:
+def first_failing(trials: Sequence[Trial]) -> Optional[TestResult]:
+    """The result of the first of these tests that fails."""
+    def search() -> Optional[TestResult]:
         for trial in trials:
             result = workers.run(replace(trial, brief=True, html=None))
             if result.counts and not result.passed:
-                return result.name
-        return ""
+                result = workers.run(trial)  # with the evidence
+                hints.withhold(result)
+                return result if did_fail(result) else None
+        return None
 
-    return (_in_worker(search) or "") if trials else ""
+    return _in_worker(search) if trials else None
 
 
 def _in_worker(function: Callable[[], _Value]) -> Optional[_Value]:

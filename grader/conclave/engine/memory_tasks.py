@@ -1,10 +1,9 @@
 """Runs each lab's memory checks on a worker while other tests still run.
 
 A lab's check starts when its scripted tests have passed in the simulator, on
-the assumption that its other tests will pass too; after a failure, it starts
-when the whole lab has ended. diagnose.py later asks for the check that the
-final results call for. If that is another one, it runs then, so the warnings
-never depend on the order in which tests ended.
+the assumption that its other tests will pass too. diagnose.py later asks
+for the check that the final results call for. If that is another one, it runs
+then, so the warnings never depend on the order in which tests ended.
 """
 
 from __future__ import annotations
@@ -68,7 +67,7 @@ class MemoryTasks:
         if any(is_scripted for _, _, is_scripted in self._open[name]):
             return []
         lab = self._expected(name)
-        if self._open[name] and lab.score < lab.max_score:
+        if lab.score < lab.max_score:
             return []
         del self._open[name]
         job = diagnose.job_for(lab, self._builder, self._trials)

@@ -46,6 +46,7 @@ class Client:
         self._process = process
         self._connection = connection
         self._last = "the bytes sent"  # for the report
+        self._pipeline: List["Asked"] = []  # the commands that were sent last
         self._asked: Deque["Asked"] = deque()  # not answered yet
         self._number = next(_numbers)
         self._cpu_s = 0.0              # of the node, when it was asked last
@@ -92,8 +93,9 @@ class Client:
     async def _send(self, text: str, data: bytes,
                     parts: Sequence[Tuple[str, bytes]] = ()) -> None:
         """The record gets the commands of a pipeline one by one."""
-        self._asked.extend(self._node.is_asked(*one, self._number)
-                           for one in parts or [(text, data)])
+        self._pipeline = [self._node.is_asked(*one, self._number)
+                          for one in parts or [(text, data)]]
+        self._asked.extend(self._pipeline)
         self._cpu_s = self._process.cpu_s()
         if getattr(asyncio.get_running_loop(), "is_virtual", False):
             await self._connection.send(data)  # It never waits, so it needs no timer.

@@ -13,7 +13,7 @@ from typing import Collection, Dict, List, Optional, Sequence, Tuple
 
 from .frames import Frame, Message, Method, known_messages, method_name
 from .history import listed
-from .listing import fields_text
+from .listing import fields_text, reply_fate
 
 MAX_LAST = 3         # exchanges, besides the cited ones
 MAX_CITED = 4
@@ -30,6 +30,7 @@ class Exchange:
 
     first: Frame
     answer: Optional[Frame] = None
+    is_scripted: bool = False  # the test sent it, and sees any answer at once
 
     @property
     def numbers(self) -> List[int]:
@@ -47,13 +48,15 @@ class Exchange:
             result = "no PONG" if first.type == "PING" else "no reply"
         else:
             result = fields_text(answer) or answer.type
-            if answer.lost:
-                result += " (reply lost)"
+            fate = reply_fate(first, answer)
+            if fate and (answer.lost or not self.is_scripted):
+                result += f" ({fate})"
         return ("PING" if first.type == "PING" else method_name(first.method),
                 (f" ({fields})" if fields else "") + f" -> {result}")
 
 
-def _exchanges(frames: Sequence[Frame]) -> List[Exchange]:
+def _exchanges(frames: Sequence[Frame], scripted: Collection[int] = ()
+               ) -> List[Exchange]:
     """An answer to an unknown call is an exchange of its own."""
     found: List[Exchange] = []
     calls: Dict[Tuple[int, int, int, str], Exchange] = {}
@@ -61,7 +64,7 @@ def _exchanges(frames: Sequence[Frame]) -> List[Exchange]:
         call = calls.get((frame.stream, frame.to, frame.call_id,
                           _ANSWERS.get(frame.type, "")))
         if call is None:
-            found.append(Exchange(frame))
+            found.append(Exchange(frame, is_scripted=frame.frm in scripted))
             calls[frame.stream, frame.frm, frame.call_id, frame.type] = \
                 found[-1]
         elif call.answer is None:
@@ -152,6 +155,17 @@ def _matters(one: Exchange, scripted: Collection[int], labs: Collection[int]
         or first.method in labs
 
 
+def _drop_earlier_streams(groups: Dict[Tuple[int, str, str], List[Exchange]],
+                          cited: Frame) -> None:
+    """What the same nodes exchanged before they reconnected, and before the
+    first cited frame, belongs to an earlier part of the test."""
+    for key, same in list(groups.items()):
+        first = same[-1].first
+        if (first.frm, first.to) == (cited.frm, cited.to) \
+                and first.stream != cited.stream:
+            del groups[key]
+
+
 def _line(same: Sequence[Exchange]) -> str:
     last = same[-1]
     name, rest = last.content()
@@ -176,18 +190,20 @@ def lines(frames: Sequence[Frame], cited: Collection[int],
     start_us = steps_us[-_RECENT_STEPS] if len(steps_us) > _RECENT_STEPS else 0
     proof: List[List[Exchange]] = []
     groups: Dict[Tuple[int, str, str], List[Exchange]] = {}
-    every = _exchanges(frames)
+    every = _exchanges(frames, scripted)
     # A request that the node never repeated may be why nothing happens.
     latest = {(call.first.frm, call.first.method): call for call in every
               if call.first.type == "REQUEST" and call.first.method in labs}
     abandoned = {call.first.n for call in latest.values()
                  if call.first.to in scripted and call.answer is None}
     for one in every:
-        if any(number in shown for number in one.numbers) or \
+        if any(number in cited for number in one.numbers):
+            if not proof:
+                _drop_earlier_streams(groups, one.first)
+            proof.append([one])
+        elif any(number in shown for number in one.numbers) or \
                 _is_step(one, scripted, steps_us):
             continue
-        if any(number in cited for number in one.numbers):
-            proof.append([one])
         elif count and one.first.n in news \
                 and ((one.answer or one.first).time_us >= start_us
                      or one.first.n in abandoned) \

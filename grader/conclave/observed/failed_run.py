@@ -17,6 +17,7 @@ from .commands import Command
 from .disk_events import DiskHistory
 from .frames import EntryText, Frame, Method
 from .history import Event, History
+from .listing import reply_fate
 from .raft_state import RaftState
 from .record import APPLY, Act
 
@@ -61,9 +62,8 @@ class Call:
             return "request lost" if self.request.lost else "not delivered yet"
         if self.reply is None:
             return "no reply"
-        if not self.reply.delivered_us:
-            return "reply lost" if self.reply.lost else "reply in flight"
-        return "" if self.reply.msg else f"a reply of {self.reply.size} bytes"
+        return reply_fate(self.request, self.reply) or (
+            "" if self.reply.msg else f"a reply of {self.reply.size} bytes")
 
 
 @dataclass

@@ -84,6 +84,16 @@ def exchange(request: Frame, frames: Sequence[Frame]) -> str:
             + (_fields(reply) if reply else "no reply yet"))
 
 
+def reply_fate(request: Frame, reply: Frame) -> str:
+    """Why a reply has not reached its caller in time; "" if it has."""
+    if not reply.delivered_us:
+        return "reply lost" if reply.lost else "reply in flight"
+    budget_ms = (request.msg or {}).get("budget_ms")
+    if budget_ms and reply.delivered_us[0] > request.time_us + 1000 * budget_ms:
+        return f"too late for the call's timeout of {budget_ms} ms"
+    return ""
+
+
 def fields_text(frame: Frame) -> str:
     """A frame's fields, without the request's time budget."""
     return re.sub(r"^budget_ms \d+(, )?", "", _fields(frame))

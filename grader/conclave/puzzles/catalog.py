@@ -117,10 +117,11 @@ def puzzles() -> Dict[str, Puzzle]:
 
 def harm_of(reported: TestResult) -> str:
     """The puzzle that shows the harm of the reported rule or check, or ""."""
-    if reported.broken:
-        words = [f"{reported.broken}@{reported.name}", reported.broken]
-    elif reported.evidence.saw_harm and reported.status == FAILED \
-            and not reported.verdict.waited:
+    headline = reported.headline
+    if headline.broken:
+        words = [f"{headline.broken}@{reported.name}", headline.broken]
+    elif reported.evidence.saw_harm and headline.status == FAILED \
+            and not headline.waited:
         words = [reported.name]
     else:
         return ""

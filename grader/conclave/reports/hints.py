@@ -1,5 +1,4 @@
-"""Decides which hint a failure shows. It corrects the hint with what the
-simulated disks have recorded, and removes it at the guidance level `open`."""
+"""Decides which hint a failure shows, and how certain it sounds."""
 
 from __future__ import annotations
 
@@ -8,27 +7,40 @@ from dataclasses import replace
 from basics.lab_names import name_of
 
 from ..common.failure import GRADER_ERROR
-from ..course import guidance
+from ..course import guidance, own_tests
 from ..course.results import TestResult
+from ..course.rule import Rule
+from ..course.spec import HUNTING
 from .telling import ROOT
 
-_GENERAL = "General advice for this test, not a finding of this run: "
-_UNWRITTEN = "Check that the node wrote this data before the crash."
-NOTHING_LOST = ("No crash undid a write, so any missing data was never "
-                "written or not read back.")
+POSSIBLY = "One possibility: "
+NOTHING_LOST = ("No crash undid a write, so check that the data is written "
+                "before the reply, and is read back at startup.")
 BUFFERED = "A change may stay in memory until await_store_sync returns."
-_READ_BACK = "Check that it is read back at startup."
-# The rules whose own hints assume that a crash undid a write.
-_WITHOUT_LOSS = {
-    "term-kept": "Check that nothing stores a lower term afterward, and "
-                 "that the term is read back at startup.",
-    "vote-kept": "Check that the term and the vote are stored together, and "
-                 "are both read back at startup.",
-    "durable": _READ_BACK, "power-cut": _READ_BACK, "one-view": _READ_BACK,
-    "term-durable": _READ_BACK}
+_NOTHING_STORED = f"Check that this change reaches the store. {BUFFERED}"
 _AFTER_FAILURE = ("The test made a write or a sync fail (see `disk`). Check "
                   "what happens to the changes of that operation, and what "
                   "await_store_sync returns to each waiting caller.")
+# The rules whose own hints assume that a crash undid a write.
+_ABOUT_SYNCS = ("term-kept", "vote-kept", "durable", "power-cut", "one-view",
+                "term-durable")
+# The labs whose code the hints of Raft's rules are about. In a later lab, that
+# code is supplied or has its own tests, so the new code is more suspect.
+_RULES_OF_LABS = {
+    ("election",): (
+        "election-safety", "vote-once", "vote-quorum", "log-check",
+        "grant-term", "vote-granted", "stands"),
+    ("election", "replication", "persistence"): (
+        "silence", "steps-down", "old-term", "term-taken", "sender", "decodes",
+        "term-durable", "durable"),
+    ("election", "persistence"): ("term-kept", "vote-kept"),
+    ("replication",): (
+        "calm", "leader-append-only", "log-matching", "leader-completeness",
+        "commit-quorum", "commit-own-term", "commit-kept", "own-disk",
+        "match-kept", "apply-order", "seen-commit", "applied-once", "invented",
+        "match-true", "refusal-true", "confirmed"),
+    ("persistence",): ("power-cut", "restore-failed"),
+    ("kv",): ("state",)}
 
 
 def are_shown(lab: str) -> bool:
@@ -44,7 +56,7 @@ def withhold(result: TestResult) -> None:
     if result.passed or result.status == GRADER_ERROR or \
             are_shown(result.name.partition("/")[0]):
         return
-    result.hint = result.evidence.line_hint = ""
+    result.hint = result.evidence.line_hint = result.evidence.first_hint = ""
     if result.verdict.check:
         result.amend(check=replace(result.verdict.check, hint=""))
 
@@ -52,21 +64,29 @@ def withhold(result: TestResult) -> None:
 def shown(result: TestResult) -> str:
     """The hint, as the terminal, the page and `make debug` print it."""
     hint = result.evidence.line_hint or result.hint
-    if hint and result.evidence.hint_is_general:
-        return _GENERAL + hint
+    # These hints are about what was observed, or say how to run the test.
+    is_certain = result.location or result.headline.defect \
+        or not (result.was_run and result.counts) \
+        or result.part == own_tests.PART or result.kind == HUNTING
+    return hint if is_certain or not hint else POSSIBLY + hint
+
+
+def of_rule(rule: Rule, test_name: str) -> str:
+    """The hint of one of Raft's rules, unless it is about another lab."""
+    lab = test_name.partition("/")[0]
+    for labs, rules in _RULES_OF_LABS.items():
+        if rule.name in rules and lab not in labs:
+            return ""
+    return rule.hint
+
+
+def consistent(hint: str, result: TestResult) -> str:
+    """Replaces a rule's hint about syncs if the disks have recorded more."""
+    evidence = result.evidence
+    if not hint or result.broken not in _ABOUT_SYNCS:
+        return hint
+    if evidence.disk_failed:
+        return _AFTER_FAILURE
+    if evidence.lost_nothing:
+        return NOTHING_LOST if evidence.has_own_files else _NOTHING_STORED
     return hint
-
-
-def consistent(hint: str, result: TestResult, is_own_rule: bool = True) -> str:
-    """If no crash undid a write, a sync of a file would have changed nothing.
-    A check that cites another rule than its test is not about the crash."""
-    if result.evidence.disk_failed and result.broken in _WITHOUT_LOSS:
-        return f"{_AFTER_FAILURE} If that is correct: {hint}"
-    if not result.evidence.lost_nothing or result.verdict.defect:
-        return hint
-    buffered = [] if result.evidence.has_own_files else [BUFFERED]
-    if result.broken in _WITHOUT_LOSS:
-        return " ".join([_UNWRITTEN, *buffered, _WITHOUT_LOSS[result.broken]])
-    if result.broken or not (is_own_rule and hint):
-        return hint
-    return " ".join([NOTHING_LOST, *buffered, hint])

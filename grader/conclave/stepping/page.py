@@ -96,7 +96,7 @@ def _record(order: Order, builder: Builder, lab: LabResult, test: TestResult,
     data = steps.record(steps.Request(
         replay=replay, graded=trial.binary, program=program, lines=lines,
         end_us=(wrong or page)["end_us"],
-        has_waited=test.verdict.waited, focus=wrong and wrong["focus"],
+        has_waited=test.headline.waited, focus=wrong and wrong["focus"],
         until_us=None if until_ms is None else round(until_ms * 1000),
         linked=[(time_us, node) for time_us, node, _ in page["history"]]))
     return {**data, "command": test.replay + "".join(

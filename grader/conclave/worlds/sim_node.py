@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Callable, Dict, List
 from ..common.failure import Failure
 from ..common.patience import PROGRESS_LIMIT_S, within
 from ..common.resp import Connection
-from ..language.node import (HOUSE_RULE, START_RULE, Node, at_its_start,
+from ..language.node import (KEEPS_RUNNING, Node, at_its_start,
                              fatal_exit)
 from ..processes.process import LogLine
 from . import sim_end
@@ -173,13 +173,11 @@ class SimNode(Node):
         for place in sim_end.backtrace_of(how):
             self.log.add(LogLine(self._world.now_us / 1e6, place))
         defect = self._end.defect(how)
-        hint = defect.hint or None  # None: the test's own
         observed = sim_end.in_words(how)
         return Failure(
-            "a node runs until the test stops it" if self.serves else
+            KEEPS_RUNNING if self.serves else
             "a node starts and serves requests",
             f"node {self.id} " + (observed if self.serves
                                   else at_its_start(observed)),
-            rule=HOUSE_RULE if self.serves else START_RULE, hint=hint,
-            status=self._end.status, node=self.id,
+            hint=defect.hint, status=self._end.status, node=self.id,
             at_start=not self.serves, looped=self._end.is_loop, defect=defect)

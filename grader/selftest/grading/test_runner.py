@@ -200,10 +200,12 @@ class Verdicts(Harness):
         check = failed.as_json()["check"]
         self.assertEqual((check["expected"], check["observed"]), ("yes", "no"))
         self.assertRegex(failed.observed, "^there are 4.*yes.*no$")
+        self.assertEqual((failed.headline.expected, failed.hint),
+                         ("yes", "Another."))
         for result in results:
             self.assertEqual(
                 (result.status, result.rule, result.expected,
-                 result.verdict.observed, result.hint),
+                 result.verdict.observed, result.as_json()["hint"]),
                 ("failed",
                  "A cluster has three nodes at most (the book, page 9)",
                  "three nodes at most", "there are 4", "Count them."))

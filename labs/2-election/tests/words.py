@@ -128,7 +128,10 @@ def check_vote(c: Any, msg: Dict[str, Any], granted: bool, term: int, why: str,
     else:
         is_own = msg["granted"] or not c.spec.safety
     words = {True: "granted", False: "refused"}
-    if msg["term"] != term and rule != DURABLE:
+    if msg["term"] > term:  # The node may have started an election.
+        hint = None
+    elif msg["term"] < term and (rule != DURABLE or msg["granted"] == granted):
+        rule = ALL
         hint = ("Adopt a higher term before you decide, even if you refuse the "
                 "vote. Never lower your term, and reply with your own term.")
     with c.aside(unless=is_own):

@@ -34,17 +34,7 @@ def _outcome(call: Call) -> str:
         msg = call.reply and call.reply.msg
         return OUTCOMES.get(msg["outcome"], "error") if msg else call.fate()
     text = _cell(call.result) if call.request.method == LOCAL_READ else "OK"
-    return f"{text}, {_fate(call)}" if _fate(call) else text
-
-
-def _fate(call: Call) -> str:
-    """Why the caller did not get a reply; empty if it did."""
-    budget_ms = call.args["budget_ms"]
-    deadline_us = call.request.time_us + 1000 * budget_ms
-    if call.reply and not call.fate() and \
-            min(call.reply.delivered_us) > deadline_us:
-        return f"too late for the call's timeout of {budget_ms} ms"
-    return call.fate()
+    return f"{text}, {call.fate()}" if call.fate() else text
 
 
 def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
@@ -56,7 +46,7 @@ def _rounds(run: FailedRun, calls: List[Call]) -> List[List[Call]]:
         known = latest.get(call.request.frm)
         if not known or _request(known[0]) != _request(call) or any(
                 one.request.to == call.request.to and one.result
-                and not _fate(one) for one in known) or any(
+                and not one.fate() for one in known) or any(
                 one.node == call.request.frm and
                 known[-1].request.time_us < one.began_us
                 <= call.request.time_us for one in run.commands):

@@ -1,0 +1,34 @@
+"""Picks the graded lab's lines from the nodes' logs.
+
+A log line does not name its source, so its topic decides.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Collection, Iterable, List, Tuple
+
+MAX_LINES = 6
+_PRINTED = ("stdout", "stderr")  # the topics of printf's lines
+_CALL = re.compile(rb'\b(?:LOG|log_line)\s*\(\s*"([^"\s]+)')
+_LINE = re.compile(r" *[\d.]+ +n\d+ +t\d+ +(\S+)")
+
+
+def topics_in(sources: Iterable[bytes]) -> Tuple[str, ...]:
+    """The topics under which these C files can log."""
+    topics = set(_PRINTED)
+    for source in sources:
+        topics.update(topic.decode(errors="replace")
+                      for topic in _CALL.findall(source))
+    return tuple(sorted(topics))
+
+
+def last_lines(logs: Iterable[Tuple[int, int, str]], topics: Collection[str],
+               end_us: int) -> List[str]:
+    """Takes each line's time, node and text."""
+    own = []
+    for time_us, _, text in sorted(logs, key=lambda line: line[0]):
+        found = _LINE.match(text)
+        if found and found[1] in topics and time_us <= end_us:
+            own.append(text)
+    return own[-MAX_LINES:]
