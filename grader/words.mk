@@ -2,7 +2,7 @@
 
 # Every variable that the Makefile and what it includes take from a person; no other
 # variable of theirs may have one of these names.
-GIVEN := ARGS BASE BUG BUILD CFLAGS COURSE DATA DIR FLAVOUR FORM FROM GUESTS GUIDANCE HUNT KEEP KIT \
+GIVEN := ARGS BASE BUG BUILD CFLAGS CONNECT COURSE DATA DIR FLAVOUR FORM FROM GUESTS GUIDANCE HUNT KEEP KIT \
          LAB LABS LDFLAGS MEMCHECK MEMCHECK_BASE MEMCHECK_LABS HARM PUZZLE SCENARIO TASK TOUR \
          NAME NODES OUT PART PORT SEALED SECRET SEED SINCE SPARES STAGES SUBMISSION TEST TIMEOUTS V WERROR WITH \
          $(NAMES:%=STAGE_%) $(CAPITALS) $(NAMES:%=OLDER_%) \
@@ -35,5 +35,5 @@ endif
 
 # These words are common names: where a machine's environment has them, they mean
 # something else.
-$(foreach word,DATA DIR FROM GUIDANCE NAME NODES PORT SEED TASK TEST,$(if \
+$(foreach word,CONNECT DATA DIR FROM GUIDANCE NAME NODES PORT SEED TASK TEST,$(if \
     $(filter environment,$(origin $(word))),$(eval $(word) :=)))

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Dict, List
+import pathlib
+from typing import Dict, List, Set
 
+from ..course import tasks
 from ..course.spec import Lab
 from ..engine.grading import Order
 from ..reports.explanation import Workspace
@@ -25,11 +27,35 @@ def describe(order: Order) -> Workspace:
         is_started = submission.stage(lab) is not None and \
             begun.is_begun(order.root, submission, lab)
         files = begun.untouched(order.root, submission, lab)
+        deferred = _deferred_files(order.root, lab)
         for name in users:
             if is_started:
+                is_needed = _needs_all(order, name)
                 skeletons.setdefault(name, []).extend(
-                    f"{lab.folder}/{file}" for file in files)
+                    f"{lab.folder}/{file}" for file in files
+                    if is_needed or file not in deferred)
             else:
                 unwritten.setdefault(name, []).append(lab)
     return Workspace(order.folder, order.html or order.pages, unwritten,
                      skeletons)
+
+
+def _deferred_files(root: pathlib.Path, lab: Lab) -> Set[str]:
+    """The files that no step of the first round edits."""
+    early: Set[str] = set()
+    late: Set[str] = set()
+    for task in tasks.of_lab(root / "labs" / lab.folder):
+        (late if task.is_deferred else early).update(dict(task.code))
+    return late - early
+
+
+def _needs_all(order: Order, name: str) -> bool:
+    """Whether a lab's chosen tests all lie beyond the first round. Only then
+    can a deferred file be the reason that none passes."""
+    course = next(course for course in order.courses if course.lab.name == name)
+    directory = order.root / "labs" / course.lab.folder
+    if not tasks.has_first_round(directory):
+        return True
+    checks = [tasks.checked_by(directory, test.name, test.part)
+              for test in course.tests]
+    return all(task and task.is_deferred for task in checks)
