@@ -1,4 +1,5 @@
-"""Usage: python3 -m authoring new NAME | check LAB [GRADING OPTIONS] | mutants ..."""
+"""Usage: python3 -m authoring new NAME | check LAB [GRADING OPTIONS]
+                            | mutants ..."""
 
 from __future__ import annotations
 

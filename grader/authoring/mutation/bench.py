@@ -42,7 +42,8 @@ from .nodes import BuildError, Nodes
 from .population import Mutant, Population
 
 GRADED, CHECK, HIDDEN = "graded", "check", "hidden"  # the test that failed
-SURVIVED, SAME_CODE, INVALID, ERROR = "survived", "same-code", "invalid", "error"
+SAME_CODE, INVALID = "same-code", "invalid"           # no test ran
+SURVIVED, ERROR = "survived", "error"
 
 _BUILT = "built"
 _FIRST_SEEDS = 20   # of a test; its other seeds are a separate run
@@ -73,10 +74,11 @@ class Bench:
         self._population, self._scratch = population, scratch
         kit = inputs.of_kit(root).digest[:16]
         grading = Grading(Order(
-            root=root, all_labs=labs, courses=[course], asked=[course.lab.name],
-            folder=root / "solution", flag="", reference=True, seed=1, jobs=1,
-            replay=False, stack=None, json=None, junit=None, world=SIM,
-            memory_checks=False), Report(io.StringIO()), scratch)
+            root=root, all_labs=labs, courses=[course],
+            asked=[course.lab.name], folder=root / "solution", flag="",
+            reference=True, seed=1, jobs=1, replay=False, stack=None,
+            json=None, junit=None, world=SIM, memory_checks=False),
+            Report(io.StringIO()), scratch)
         grading.build()
         if not grading.trials:
             raise GraderError(grading.grade.labs[0].runs[0].build_log or
@@ -111,14 +113,16 @@ class Bench:
 
     def _grade(self, mutant: Mutant, directory: pathlib.Path) -> Outcome:
         node = directory / "node.so"
-        built = self._results.get(mutant.name, lambda: self._build(mutant, node))
+        built = self._results.get(
+            mutant.name, lambda: self._build(mutant, node))
         if built != _BUILT:
             return Outcome(built)
         probe = self._nodes.first_probe[mutant.file] + mutant.change.statement
         passed, differing = set(), set()
         for trial in self._ordered(mutant):
             control_hash, reached = self._results.get(
-                _key(trial), functools.partial(self._control, trial, directory))
+                _key(trial),
+                functools.partial(self._control, trial, directory))
             if reached[probe] == "0":
                 continue
             failure, trace_hash = self._results.get(
@@ -132,7 +136,7 @@ class Bench:
                 differing.add(trial.spec.name)
         if not passed:
             return Outcome(SURVIVED, "no test reaches it")
-        detail = f"the trace differs in {len(differing)} of {len(passed)} tests"
+        detail = f"{len(differing)} of {len(passed)} traces differ"
         if differing:
             detail += ": " + ", ".join(sorted(differing))
         return Outcome(SURVIVED, detail)
@@ -143,7 +147,7 @@ class Bench:
         try:
             self._nodes.compile(mutant.change.apply(text), path)
         except BuildError:
-            self._nodes.compile(text, path)  # It fails too if the disk is full.
+            self._nodes.compile(text, path)  # On a full disk, this fails too.
             return INVALID
         if path.read_bytes() == self._nodes.objects[mutant.file].read_bytes():
             return SAME_CODE
@@ -158,10 +162,12 @@ class Bench:
         result = _run(replace(trial, binary=node))
         if result.status == GRADER_ERROR:
             raise GraderError(f"{trial.name}: {result.observed}")
-        failure = "" if result.passed else f"{result.status}: {result.observed}"
-        return failure, result.trace_hash
+        if result.passed:
+            return "", result.trace_hash
+        return f"{result.status}: {result.observed}", ""
 
-    def _control(self, trial: Trial, directory: pathlib.Path) -> Tuple[str, str]:
+    def _control(self, trial: Trial, directory: pathlib.Path
+                 ) -> Tuple[str, str]:
         """The trace hash, and "1" or "0" for each statement."""
         # The marks are next to the simulator, so each worker needs its own.
         simulator = directory / trial.proxy.name
@@ -172,7 +178,8 @@ class Bench:
         marks.write_bytes(bytes(self._nodes.probe_count))
         sim_process.end_idle()  # Only a child that has exited has a CPU time.
         began = _cpu_seconds()
-        result = _run(replace(trial, binary=self._nodes.probed, proxy=simulator))
+        result = _run(
+            replace(trial, binary=self._nodes.probed, proxy=simulator))
         sim_process.end_idle()
         if not result.passed:
             raise ReferenceFails("the solution of the required steps fails "
@@ -188,10 +195,12 @@ class Bench:
         return code
 
     def _ordered(self, mutant: Mutant) -> List[Trial]:
-        """Within each kind, the tests that are cheap and likely to fail come first."""
-        known, function = self._order.values, (mutant.file, mutant.change.function)
+        """Within each kind, cheap tests and likely killers come first."""
+        known = self._order.values
+        function = mutant.file, mutant.change.function
         kills = collections.Counter(
-            known.get(other.name) for other in self._population.mutants.values()
+            known.get(other.name)
+            for other in self._population.mutants.values()
             if (other.file, other.change.function) == function)
 
         def rank(trial: Trial) -> Tuple[int, bool, float]:
@@ -215,7 +224,7 @@ def _runs_of(trials: Sequence[Trial], quick: bool) -> Iterator[Trial]:
         yield replace(trial, seeds=min(trial.seeds, _FIRST_SEEDS))
         if quick or trial.seeds <= _FIRST_SEEDS:
             continue
-        if trial.spec.plan in CRASHES:  # Its seeds are the points of one scenario.
+        if trial.spec.plan in CRASHES:  # Its seeds count crash points.
             yield trial
         else:
             yield replace(trial, seed=trial.seed + _FIRST_SEEDS,
@@ -243,8 +252,10 @@ def _run(trial: Trial) -> TestResult:
 
     def check_limits(*_: object) -> None:
         if time.process_time() - began > _LIMIT_S:
-            raise _Overrun(f"{trial.name} took more than {_LIMIT_S} CPU seconds")
-        if resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > _LIMIT_MB << 10:
+            raise _Overrun(
+                f"{trial.name} took more than {_LIMIT_S} CPU seconds")
+        used_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+        if used_kb > _LIMIT_MB * 1024:
             raise _Overrun(f"{trial.name} took more than {_LIMIT_MB} MB")
 
     signal.signal(signal.SIGPROF, check_limits)

@@ -1,11 +1,11 @@
-"""Makes one-line changes to a lab's solution, and runs the lab's simulated tests
-on each. A mutant that passes every public test needs a line in
+"""Makes one-line changes to a lab's solution, and runs the lab's simulated
+tests on each. A mutant that passes every public test needs a line in
 solution/bugs/N-name/survivors.md:
 
   - NAME `FILE FUNCTION: CHANGE` CLASS: REASON
 
 The exit status is 1 for an unexplained survivor, an outdated explanation, or a
-mutant without a verdict. An interrupted run resumes, unless the kit has changed.
+mutant without a verdict. An interrupted run resumes until the kit changes.
 """
 
 from __future__ import annotations
@@ -48,8 +48,9 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
         epilog="classes:\n" + "\n".join(
             f"  {kind:<12}{text}" for kind, text in survivors.CLASSES.items()),
         formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="NAME", help="labs, or only "
-                        "some of their steps or tests (default: the core labs)")
+    parser.add_argument("names", nargs="*", metavar="NAME",
+                        help="labs, or only some of their steps or tests "
+                             "(default: the core labs)")
     parser.add_argument("--only", metavar="A,B",
                         help="only these mutants, functions or files")
     parser.add_argument("--since", metavar="COMMIT",
@@ -60,13 +61,16 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
                         help="of that sample (default: 1)")
     parser.add_argument("--unexplained", action="store_true",
                         help="skip the mutants that have an explanation")
-    parser.add_argument("--quick", action="store_true", help="skip hidden tests "
-                        "and most seeds, so that more mutants may survive")
-    parser.add_argument("--list", action="store_true", help="run nothing; list "
-                        "the mutants, and explanations whose code has changed")
+    parser.add_argument("--quick", action="store_true",
+                        help="skip hidden tests and most seeds, so that more "
+                             "mutants may survive")
+    parser.add_argument("--list", action="store_true",
+                        help="run nothing; list the mutants, and explanations "
+                             "whose code has changed")
     parser.add_argument("--diff", action="store_true",
                         help="like --list, with each mutant's diff")
-    parser.add_argument("--jobs", type=_count, default=usable_cpus(), metavar="N")
+    parser.add_argument("--jobs", type=_count, default=usable_cpus(),
+                        metavar="N")
     return parser.parse_intermixed_args(arguments)
 
 
@@ -83,8 +87,9 @@ def _select(root: pathlib.Path, populations: Sequence[Population],
         wanted = set(options.only.strip(",").split(","))
         unknown = wanted.difference(*map(_labels, mutants))
         if unknown:
-            raise UsageError(f"no mutant matches '{','.join(sorted(unknown))}'; "
-                             "--list shows their names, files and functions")
+            raise UsageError(
+                f"no mutant matches '{','.join(sorted(unknown))}'; "
+                "--list shows their names, files and functions")
         mutants = [mutant for mutant in mutants if wanted & _labels(mutant)]
     if options.since:
         for population in populations:
@@ -103,13 +108,15 @@ def _required_tests(root: pathlib.Path, course: Course, population: Population
     directory = root / "labs" / population.folder
     omitted = set()
     for task in tasks.of_lab(directory)[len(population.tasks):]:
-        omitted |= {test.name for test in tasks.tests_of(directory, task, course.tests)}
+        for test in tasks.tests_of(directory, task, course.tests):
+            omitted.add(test.name)
     return Course(course.lab, tuple(
-        test for test in course.tests if test.graded or test.name not in omitted))
+        test for test in course.tests
+        if test.graded or test.name not in omitted))
 
 
-def _grade_all(bench: Bench, mutants: Sequence[Mutant], jobs: int, report: Report
-               ) -> Dict[str, Outcome]:
+def _grade_all(bench: Bench, mutants: Sequence[Mutant], jobs: int,
+               report: Report) -> Dict[str, Outcome]:
     """Prints a line for each mutant."""
     outcomes: Dict[str, Outcome] = {}
 
@@ -119,14 +126,16 @@ def _grade_all(bench: Bench, mutants: Sequence[Mutant], jobs: int, report: Repor
         except ReferenceFails as error:
             return error
 
-    def record(mutant: Mutant, outcome: Union[Outcome, ReferenceFails]) -> None:
+    def record(mutant: Mutant,
+               outcome: Union[Outcome, ReferenceFails]) -> None:
         if isinstance(outcome, ReferenceFails):
             raise outcome
         outcomes[mutant.name] = outcome
         total = str(len(mutants))
         detail = outcome.detail.partition(":")[0]
         report.line(f"[{len(outcomes):{len(total)}}/{total}] {mutant.name} "
-                    f"{mutant.change.function:<24} {outcome.verdict:<9} {detail}".rstrip())
+                    f"{mutant.change.function:<24} {outcome.verdict:<9} "
+                    f"{detail}".rstrip())
 
     waiting, workers = list(mutants), Workers([])
     try:
@@ -134,8 +143,9 @@ def _grade_all(bench: Bench, mutants: Sequence[Mutant], jobs: int, report: Repor
             while waiting and len(workers) < jobs:
                 mutant = waiting.pop(0)
                 bench.refresh()
-                workers.start_task(Task(mutant.name, functools.partial(grade, mutant),
-                                        functools.partial(record, mutant)))
+                workers.start_task(Task(
+                    mutant.name, functools.partial(grade, mutant),
+                    functools.partial(record, mutant)))
             report.live(f"testing {', '.join(workers.names())}")
             workers.wait(1.0)
     finally:
@@ -148,12 +158,14 @@ def _grade_all(bench: Bench, mutants: Sequence[Mutant], jobs: int, report: Repor
 
 def _run_lab(root: pathlib.Path, labs: Sequence[Lab], course: Course,
              population: Population, mutants: Sequence[Mutant],
-             options: argparse.Namespace, report: Report) -> Mapping[str, Outcome]:
+             options: argparse.Namespace, report: Report
+             ) -> Mapping[str, Outcome]:
     if options.list or options.diff or not mutants:
         for mutant in mutants:
             report.line(survivors.entry_for(mutant))
-            for line in population.diff(mutant).splitlines() if options.diff else ():
-                report.line(line)
+            if options.diff:
+                for line in population.diff(mutant).splitlines():
+                    report.line(line)
         return {}
     report.live(f"building {course.lab.binary}")
     build = root / build_word()
@@ -164,11 +176,12 @@ def _run_lab(root: pathlib.Path, labs: Sequence[Lab], course: Course,
         return _grade_all(bench, mutants, options.jobs, report)
 
 
-def _run(root: pathlib.Path, options: argparse.Namespace, report: Report) -> int:
+def _run(root: pathlib.Path, options: argparse.Namespace, report: Report
+         ) -> int:
     courses = [Course(course.lab, course.lab.with_checks(course.tests))
                for course in discover.with_more_tests(
-                   root / "solution" / "hidden", discover.load_all(root / "labs"),
-                   hidden=True)]
+                   root / "solution" / "hidden",
+                   discover.load_all(root / "labs"), hidden=True)]
     chosen = names.choose(courses, options.names)[0]
     populations, explanations = [], []
     for course in chosen:
@@ -180,16 +193,21 @@ def _run(root: pathlib.Path, options: argparse.Namespace, report: Report) -> int
     selected = _select(root, populations, options)
     labs = [course.lab for course in courses]
     problems, totals = [], []
-    for course, population, explained in zip(chosen, populations, explanations):
-        mutants = [mutant for mutant in selected if mutant.folder == population.folder
+    for course, population, explained in zip(
+            chosen, populations, explanations):
+        mutants = [mutant for mutant in selected
+                   if mutant.folder == population.folder
                    and not (options.unexplained and mutant.name in explained)]
-        heading = f"{population.folder}: {len(mutants)} of {len(population.mutants)} mutants"
+        heading = (f"{population.folder}: {len(mutants)} of "
+                   f"{len(population.mutants)} mutants")
         if mutants:
             report.line(heading)
-        outcomes = _run_lab(root, labs, course, population, mutants, options, report)
+        outcomes = _run_lab(root, labs, course, population, mutants,
+                            options, report)
         problems += summary.problems(population, explained, outcomes)
         if mutants and not outcomes:
-            heading += f" ({summary.classes([mutant.name for mutant in mutants], explained)})"
+            listed = [mutant.name for mutant in mutants]
+            heading += f" ({summary.classes(listed, explained)})"
         totals += [heading, *summary.counts(explained, outcomes)]
     for line in (*problems, "", *totals):
         report.line(line)

@@ -18,7 +18,8 @@ class Memo:
 
     def refresh(self) -> None:
         """Reads what other processes have added."""
-        with contextlib.suppress(FileNotFoundError), self._path.open("rb") as file:
+        with contextlib.suppress(FileNotFoundError), \
+                self._path.open("rb") as file:
             file.seek(self._read_bytes)
             data = file.read().rpartition(b"\n")[0]
             self._read_bytes += len(data)

@@ -83,7 +83,8 @@ class Source(Parser):
                 edits += self._swap(parsed, by_start[parsed.last + 1])
             for edit in edits:
                 start = self.start(edit.first)
-                around = parsed.parent if edit.operator == "jump" else parsed.own
+                is_jump = edit.operator == "jump"
+                around = parsed.parent if is_jump else parsed.own
                 yield Change(
                     parsed.function, self.source.count("\n", 0, start) + 1,
                     edit.operator, start, self._text(edit.first, edit.last),
@@ -144,7 +145,7 @@ class Source(Parser):
             f"{self._text_of(lower.own)} before {self._text_of(upper.own)}")
 
     def _reach(self, at: int, step: int, stops: Sequence[str]) -> int:
-        """The last token in a direction before a stop or the enclosing bracket."""
+        """The last token before a stop or the enclosing bracket."""
         inner, outer = (OPEN, CLOSE) if step > 0 else (CLOSE, OPEN)
         at += step
         while self.tokens[at] not in (*stops, *outer):
@@ -153,7 +154,8 @@ class Source(Parser):
 
     def _operand_around(self, at: int) -> str:
         stops = (*_STOPS, "&&")
-        return self._text(self._reach(at, -1, stops), self._reach(at, 1, stops))
+        return self._text(self._reach(at, -1, stops),
+                          self._reach(at, 1, stops))
 
     def _text(self, first: int, last: int) -> str:
         return self.source[self.start(first):self.end(last)]

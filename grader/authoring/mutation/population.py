@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 import difflib
 import hashlib
 import pathlib
@@ -10,6 +11,7 @@ import subprocess
 import tempfile
 from typing import Counter, Dict, NamedTuple, Set, Tuple
 
+from conclave.common.c_source import without_comments
 from conclave.common.failure import GraderError
 from skeleton import make_skeleton
 
@@ -35,10 +37,13 @@ def mutants_in(folder: str, file: str, text: str) -> Dict[str, Mutant]:
     mutants = {}
     for change in Source(text).changes():
         key = (change.function, change.operator, change.context,
-               "".join(change.old.split()))
+               "".join(without_comments(change.old).split()))
         seen[key] += 1
         identity = repr((folder, file, (*key, str(seen[key]))))
         name = hashlib.sha256(identity.encode()).hexdigest()[:8]
+        if seen[key] > 1:
+            change = dataclasses.replace(
+                change, summary=f"{change.summary} #{seen[key]}")
         mutants[name] = Mutant(name, folder, file, change)
     return mutants
 
@@ -73,7 +78,8 @@ class Population:
 def names_at(root: pathlib.Path, folder: str, commit: str) -> Set[str]:
     """The names of a lab's mutants in a git commit. Raises GraderError."""
     archive = subprocess.run(
-        ["git", "archive", "--", commit, f"labs/{folder}", f"solution/{folder}"],
+        ["git", "archive", "--", commit,
+         f"labs/{folder}", f"solution/{folder}"],
         cwd=root, capture_output=True)
     if archive.returncode:
         raise GraderError(f"cannot read {folder} from the commit '{commit}': "

@@ -26,7 +26,8 @@ _VERDICTS = {
 def problems(population: Population, explained: Mapping[str, Explanation],
              outcomes: Mapping[str, Outcome]) -> List[str]:
     """The lines that say what an author must do; none if nothing is wrong."""
-    outdated = [f"{entry.place}: the code of {name} has changed ({entry.summary})"
+    outdated = [f"{entry.place}: the code of {name} has changed "
+                f"({entry.summary})"
                 for name, entry in explained.items()
                 if name not in population.mutants]
     errors: List[str] = []
@@ -46,7 +47,8 @@ def problems(population: Population, explained: Mapping[str, Explanation],
                 unexplained += [survivors.entry_for(mutant), f"    {detail}"]
         elif verdict in (GRADED, CHECK) or \
                 verdict == HIDDEN and entry.kind != ELSEWHERE:
-            outdated.append(f"{entry.place}: {name} does not survive; {detail}")
+            outdated.append(
+                f"{entry.place}: {name} does not survive; {detail}")
     lines = []
     for heading, rows in (
             ("These got no verdict, which is a bug in the test or the grader:",
@@ -62,16 +64,19 @@ def problems(population: Population, explained: Mapping[str, Explanation],
 
 def classes(names: Iterable[str], explained: Mapping[str, Explanation]) -> str:
     found = collections.Counter(
-        explained[name].kind if name in explained else "without an explanation"
+        explained[name].kind if name in explained
+        else "without an explanation"
         for name in names)
-    return ", ".join(f"{count} {kind}" for kind, count in sorted(found.items()))
+    return ", ".join(f"{count} {kind}"
+                     for kind, count in sorted(found.items()))
 
 
-def counts(explained: Mapping[str, Explanation], outcomes: Mapping[str, Outcome]
-           ) -> List[str]:
+def counts(explained: Mapping[str, Explanation],
+           outcomes: Mapping[str, Outcome]) -> List[str]:
     lines = []
     for verdict, text in _VERDICTS.items():
-        names = [name for name in outcomes if outcomes[name].verdict == verdict]
+        names = [name for name in outcomes
+                 if outcomes[name].verdict == verdict]
         if verdict in (SURVIVED, HIDDEN):
             text += f": {classes(names, explained)}"
         if names:

@@ -172,6 +172,7 @@ class Planted(unittest.TestCase):
         strays = [path.name for path in BUGS.rglob("*") if path.is_file()
                   and path.suffix != ".patch"
                   and path.name not in ("README.md", "unguarded.md",
+                                        "survivors.md",
                                         "explored.md")]
         strays += [path.name for path in SOLUTION.glob("right/*/*")
                    if not path.with_suffix(".patch").is_file()]

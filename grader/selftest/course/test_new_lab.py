@@ -6,6 +6,7 @@ faulty ones."""
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -14,7 +15,7 @@ import unittest
 from paths import ROOT, SELFTEST
 from shared_objects import share_objects
 
-SLOW = 35
+SLOW = 45
 LIMIT_S = 900
 # As in a terminal: nothing of this build is inherited.
 ENV = {name: value for name, value in os.environ.items() if name not in (
@@ -62,6 +63,30 @@ class NewLab(unittest.TestCase):
         self.assertEqual(self.grade("--submission", "labs", "--world", "sim"),
                          {"made/doubles": "failed",
                           "made/doubles_for_others": "failed"})
+
+    def test_each_mutant_of_the_template_is_caught_or_explained(self):
+        command = "make", "-s", "mutants", "LAB=bids"
+        output = self.run_it(*command, fine=(2,))
+        self.assertRegex(output, r"bid_place +graded +bids/")
+        entries = re.findall(r"(?m)^- \w+ `.*", output)
+        self.assertEqual([entry.split("`")[1] for entry in entries], [
+            "bids.c bid_place: >= in amount > highest",
+            "bids.c await_bid_fetch: without buf_free(&bid)"])
+        path = self.kit / "solution/bugs/50-bids/survivors.md"
+        self.addCleanup(path.unlink)
+        path.write_text("".join(f"{entry} harmless: a reason.\n"
+                                for entry in entries))
+        results, = self.kit.glob("build/mutants/50-bids/results-*")
+        before = results.stat().st_mtime_ns
+        self.assertIn("2 survived: 2 harmless", self.run_it(*command))
+        self.assertEqual(results.stat().st_mtime_ns, before)
+
+        # No result outlives a change of a test, and a wrong test kills nothing.
+        tests = self.kit / "labs/50-bids/tests.py"
+        self.addCleanup(tests.write_text, tests.read_text())
+        tests.write_text(tests.read_text().replace("== amount", "!= amount"))
+        self.assertIn("the solution of the required steps fails bids/",
+                      self.run_it(*command, fine=(2,)))
 
     def test_the_template_passes_its_check_and_faulty_labs_do_not(self):
         check = "make", "-s", "check-lab", "LAB=bids"
