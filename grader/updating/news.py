@@ -23,6 +23,7 @@ class News:
         self._update = update
         self._labs = {lab: self._of_tests(lab) for lab in update.begun}
         self._safety = self._of_safety()
+        self._old_kit = number_of(update.into, update.old)
         self._steps = {lab: steps.Steps(update.into / "labs" / lab,
                                         update.kit / "labs" / lab)
                        for lab in update.begun}
@@ -84,6 +85,11 @@ class News:
                 lines += [f"Lab {lab_names.number_of(lab)}:",
                           *(_wrapped(line) for line in news)]
         lines += self._safety
+        if self._old_kit == "1.8" != number_of(update.kit, update.new):
+            lines += ["`--restore N` and `--changes N` now count from the "
+                      "oldest checkpoint, not from the newest.",
+                      "`make learn ARGS=--checkpoints` shows the numbers "
+                      "(docs/upgrading.md)."]
         return lines + [f"- {sentence}" for sentence in update.told]
 
     def _of_safety(self) -> List[str]:
