@@ -1,6 +1,6 @@
 """Points follow harm, also in a solution that has several faults at once.
 
-habits/ holds a solution of labs 2 and 3 whose design is not the reference's,
+habits/ holds a solution of labs 2, 3 and 5 whose design is not the reference's,
 and patches that give it habits seen in students' code. A model wrote both, and
 labelled the harm. The patches of one lab can be combined.
 """
@@ -18,12 +18,13 @@ from conclave.reports.report import Report
 from full_run import IS_FULL
 from paths import ROOT
 
-SLOW = 25
+SLOW = 45
 HABITS = pathlib.Path(__file__).with_name("habits")
-LABS = {"election": "2-election", "replication": "3-replication"}
+LABS = {"election": "2-election", "replication": "3-replication", "kv": "5-kv"}
 SEEDS = range(5 if IS_FULL else 1)
 SAMPLE = ("vote-reply-has-earlier-term", "heartbeat-clears-vote",
-          "success-means-all-entries", "commits-old-terms", "no-no-op")
+          "success-means-all-entries", "commits-old-terms", "no-no-op",
+          "write-has-rpc-timeout", "old-request-is-a-repeat", "wrong-sum")
 
 
 def habits_of(lab):
@@ -89,6 +90,9 @@ class Habits(unittest.TestCase):
         self.assertLessEqual(
             100 - price("election", *minor, "heartbeat-clears-vote"),
             0.85 * kept)
+
+    def test_reads_through_the_log_cost_the_ten_points_of_the_assignment(self):
+        self.assertEqual(price("kv", "reads-through-the-log"), 10)
 
     def test_the_summary_counts_inverted_pairs(self):
         self.assertEqual(

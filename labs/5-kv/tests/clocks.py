@@ -25,10 +25,11 @@ async def never_comes_back(c):
     leader. By the new leader's clock, the key would not have expired yet.
     Later, node 1 is down for 20 s, receives a snapshot, and immediately
     becomes the leader."""
-    first = await leader(c)
-    await says(c, first, b"OK", "SET", "mortal", "x", "PX", 5400)
+    lead = await lead_of(c)
+    await says(c, lead, b"OK", "SET", "mortal", "x", "PX", 5400)
     await c.sleep(2100)
-    await says(c, first, None, "GET", "mortal", rule=EXPIRY)
+    await says(c, lead, None, "GET", "mortal", rule=EXPIRY)
+    first = lead.node
     await c.kill(first)
     second = await lead_of(c)
     with c.hint("A read may report a key as expired only after a KV_TICK has "
@@ -60,11 +61,12 @@ async def never_comes_back(c):
 async def lock_holds(c):
     """The followers' wall clocks are a minute slow, and the leader crashes.
     Later the new leader's wall clock jumps forward and backward."""
-    first = await leader(c)
+    lead = await lead_of(c)
+    first = lead.node
     for other in c.ids:
         if other != first:
             await c.jump_wall(other, -60_000)
-    await says(c, first, b"OK", "SET", "lock", "me", "PX", 3000)
+    await says(c, lead, b"OK", "SET", "lock", "me", "PX", 3000)
     await c.kill(first)
     second = await lead_of(c)
     await says(c, second, b"me", "GET", "lock", rule=EXPIRY)
@@ -81,7 +83,7 @@ async def lock_holds(c):
             await says(c, second, None, "GET", "lock", rule=EXPIRY)
 
 
-@test("Replicas with different clocks have the same state", part="B", points=2,
+@test("Replicas with different clocks have the same state", part="B", points=1,
       nodes=3, config=BRISK, start=False, needs="sets_and_gets", rule=STATE,
       about="snapshot-equal", safety=True)
 async def clocks_differ(c):

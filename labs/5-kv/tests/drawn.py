@@ -10,6 +10,7 @@ from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of
 
+from . import _harm
 from .store_model import (READS, SESSIONS_MAX, Model, Words, draw, in_words,
                           is_so)
 from .words import (ALONE, BOUND, COMMANDS, EXPIRY, ONCE, STATE,
@@ -129,10 +130,20 @@ class Drawn:
         self.c.check(
             is_so(wanted, reply, error), node=self.node, rule=rule, hint=hint,
             violates="one-store" if _is_other_value(words, wanted, reply)
-            else "",
+            else _harm.unsafe_if(self.c, self._shows_wrong_value(words, wanted, reply)),
             subject=subject_of(words),
             expected=f"{describe(words)} returns {in_words(wanted)}",
             observed=f"node {self.node} returned {describe_reply(reply)}")
+
+    def _shows_wrong_value(self, words: Words, wanted: Any, reply: Any) -> bool:
+        """Also true for a lost or deleted value, but not for one that only
+        outlives its expiry."""
+        if words[0] == "GETM":
+            wanted, reply = (pair[0] if isinstance(pair, list) and pair else pair
+                             for pair in (wanted, reply))
+        has_expired = any(key in self.model.gone for key in words[1:])
+        return words[0] in ("GET", "GETM", "MGET") and not has_expired \
+            and _harm.is_wrong_value(wanted, reply)
 
     def why(self, words: Words, wanted: Any, reply: Any) -> Why:
         """Whose rule a wrong answer breaks."""

@@ -109,8 +109,10 @@ async def time_kept(c):
     await c.disk.set(one, sync_us=25_000)
     await c.kill(one)
     await c.start(one)
-    await c.kv.client().run("SET", "lock", "me", "PX", 60_000)
+    locked = asyncio.ensure_future(c.kv.client().run("SET", "lock", "me", "PX", 60_000))
+    await asyncio.wait([locked], timeout=3)  # A store with a timeout needs the fast disk.
     await c.disk.set(one, sync_us=0)
+    await locked
     with c.hint("expires_in_ms counts from the state's time, which can be "
                 "later than the entry's timestamp."):
         await says(c, one, b"me", "GET", "lock", rule=EXPIRY)
@@ -123,6 +125,18 @@ async def time_kept(c):
     with c.hint("The time is part of the state, so include the time in the "
                 "snapshot."):
         await says(c, one, None, "GET", "mortal", rule=EXPIRY)
+
+
+async def _check_expiry_cleared(c: Cluster, node: int) -> None:
+    """An expiry that stays by mistake deletes an acknowledged value."""
+    for words, reply in ((("SET", "k", "1"), b"OK"), (("SET", "k", "1", "XX"), b"OK"),
+                         (("PERSIST", "k"), 1), (("PEXPIRE", "k", HOUR_MS), 1)):
+        await says(c, node, b"OK", "SET", "k", "1", "PX", 500)
+        await says(c, node, reply, *words)
+        await c.sleep(600)
+        with c.hint("This write replaces the key's expiry. An expires_in_ms of 0 "
+                    "means that the key never expires."):
+            await says(c, node, b"1", "GET", "k")
 
 
 @test("Replacing a value clears its expiry, and modifying it keeps the "
@@ -142,6 +156,8 @@ async def expiry_kept(c):
     await number(c, one, "CAS", "cas", version, "2")
     await says(c, one, b"OK", "SET", "kept", "2", "KEEPTTL")
     await says(c, one, b"OK", "SET", "kept if there", "2", "XX", "KEEPTTL")
+    if c.kit_at_least("1.10") and c.proxy.name == "sim":
+        await _check_expiry_cleared(c, one)
     for key, is_kept in (("set", False), ("incr", True), ("append", True),
                          ("cas", False), ("kept", True),
                          ("kept if there", True)):

@@ -9,12 +9,13 @@ from conclave import follow, leads, test
 from conclave.common.resp import encode_command
 from conclave.language.client import describe, describe_reply
 
+from . import _harm
 from .words import (BRISK, COMMANDS, FRONT, SLOW, WRITES, check_answer,
                     in_one_reign, leader, says, word_of)
 
 
 @test("Pipelined commands are executed and answered in order",
-      part="B", points=2, nodes=3, config=BRISK, needs="sets_and_gets",
+      part="B", points=1, nodes=3, config=BRISK, needs="sets_and_gets",
       rule=WRITES)
 async def pipelined(c):
     """One connection sends 500 commands at once: counters, writes, refused
@@ -34,7 +35,9 @@ async def pipelined(c):
         before = "nothing"
         for place, (words, want) in enumerate(batch):
             reply = await client.reply()
+            is_harm = words[0] == "GET" and _harm.is_wrong_value(want, reply)
             check_answer(c, (word_of(reply) or reply) == want, reply, node=one,
+                         violates=_harm.unsafe_if(c, is_harm),
                          expected=f"{describe(words)}, command {place + 1} of "
                                   f"500, returns {want!r}",
                          observed=f"{describe_reply(reply)}; the previous "
@@ -117,7 +120,7 @@ async def connections(c):
 
 @test("Commands may arrive in fragments, and invalid commands change "
       "nothing", part="B",
-      points=2, nodes=1, config=dict(BRISK), needs="sets_and_gets", rule=FRONT)
+      points=1, nodes=1, config=dict(BRISK), needs="sets_and_gets", rule=FRONT)
 async def pieces(c):
     """The client sends a command one byte at a time. It also sends commands
     with too many, too few or overlong arguments, and bytes that are not a

@@ -10,6 +10,7 @@ from typing import Any
 
 from conclave import Clients, exploration, test
 
+from . import _harm
 from .words import BRISK, EXPIRY, READS, equal_states, others
 
 async def finish(c: Any, clients: Clients, least: int) -> None:
@@ -103,6 +104,7 @@ async def _mortal(c: Any, others_too: Clients) -> None:
                 return
             value = await kv.run("GET", key)
             c.check(value in ((None,) if is_gone else (None, b"x")),
+                    violates=_harm.unsafe_if(c, isinstance(value, bytes) and value != b""),
                     expected=f"'{key}', which no client sets again, is "
                     + ("still expired" if is_gone else "either expired or "
                                                        "still set to 'x'"),

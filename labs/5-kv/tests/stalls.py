@@ -6,11 +6,13 @@
 In each run something is written, the leader is stalled, and clients ask what
 depends on those writes. None is answered during the stall; all are answered
 rightly after it. Reads, writes and sessions each bring their own commands.
+In a safety test, a truthful refusal is incidental, and its client tries again.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from typing import Any, Awaitable, Callable, List, NamedTuple, Sequence
 
 from conclave import Cluster, Follower, RespError, follow, leads, power_cut
@@ -19,6 +21,7 @@ from conclave.language._durations import check_prompt
 from conclave.language.client import describe, describe_reply
 from conclave.observed.key_history import subject_of
 
+from . import _harm
 from .store_model import READS, Words, in_words, is_so
 from .words import ANSWERS, REFUSALS, SLOW, STATE, says, word_of
 
@@ -38,6 +41,8 @@ RESTORED = ("node 1 is the leader after restarting from a snapshot and no "
             "follower stores its no-op")
 
 _LIMIT_S = 10
+# In place of a reply: the refusal has been charged, and the client gave up.
+_GAVE_UP = object()
 # These show a stale state or a repeated write. Part A checks other replies.
 _TELL_OF_STATE = ("GET", "MGET", "REQ")
 _READ_HINT = ("Every read must wait for four conditions: an entry of the "
@@ -58,7 +63,8 @@ class Ask(NamedTuple):
     key: str = ""     # of a write: it stands in no other packet
 
     def is_read(self) -> bool:
-        return all(words[0] in READS for words in self.commands)
+        return all(words[3 if words[0] == "REQ" else 0] in READS
+                   for words in self.commands)
 
     def text(self) -> str:
         return ", ".join(map(describe, self.commands))
@@ -88,6 +94,11 @@ class Stalls:
         self.turn = 0
         self.asks: List[Ask] = []
         self.tasks: List["asyncio.Future[Any]"] = []   # one for each ask
+        self._is_stalled = False
+        self._deposed = asyncio.Event()
+        self._retrying = asyncio.Lock()  # Retries take turns, to avoid overload.
+        self._stored: List[Any] = []   # the log before the clients asked
+        self._lost: List[Ask] = []     # an earlier copy may be in the log
 
     async def run(self, stall: str, is_deposed: bool = False) -> None:
         """One stall. If it ends with the leadership, others replace what was
@@ -137,6 +148,7 @@ class Stalls:
         """The stall is over."""
         self.c.note("the followers reply, and store every entry that they are "
                     "sent")
+        self._is_stalled = False
         for seat in self.seats:
             seat.most = None
             await seat.release()
@@ -165,13 +177,16 @@ class Stalls:
     async def ask(self, stall: str) -> None:
         """Each packet comes from a client of its own. None is answered."""
         self.c.note(stall)
+        self._is_stalled = True
+        self._deposed.clear()
+        self._stored = list(max((seat.log for seat in self.seats), key=len))
         self.c.rng.shuffle(self.asks)
         self.tasks = [asyncio.ensure_future(self._reply_to(one))
                       for one in self.asks]
         # A follower that lags may be asked no sooner than by a heartbeat.
         await self.c.sleep(200 if stall == SILENT else 800)
         for one, task in zip(self.asks, self.tasks):
-            if task.done():
+            if task.done() and task.result() is not _GAVE_UP:
                 self.c.check(
                     False, expected=f"{one.text()} gets no reply as long as "
                                     f"{stall}",
@@ -179,6 +194,34 @@ class Stalls:
                     + describe_reply(task.result()), node=1, hint=one.hint())
 
     async def _reply_to(self, one: Ask) -> Any:
+        reply = await self._send(one)
+        if not self._excuse_refusal(one, reply):
+            return reply
+        async with self._retrying:
+            for pause_ms in _harm.retry_pauses_ms(self.c):
+                with contextlib.suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(self._deposed.wait(), pause_ms / 1000)
+                if self._deposed.is_set() or not all(
+                        _harm.can_retry(words, reply) for words in one.commands):
+                    return _GAVE_UP
+                reply = await self._send(one)
+                if not self._excuse_refusal(one, reply):
+                    break
+        return reply
+
+    def _excuse_refusal(self, one: Ask, reply: Any) -> bool:
+        """Charges a leader's refusal as incidental, or returns False."""
+        is_refused = word_of(reply) in _harm.TRY_AGAIN or \
+            self._is_stalled and word_of(reply) == "NOSESSION"
+        if not (is_refused and self.c.spec.safety) or self._deposed.is_set():
+            return False
+        self._check_truthful(one, reply, self.term)
+        if word_of(reply) == "LOST":
+            self._lost.append(one)
+        _harm.charge_refusal(self.c, 1, one.text(), reply)
+        return True
+
+    async def _send(self, one: Ask) -> Any:
         client = await self.c.client(1)
         await client.send(b"".join(encode_command(*words)
                                    for words in one.commands))
@@ -229,6 +272,8 @@ class Stalls:
                 observed=f"node 1 returned {describe_reply(reply)}")
 
     def _check_answer(self, one: Ask, reply: Any) -> None:
+        if reply is _GAVE_UP:
+            return
         error = str(reply) if isinstance(reply, RespError) else ""
         with self.c.aside(unless=one.commands[-1][0] in _TELL_OF_STATE):
             self.c.check(
@@ -242,6 +287,7 @@ class Stalls:
         stores the no-ops of two other leaders, and learns of the first that it
         is committed. In every second turn that first one is what it hears."""
         self.c.note("the followers move to a higher term")
+        self._deposed.set()
         led, log = self.term, list(self.seats[0].log)
         leaders = list(self.seats[:2])
         if self.turn % 2 == 0:
@@ -256,9 +302,9 @@ class Stalls:
                 "After every await_, check that this node is still the leader "
                 "in the same term.")
         for one, reply in zip(self.asks, replies):
-            if may_answer and word_of(reply) not in REFUSALS:
+            if may_answer and word_of(reply) not in _harm.TRY_AGAIN:
                 self._check_answer(one, reply)
-            else:
+            elif reply is not _GAVE_UP:
                 self._check_refusal(one, reply, led)
         for seat in leaders:
             await self._lead(seat, log)
@@ -278,23 +324,30 @@ class Stalls:
             words = ("MOVED", "CLUSTERDOWN")
             why += (", so other nodes may have newer values, and a read never "
                     "returns LOST")
-        elif one.key and any(
-                one.key.encode() in entry[1] and entry not in seat.log
-                for seat in self.seats for msg in seat.sent_since(0, term)
-                for entry in msg["entries"]):
-            words = ("LOST",)
-            why += (", and a follower that was sent the entry may still "
-                    "commit it")
-        with self.c.aside(unless=not (one.is_read() and word_of(reply))):
+        self._check_truthful(one, reply, term)
+        is_harmless = word_of(reply) == "BUSY" or one.is_read() and word_of(reply)
+        with self.c.aside(unless=not is_harmless):
             self.c.check(
                 word_of(reply) in words, node=1, rule=ANSWERS,
                 expected=f"{one.text()} returns {' or '.join(words)}: "
-                + why, observed=f"node 1 returned {describe_reply(reply)}",
-                hint="MOVED means that the write was not executed. A client "
-                     "that receives MOVED retries at another node. If the "
-                     "first attempt also takes effect, the write is executed "
-                     "twice."
-                     if words == ("LOST",) else None)
+                + why, observed=f"node 1 returned {describe_reply(reply)}")
+
+    def _check_truthful(self, one: Ask, reply: Any, term: int) -> None:
+        """Once a write's entry has been sent, the only true refusal is LOST."""
+        if not one.key or word_of(reply) == "LOST" or one in self._lost:
+            return
+        was_sent = any(
+            one.key.encode() in entry[1] and entry not in self._stored
+            for seat in self.seats for msg in seat.sent_since(0, term)
+            for entry in msg["entries"])
+        self.c.check(
+            not was_sent, node=1, rule=ANSWERS,
+            expected=f"{one.text()} returns LOST if node 1 stops waiting: a "
+                     "follower that was sent the entry may still commit it",
+            observed=f"node 1 returned {describe_reply(reply)}",
+            hint="MOVED, CLUSTERDOWN and BUSY mean that the write was not "
+                 "executed, so the client sends it again. If the first attempt "
+                 "also takes effect, the write is executed twice.")
 
 
 async def stalled(c: Cluster, prepare: Prepare, first: Sequence[Ask] = ()

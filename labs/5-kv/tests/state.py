@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
-from conclave import RESTORE, test
+from conclave import RESTORE, Cluster, test
 from conclave.common.resp import encode_command
 from conclave.common.tolerance import TOLERANCE_MS
 from conclave.language.client import describe
 
-from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, leader, number,
-                    says, version_of)
+from . import _harm
+from .words import (ALONE, COMMANDS, HOUR_MS, STATE, VERSIONS, _retried, leader,
+                    number, says, version_of, word_of)
 
 KIB = 1024
 MAX_KEYS = 1023  # a request has up to 1024 words, and one is its name
@@ -155,6 +156,16 @@ async def versions(c):
             observed=f"version {again}")
 
 
+async def _check_stale_cas(c: Cluster, node: int, version: int) -> None:
+    """The key 'k' has been written since it had this version."""
+    reply = await c.cmd(node, "CAS", "k", version, "C")
+    is_overwritten = isinstance(reply, int) and await c.cmd(node, "GET", "k") == b"C"
+    c.check(word_of(reply) == "VERSION", node=node,
+            violates=_harm.unsafe_if(c, is_overwritten),
+            expected=f"CAS k {version} C returns -VERSION",
+            observed=f"node {node} returned {reply!r}")
+
+
 @test("CAS compares versions, not values", part="A", points=2, nodes=1,
       config=ALONE, needs="sets_and_gets", rule=VERSIONS)
 async def compare_and_set(c):
@@ -173,7 +184,7 @@ async def compare_and_set(c):
     await says(c, one, b"OK", "SET", "k", "A")
     with c.hint("If a key's value is changed and then changed back, the key "
                 "still gets a new version."):
-        await says(c, one, "-VERSION", "CAS", "k", fresh, "C", rule=VERSIONS)
+        await _check_stale_cas(c, one, fresh)
     await says(c, one, b"A", "GET", "k")
     latest = await version_of(c, one, "k", b"A")
     refusal = await says(c, one, "-VERSION", "CAS", "k", latest + 1, "C")
@@ -186,6 +197,8 @@ async def compare_and_set(c):
     await says(c, one, b"C", "GET", "k")
     many = [word for step in range(200) for word in (f"new {step}", "x")]
     await says(c, one, 0, "MSETNX", "k", "D", *many)
+    if c.kit_at_least("1.10"):
+        await says(c, one, None, "GET", many[-2])
     await says(c, one, 1, "EXISTS", "k", *many[::2])
     await says(c, one, b"OK", "SET", "k", "D", "XX", "EXAT", 1)
     await says(c, one, None, "GET", "k")
@@ -199,8 +212,16 @@ async def compare_and_set(c):
     await says(c, one, None, "GET", "k")
     again = await number(c, one, "CAS", "k", 0, "A", rule=VERSIONS)
     c.check(again > written, expected=f"a version above {written}",
+            violates=_harm.unsafe_if(c, again in (fresh, latest, written)),
             observed=f"version {again}; a client that still holds version "
                      f"{fresh} would mistake the new key for the old one")
+
+
+async def _reports_life(c: Cluster, node: int, key: str, life_ms: int) -> bool:
+    """Whether PTTL is about right for a key that was just set. Otherwise, it
+    says nothing about what a snapshot has kept."""
+    left_ms = await number(c, node, "PTTL", key)
+    return life_ms / 2 < left_ms <= life_ms
 
 
 @test("A snapshot contains the whole state", part="A", points=2, nodes=1,
@@ -218,6 +239,7 @@ async def snapshot(c):
     for step in range(0, 40, 3):
         await says(c, one, 1, "DEL", f"key {step}")
     await says(c, one, b"OK", "SET", "mortal", "x", "EX", 5000)
+    has_ttl = await _reports_life(c, one, "mortal", 5_000_000)
     before = [await c.cmd(one, "GETM", f"key {step}") for step in range(40)]
     await says(c, one, b"OK", "SET", "newest", "x")
     await says(c, one, 1, "DEL", "newest")
@@ -250,10 +272,10 @@ async def snapshot(c):
                 hint="The snapshot must hold last_version, which can be higher "
                      "than the version of every key.")
         left = await number(c, one, "TTL", "mortal")
-        c.check(0 < left <= 5000, expected="the key 'mortal' still has an "
-                                           "expiry",
-                observed=f"TTL {left}", rule=STATE,
-                hint="The snapshot must hold the expiry of every key.")
+        with c.aside(unless=has_ttl or left < 0):
+            c.check(0 < left <= 5000, observed=f"TTL {left}", rule=STATE,
+                    expected="the key 'mortal' still has an expiry",
+                    hint="The snapshot must hold the expiry of every key.")
         await says(c, one, 40 - 14 + 6, "DBSIZE")
         if life == 0:
             await says(c, one, b"OK", "SNAPSHOT", rule=STATE)
@@ -266,12 +288,30 @@ _WATCHED = [words[1] for words in _CHANGES]
 
 
 async def _change(c, client, turn):
-    """A transaction that hangs on the versions of keys, and their changes."""
+    """A transaction that hangs on the versions of keys, and their changes.
+    Returns whether the transaction was refused."""
     commands = (("MULTI",), ("SET", "turn", turn), ("EXEC",), *_CHANGES)
     await client.send(b"".join(encode_command(*words) for words in commands))
     replies = [await client.reply() for _ in commands]
     c.note(f"WATCH {' '.join(_WATCHED)}, MULTI, SET turn {turn}, EXEC -> "
            f"{replies[2]}; then {', '.join(map(describe, _CHANGES))}")
+    is_refused = word_of(replies[2]) in _harm.TRY_AGAIN
+    if is_refused:
+        _harm.charge_refusal(c, c.ids[0], "EXEC", replies[2])
+    return is_refused
+
+
+async def _increment(c, node, count, words, taken):
+    """A store with a timeout cannot reply while the disk is slow, so a refused
+    request is repeated after the snapshot is `taken`."""
+    reply = await c.cmd(node, *words)
+    if _harm.can_retry(words, reply):
+        _harm.charge_refusal(c, node, describe(words), reply)
+        await taken
+        await c.disk.set(node, slow="0,0")
+        reply = await _retried(c, node, *words)
+    c.check(reply == count, expected=f"{describe(words)} returns {count}",
+            observed=f"node {node} returned {reply!r}", rule=COMMANDS, node=node)
 
 
 async def _persist(c, node):
@@ -301,6 +341,8 @@ async def _check_one_moment(c, has_session):
     session = await number(c, one, "SESSION")
     count, ends_ms = 0, c.now_ms() + HOUR_MS
     await says(c, one, b"OK", "SET", "lock", "me", "PX", HOUR_MS)
+    has_ttl = await _reports_life(c, one, "lock", HOUR_MS)
+    await says(c, one, b"OK", "SET", "count", 0)
     for key in _WATCHED:
         await says(c, one, b"OK", "SET", key, 1)
     for turn, slow in enumerate(("0,0", "0,0", "1,30", "1,300")):
@@ -313,7 +355,7 @@ async def _check_one_moment(c, has_session):
         while not taken.done():
             count += 1
             prefix = ("REQ", session, count) if has_session else ()
-            await says(c, one, count, *prefix, "INCR", "count")
+            await _increment(c, one, count, (*prefix, "INCR", "count"), taken)
             changed = changed or asyncio.ensure_future(
                 _change(c, client, turn))
         await asyncio.gather(stays, changed)
@@ -324,7 +366,10 @@ async def _check_one_moment(c, has_session):
             await says(c, one, b"OK", "SET", "what time it is", "?")
         await c.restart(one)
         await leader(c)
-        for key, last in (("count", count), ("turn", turn)):
+        acknowledged = {"count": count}
+        if not changed.result():
+            acknowledged["turn"] = turn
+        for key, last in acknowledged.items():
             with c.hint("Entries are applied between the chunks of a snapshot. "
                         "Put everything that pairs_freeze does not preserve "
                         "into the first chunk, and call pair_change before you "
@@ -334,10 +379,10 @@ async def _check_one_moment(c, has_session):
             await says(c, one, b"x", "GET", "brief", rule=STATE)
         left_ms = await number(c, one, "PTTL", "lock", rule=STATE)
         least_ms = int(ends_ms - c.now_ms()) - TOLERANCE_MS
-        c.check(left_ms >= least_ms, observed="'PTTL lock' returned "
-                f"{left_ms}",
-                expected=f"the lock has at least {least_ms} ms left, because "
-                         "a snapshot preserves each key's time to live")
+        with c.aside(unless=has_ttl):
+            c.check(left_ms >= least_ms, observed=f"'PTTL lock' returned {left_ms}",
+                    expected=f"the lock has at least {least_ms} ms left, because "
+                             "a snapshot preserves each key's time to live")
     return f"{count} commands"
 
 
@@ -356,7 +401,8 @@ async def snapshot_given_up(c):
     await c.disk.set(one, room=400_000)
     await c.cmd(one, "SNAPSHOT")
     await c.disk.set(one, full=1 << 30)
-    await says(c, one, 15, "DEL", *keys_[1:])
+    with c.aside():
+        await says(c, one, 15, "DEL", *keys_[1:])
     await says(c, one, b"OK", "SNAPSHOT")
     await c.restart(one)
     await leader(c)

@@ -7,6 +7,7 @@ from typing import Any, Optional
 
 from conclave import Failure, test
 
+from . import _harm
 from .words import (ALONE, BRISK, TEXT, Deposed, Lead, in_one_reign,
                     leader, others, says, version_of)
 
@@ -31,6 +32,8 @@ async def holds(c: Any, client: Any, line: str, value: Optional[bytes]
     wanted = "ERR_NOT_FOUND" if value is None else \
         f"VALUE ... {len(value)} and {value[:40]!r}"
     c.check(said == b"ERR_NOT_FOUND" if value is None else found == value,
+            violates=_harm.unsafe_if(
+                c, found is not None and _harm.is_wrong_value(value, found)),
             expected=f"'{line[:60]}' returns {wanted}",
             observed=f"{said!r} and {str(found)[:60]}", rule=TEXT)
     return said

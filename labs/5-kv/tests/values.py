@@ -8,9 +8,10 @@ from typing import List
 from conclave import Cluster, test
 
 from . import pool
+from ._stored import check_stored_values
 from .drawn import Drawn, drawn
 from .store_model import Words
-from .words import ALONE, COMMANDS, STATE, says
+from .words import ALONE, COMMANDS, STATE, leader, says
 
 
 def with_string(store: Drawn, key: bytes, value: bytes) -> List[Words]:
@@ -50,6 +51,8 @@ async def any_values(c: Cluster) -> None:
     pairs of extreme numbers, a value grows to its limit, and commands name
     1,023 keys. Finally, the node restarts from a snapshot. Every reply is
     compared with the reply from the grader's model of the store."""
+    if c.kit_at_least("1.10"):
+        await check_stored_values(c, await leader(c))
     store = await drawn(c)
     keys = c.rng.sample(pool.STRINGS, len(pool.STRINGS))
     for key, value in zip(keys, pool.STRINGS):

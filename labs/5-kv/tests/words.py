@@ -7,6 +7,9 @@ import itertools
 from typing import Any, Awaitable, Callable, Dict, List, Sequence, Union
 
 from conclave import APPLY, RESTORE, SNAPSHOT, Failure, RespError
+from conclave.language.client import describe
+
+from . import _harm
 
 # A node that is its whole cluster, and leads soon after it has started.
 ALONE = {"heartbeat_ms": 20, "election_min_ms": 40, "election_max_ms": 80,
@@ -60,11 +63,12 @@ class Deposed(Failure):
 
 
 def check_answer(c: Any, holds: Any, reply: Any, expected: str, observed: str,
-                 rule: Any = None, node: Any = None) -> None:
+                 rule: Any = None, node: Any = None, violates: str = "") -> None:
     """c.check of an answer, where a refusal is a Failure of its own kind."""
     if not holds and word_of(reply) in REFUSALS:
         raise Deposed(expected, observed, rule=rule, node=node)
-    c.check(holds, expected=expected, observed=observed, rule=rule, node=node)
+    c.check(holds, expected=expected, observed=observed, rule=rule, node=node,
+            violates=violates)
 
 
 class Lead:
@@ -94,28 +98,40 @@ class Lead:
 
     async def cmd(self, *words: Any) -> Any:
         """Its answer to a command."""
+        pauses_ms = _harm.retry_pauses_ms(self.c)
         while True:
             if not self.node or not self.c.serves(self.node):
                 await self.find()
             reply = await self.c.cmd(self.node, *words)
-            if word_of(reply) not in REFUSALS:
+            if word_of(reply) not in _harm.TRY_AGAIN:
                 return reply
-            await self.was_deposed(Failure(
+            needless = Failure(
                 f"node {self.node}, the leader, executes "
                 f"{' '.join((str(one)[:40] for one in words))}",
                 f"the node returned {reply!r}, and no other leader has been "
                 "elected since",
-                rule=ANSWERS, node=self.node))
+                rule=ANSWERS, node=self.node)
+            if not await self._find_successor():
+                pause_ms = next(pauses_ms, 0)
+                with self.c.aside(unless=not pause_ms):
+                    raise needless
+                await self.c.sleep(pause_ms)
 
     async def was_deposed(self, otherwise: Failure) -> None:
         """Finds who leads now. If there was no election since it was found
         last, that is a Failure."""
+        if not await self._find_successor():
+            raise otherwise
+
+    async def _find_successor(self) -> bool:
+        """Finds the leader, and returns whether there was an election."""
         old, term = self.node, self._term
         await self.find()
         if max(self.c.leaders_by_term()) <= term:
-            raise otherwise
+            return False
         self.c.note(f"node {old} was deposed; node {self.node} is now the "
                     "leader")
+        return True
 
 
 async def lead_of(c: Any) -> Lead:
@@ -145,7 +161,8 @@ async def says(c: Any, whom: Whom, wanted: Any, *words: Any,
                rule: str = COMMANDS) -> Any:
     """A command, which must be answered so: by a value, or, for a string that
     begins with -, an error of that kind."""
-    reply, node = await _ask(c, whom, words)
+    wants_refusal = isinstance(wanted, str) and wanted[1:] in _harm.TRY_AGAIN
+    reply, node = await _ask(c, whom, words, retries=not wants_refusal)
     if isinstance(wanted, str):
         holds = isinstance(reply, RespError) and \
             word_of(reply) == wanted[1:]
@@ -154,16 +171,37 @@ async def says(c: Any, whom: Whom, wanted: Any, *words: Any,
     shown = " ".join(str(one)[:40] for one in words[:8])
     shown += f" ... ({len(words) - 1} arguments)" * (len(words) > 8)
     is_other_error = isinstance(wanted, str) and word_of(reply) not in ("", *REFUSALS)
-    with c.aside(unless=not (c.spec.safety and is_other_error)):
+    # A safety test reads the key afterward, which shows any harm.
+    is_incidental = is_other_error or wanted == "-OLDSEQUENCE" \
+        or word_of(reply) == "LOST" and not _harm.can_retry(words, reply)
+    is_harm = words[0] in ("GET", "MGET") and _harm.is_wrong_value(wanted, reply)
+    with c.aside(unless=not (c.spec.safety and is_incidental)):
         check_answer(c, holds, reply, rule=rule, node=node,
+                     violates=_harm.unsafe_if(c, is_harm),
                      expected=f"{shown} returns {str(wanted)[:60]}",
                      observed=f"node {node} returned {str(repr(reply))[:80]}")
     return reply
 
 
-async def _ask(c: Any, whom: Whom, words: Sequence[Any]) -> "tuple[Any, int]":
+async def _retried(c: Any, node: int, *words: Any) -> Any:
+    """c.cmd for a leader, with the retries of a real client."""
+    reply = await c.cmd(node, *words)
+    for pause_ms in _harm.retry_pauses_ms(c):
+        if not _harm.can_retry(words, reply):
+            break
+        _harm.charge_refusal(c, node, describe(words), reply)
+        await c.sleep(pause_ms)
+        reply = await c.cmd(node, *words)
+    return reply
+
+
+async def _ask(c: Any, whom: Whom, words: Sequence[Any], retries: bool = True
+               ) -> "tuple[Any, int]":
     """An answer, and whose it is."""
     if isinstance(whom, int):
+        # Among other nodes, it may have been deposed; see in_one_reign.
+        if retries and len(c.nodes) == 1:
+            return await _retried(c, whom, *words), whom
         return await c.cmd(whom, *words), whom
     reply = await whom.cmd(*words)
     return reply, whom.node
@@ -180,11 +218,13 @@ async def number(c: Any, whom: Whom, *words: Any, rule: str = COMMANDS) -> int:
 
 async def version_of(c: Any, node: int, key: str, value: bytes) -> int:
     """The version of a key, which must have this value."""
-    reply = await c.cmd(node, "GETM", key)
+    reply, _ = await _ask(c, node, ("GETM", key))
+    found = reply[0] if isinstance(reply, list) and reply else reply
     c.check(isinstance(reply, list) and len(reply) == 2 and reply[0] == value
             and isinstance(reply[1], int) and reply[1] > 0,
             expected=f"GETM {key} returns {value!r} and a version",
             observed=f"node {node} returned {reply!r}", rule=VERSIONS,
+            violates=_harm.unsafe_if(c, _harm.is_wrong_value(value, found)),
             node=node)
     return reply[1]
 
