@@ -26,6 +26,7 @@
 
 #include "../../handout/runtime/host.h"
 #include "../net/frame.h"
+#include "state_bytes.h"
 
 #define JUDGE_MAX_NODES    16  /* in a replica group */
 #define VIOLATION_MAX_TEXT 256 /* a sentence, with its NUL */
@@ -145,6 +146,7 @@ struct act {
     uint64_t index;        /* of the entry, or the last one covered */
     uint64_t term;         /* its term */
     uint64_t hash; /* of the entry's bytes, or the state's: judge_hash */
+    struct state_bytes state; /* of a snapshot */
 };
 
 void judge_act(struct judge *judge, const struct act *act);

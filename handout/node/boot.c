@@ -24,19 +24,26 @@
 #define MAX_TAIL   64  /* entries that TAIL shows */
 #define TAIL_BYTES 256 /* of each entry's data */
 
-/* Everything that has to wait for the disk. */
-static void boot(void *arg)
+/* Only two outcomes say that something is wrong with the disk. */
+static void require_opened(const char *function, int outcome)
 {
-    int outcome = await_store_open();
-    if (outcome == OK) {
-        raft_init(store_term(), store_voted_for());
-        outcome = await_snapshot_open();
-    }
-    if (outcome != OK)
+    if (outcome == DISK_ERROR || outcome == DISK_FULL)
         node_fatal("cannot open the log or the snapshot: %s. Repair the disk, "
                    "or start this node on an empty data directory while the "
                    "other nodes are running",
                    outcome_name(outcome));
+    if (outcome != OK)
+        node_fatal("%s returned %s, but must return OK unless the disk fails, "
+                   "also if it has no file yet",
+                   function, outcome_name(outcome));
+}
+
+/* Everything that has to wait for the disk. */
+static void boot(void *arg)
+{
+    require_opened("await_store_open", await_store_open());
+    raft_init(store_term(), store_voted_for());
+    require_opened("await_snapshot_open", await_snapshot_open());
     if (node_task() != NODE_TASK_SERVE) {
         await_app_task();
         node_task_done();

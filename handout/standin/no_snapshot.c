@@ -131,10 +131,11 @@ int await_snapshot_send(int peer, uint64_t term, uint64_t *match_index)
     struct buf reply = {0};
 
     if (base == 0)
-        node_fatal("the replication code tried to send node %d a snapshot, but "
-                   "the log has never been compacted (its base is 0); check "
-                   "why nextIndex fell to 0",
-                   peer);
+        node_fatal(
+            "await_snapshot_send is only for a peer whose nextIndex is at "
+            "most store_base_index(), but it was called for node %d "
+            "while the base is 0",
+            peer);
     if (raft.role != LEADER || raft.current_term != term)
         return RPC_CANCELLED;
     put_install_snapshot(&body, &args);

@@ -8,7 +8,7 @@ from typing import Callable
 
 from ..course.results import TestResult
 from ..language.scene import Scene
-from ..observed.disk_events import Change, Crash, DiskHistory
+from ..observed.disk_events import Change, Crash, DiskHistory, Error
 from ..observed.record import Moment
 from ..processes import backtrace
 from ..reports import disk_text
@@ -57,6 +57,10 @@ def add_disks(result: TestResult, scene: Scene, moment: Moment, demand: str,
     result.evidence.disk_failed = any(
         not isinstance(one, Crash)
         for one in disk_text.faults_in(history, lambda _: False))
+    result.evidence.disk_is_sound = scene.is_virtual and history.is_complete \
+        and not any(isinstance(event, Error) for event in history.events) \
+        and not result.evidence.disk_failed \
+        and all(text != "spoil" for _, _, text in scene.record.notes)
     result.evidence.has_own_files = any(
         not one.name.startswith("memstore.")
         for one in history.changes.values())

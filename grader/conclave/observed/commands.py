@@ -19,6 +19,7 @@ _FIRST_KEY = _READS | set(b"SET SETNX SETEX GETSET GETDEL APPEND CAS INCR "
 _REFUSALS = ("MOVED", "CLUSTERDOWN", "TRYAGAIN", "BUSY")
 _MAX_PIPELINED = 40
 _ARRAY = re.compile(rb"\*(\d{1,9})\r\n")
+_INLINE = re.compile(rb"(?:[A-Z][\w .-]{0,80}\r\n){2,8}")
 _BULK = re.compile(rb"\$(\d{1,9})\r\n")
 
 
@@ -90,6 +91,8 @@ def words_of(data: bytes) -> Words:
 
 def pipelined(data: bytes) -> List[Words]:
     """The commands in some bytes; none unless they are few and whole."""
+    if _INLINE.fullmatch(data):
+        return [tuple(line.split()) for line in data.splitlines()]
     found: List[Words] = []
     at: Optional[int] = 0
     while at is not None and at < len(data) and len(found) < _MAX_PIPELINED:

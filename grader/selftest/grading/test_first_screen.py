@@ -201,11 +201,10 @@ class Blame(unittest.TestCase):
     def test_without_evidence_no_function_is_the_place_to_start(self):
         self.assertNotIn("election.c", str(self.fields(result())))
 
-    def test_general_advice_says_that_it_is_no_finding(self):
-        for is_general in True, False:
-            hint = self.fields(
-                result(hint="Sync.", hint_is_general=is_general))
-            self.assertEqual(hint["hint"] != "Sync.", is_general)
+    def test_a_hint_is_a_possibility_unless_the_run_showed_the_line(self):
+        for location, shown in ("", "One possibility: A."), ("a.c:1", "A."):
+            fields = self.fields(result(hint="A.", location=location))
+            self.assertEqual(fields["hint"], shown)
 
     def test_only_an_open_lab_loses_its_hints(self):
         with tempfile.TemporaryDirectory() as directory:

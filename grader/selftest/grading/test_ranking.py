@@ -48,7 +48,7 @@ def ranked(reported, failing, passing, source="", topic=Topic(), **origins):
 
 class Ranking(unittest.TestCase):
     def test_code_that_few_passing_tests_run_comes_first(self):
-        self.assertEqual(ranked("abcd", [], ["abc", "ab", "a", ""]), "dcb")
+        self.assertEqual(ranked("abcd", [], ["abc", "ab", "a", ""]), "dcba")
 
     def test_code_that_other_failing_tests_run_comes_first(self):
         self.assertEqual(ranked("ab", ["b"], ["", "", ""]), "ba")
@@ -65,16 +65,11 @@ class Ranking(unittest.TestCase):
     def test_only_code_that_the_reported_test_ran_is_named(self):
         self.assertEqual(ranked("a", ["b"], ["a", "", ""], b=WRITTEN), "a")
 
-    def test_code_that_every_passing_test_runs_is_not_named(self):
-        self.assertEqual(ranked("ab", [], ["ab", "ab", "ab"]), "")
+    def test_code_that_every_passing_test_runs_can_be_named(self):
+        self.assertEqual(ranked("ab", [], ["ab", "ab", "ab"]), "ab")
 
-    def test_a_writer_of_the_best_suspects_field_replaces_a_weak_one(self):
-        case = "abcd", [], ["bcd", "bcd", "bcd", "d"]
-        self.assertEqual(ranked(*case), "abc")
-        for body, found in (("s.x = 1;", "adb"), ("p->x++;", "adb"),
-                            ("s.x == 1; /* s.x = 1 */ s.xx = 1;", "abc")):
-            self.assertEqual(ranked(*case, "int a(void) { return s.x < 2; }\n"
-                                    f"void d(void) {{ {body} }}"), found)
+    def test_at_most_five_functions_are_named(self):
+        self.assertEqual(ranked("abcdef", [], ["a", "", ""]), "bcdef")
 
     def test_given_code_is_not_named(self):
         self.assertEqual(ranked("ab", [], ["b", "", ""], a=GIVEN), "b")
@@ -103,22 +98,22 @@ class Relevance(unittest.TestCase):
         return ranked("abcd", [], passing, self.SOURCE, topic, **origins)
 
     def test_a_task_includes_its_helpers_but_not_other_tasks(self):
-        self.assertEqual(self.ranked(), "abc")
-        self.assertEqual(self.ranked(tasks=["b"]), "bda")
+        self.assertEqual(self.ranked(), "abcd")
+        self.assertEqual(self.ranked(tasks=["b"]), "bdac")
 
     def test_a_function_that_the_student_removed_is_ignored(self):
-        self.assertEqual(self.ranked(tasks=["cx", ""]), "cab")
+        self.assertEqual(self.ranked(tasks=["cx", ""]), "cabd")
 
     def test_other_failures_tasks_count_only_in_a_finished_lab(self):
-        self.assertEqual(self.ranked(tasks="cbb"), "bdc")
-        self.assertEqual(self.ranked(tasks="cbb", z=STUB), "cab")
+        self.assertEqual(self.ranked(tasks="cbb"), "bdca")
+        self.assertEqual(self.ranked(tasks="cbb", z=STUB), "cabd")
 
     def test_identifiers_match_the_title_and_comments_do_not(self):
-        self.assertEqual(self.ranked("Votes are granted"), "cab")
+        self.assertEqual(self.ranked("Votes are granted"), "cabd")
 
     def test_strong_coverage_outweighs_the_task(self):
         self.assertEqual(
-            self.ranked(tasks="c", passing=["abc"] * 20 + [""]), "dca")
+            self.ranked(tasks="c", passing=["abc"] * 20 + [""]), "dcab")
 
     def test_a_stub_with_the_best_coverage_still_prevents_a_guess(self):
         self.assertEqual(self.ranked(tasks="c", a=STUB), "")

@@ -84,7 +84,7 @@ class ShownFailure(Planted):
         again = self.only_test("--replay", shown["replay"].split()[-1])
         self.assertEqual(again["story"], shown["story"])
 
-    def test_an_earlier_check_is_mentioned_only_if_it_fails(self):
+    def test_an_earlier_check_is_explained_only_if_it_fails(self):
         tests = "--only=new_term_first", "--only=logs_behind_refused"
         for right, wrong, check in (
                 ("(term, NO_NODE)", "(term, raft.voted_for)",
@@ -93,8 +93,8 @@ class ShownFailure(Planted):
             self.change(right, wrong)
             screen = self.screen(*tests, CONCLAVE_SUSPECTS="1")
             self.assertIn("explained above", screen)
-            self.assertEqual(re.findall(r"points\) fails: (\S+)", screen),
-                             check)
+            self.assertEqual(
+                re.findall(r"FAILED (\S+) \(a step's check", screen), check)
             self.assertEqual(len(self.results["labs"][0]["tests"]), 2)
 
     def test_the_page_has_the_hint_of_the_diagnosis(self):

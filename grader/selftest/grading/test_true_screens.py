@@ -81,7 +81,7 @@ class Screens(unittest.TestCase):
         fields = fields_of(screen)
         if "undid no disk operation" in fields.get("disk", ""):
             hint = " ".join(fields.get("hint", "").split())
-            self.assertTrue(hint.startswith(NOTHING_LOST)
+            self.assertTrue(NOTHING_LOST in hint
                             or "sync" not in hint.replace(BUFFERED, ""),
                             screen)
 

@@ -15,9 +15,6 @@
 #include "node.h"
 #include "rpc_app.h"
 
-/* Stops a frame_next that returns frames forever. */
-#define MAX_FRAMES_READ 256
-
 static void await_header_command(struct client_request *request)
 {
     uint64_t type, method, call_id, payload_len;
@@ -45,9 +42,50 @@ static void put_frame(struct buf *out, const struct frame *frame)
     resp_bulk(out, frame->payload);
 }
 
+/* What frame_next has done with the chunks of one command, in bytes. */
+struct tally {
+    size_t given;    /* in the chunks so far */
+    size_t returned; /* in the frames so far */
+    size_t left;     /* of the latest frame, that are still in the chunk */
+};
+
+/* Calls frame_next, and stops before a wrong length is used to read memory. */
+static int checked_next(struct frame_reader *reader, struct bytes *chunk,
+                        struct frame *frame, struct tally *tally)
+{
+    size_t before = chunk->len;
+    int result = frame_next(reader, chunk, frame);
+    size_t rest = tally->given - tally->returned;
+    bool is_invented = result > 0 &&
+                       (rest < FRAME_HEADER_BYTES ||
+                        frame->payload.len > rest - FRAME_HEADER_BYTES);
+
+    if (tally->left > 0 && is_invented)
+        node_fatal("frame_next must remove a whole frame from *in, but it left "
+                   "%zu bytes of one, and then read them as the next frame",
+                   tally->left);
+    if (is_invented)
+        node_fatal(
+            "frame_next must return only whole frames, but it returned a "
+            "payload of %zu bytes when %zu bytes had arrived, including the "
+            "header",
+            frame->payload.len, rest);
+    if (result <= 0)
+        return result;
+    if (chunk->len > before)
+        node_fatal("frame_next must shrink *in by the bytes that it used, but "
+                   "it took %zu of %zu bytes",
+                   before - chunk->len, before);
+    tally->returned += FRAME_HEADER_BYTES + frame->payload.len;
+    rest = tally->given - tally->returned;
+    tally->left = chunk->len > rest ? chunk->len - rest : 0;
+    return result;
+}
+
 static void await_read_command(struct client_request *request)
 {
     struct frame_reader state = {0};
+    struct tally tally = {0};
     struct buf items = {0};
     int count = 0;
     int result = 0;
@@ -56,9 +94,9 @@ static void await_read_command(struct client_request *request)
         struct bytes chunk = request->argv[i];
         struct frame frame = {0};
 
-        while (result >= 0 && (result = frame_next(&state, &chunk, &frame))) {
-            if (result > 0 && count == MAX_FRAMES_READ)
-                result = TOO_LARGE;
+        tally.given += chunk.len;
+        while (result >= 0 &&
+               (result = checked_next(&state, &chunk, &frame, &tally))) {
             if (result > 0)
                 put_frame(&items, &frame);
             else

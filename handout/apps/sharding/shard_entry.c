@@ -61,6 +61,11 @@ struct shard_part get_shard_part(struct wire_in *in)
     int64_t more = command.op == KV_CHECK ? command.amount : 0;
 
     for (; more > 0 && !in->bad; more--, part.count++) {
+        if (in->left == 0)
+            node_fatal(
+                "a batch was split: a KV_CHECK and the commands that it guards "
+                "must stay together, but the last %lld of them are missing",
+                (long long)more);
         command = get_kv_command(in);
         part.shards |= shards_of(&command);
     }
@@ -152,8 +157,11 @@ bool get_shard_step(struct bytes entry, struct shard_step *step)
     if (get_u8(&in) != STEP_FORMAT)
         return false;
     if (!shard_read_step(entry, step))
-        node_fatal("the log holds an invalid step of a shard move; it may have "
-                   "been written by a newer kit");
+        node_fatal(
+            "a step of a shard move needs a valid act and shard, but the log "
+            "holds act %d for shard %d; check the call of put_shard_step, "
+            "unless a newer kit wrote the log",
+            (int)step->act, step->shard);
     pairs_advance(get_u64(&in));
     return true;
 }

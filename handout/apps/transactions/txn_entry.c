@@ -168,8 +168,10 @@ bool get_txn_entry(struct bytes entry, struct txn_entry *step)
     if (get_u8(&in) != TXN_FORMAT)
         return false;
     if (!get_txn_request(entry, &request))
-        node_fatal("the log holds an invalid transaction step; it may have "
-                   "been written by a newer kit");
+        node_fatal(
+            "the log holds a transaction step that txn_entry.h does not allow; "
+            "check the code that proposed it, unless a newer kit wrote the "
+            "log");
     *step = request.step;
     pairs_advance(get_u64(&in));
     return true;

@@ -101,10 +101,7 @@ async def exactly_once(c):
 
 @cluster_test("Updates execute at most once under random faults",
               part="B", points=3, nodes=3, seeds=14, rule=ONCE, needs="echo",
-              wraps_ms=400,
-              hint="Run the replay command to see which frames were lost, "
-                   "duplicated or delayed. Follow the client number and "
-                   "sequence of one session through those frames.")
+              wraps_ms=400)
 async def drawn_faults(c):
     """Each seed chooses which faults occur and when: loss, duplication, delay,
     reordering, split frames, one-way cuts, resets, pauses and a slow server.
@@ -230,10 +227,7 @@ class Clients:
 
 @peer_test("Overlapping retries from two clients never execute twice",
            part="B", points=3, ids=[1, 2], peers=[2], seeds=4, rule=ONCE,
-           needs="remembered",
-           hint="Check how each request changes its client's record: which "
-                "sequence is running, and which is the latest. A reply that "
-                "is too long contains the results of two executions.")
+           needs="remembered")
 async def two_clients(c):
     """Two clients randomly send their latest operation, the previous one or
     the next one, and some operations are slow. The clients cancel requests,

@@ -179,9 +179,7 @@ async def _check_capacity(c: Any, seat: Seat) -> None:
            part="B", points=2,
            ids=[1, 2], peers=[2], config={**CALM, "once_max": 8,
                                           "once_keep_ms": 3600000}, rule=ONCE,
-           clusters=[{}, {"config": {"once_max": 1100}}],
-           hint="Evict a client only after it has been silent for "
-                "once_keep_ms. If no client qualifies, refuse the new client.")
+           clusters=[{}, {"config": {"once_max": 1100}}])
 async def table_full(c):
     """The table holds eight clients and keeps each for an hour. Eight clients
     arrive, and then twelve more. Then the first eight retry their requests.

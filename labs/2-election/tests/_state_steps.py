@@ -38,7 +38,7 @@ async def _broadcasts(c: Cluster, when: str) -> AsyncIterator[None]:
 async def stepping_down_is_broadcast(c: Cluster) -> None:
     """In each role, the node sees a higher term."""
     await sit(c, 2, 3)
-    for term, role in enumerate(("leader", "candidate", "follower"), 1):
+    for term, role in (10, "leader"), (20, "candidate"), (30, "follower"):
         await _assume(c, role)
         async with _broadcasts(c, f"a {role} sees a higher term"):
             await c.cmd(1, "SAWTERM", term)

@@ -43,8 +43,7 @@ async def no_messages(c):
                              f"than at most {beats:.0f} heartbeats",
                     observed=f"{len(sent)} AppendEntries were sent to node "
                              f"{node}",
-                    hint="Check that lab 5 calls lease_holds, and that lab 3 "
-                         "sends AppendEntries with await_call.")
+                    hint=c._if_own("5-kv", "Check that lab 5 calls lease_holds."))
 
 
 @test("A partitioned leader returns no stale value", part="C", points=2,

@@ -198,11 +198,10 @@ async def check_no_round(c: Any, seats: Sequence[Follower], why: str) -> None:
                          f"{seat.id}",
                 rule=NO_ROUND, node=1,
                 hint="Check that lease_holds counts this node and every "
-                     "peer, whatever their IDs are. If there is never a "
-                     "lease, check the earlier labs: await_kv must call "
-                     "lease_holds before await_leadership, and lab 3 must send "
-                     "its requests with await_call, so that interceptors see "
-                     "them.")
+                     "peer, whatever their IDs are."
+                + c._if_own("5-kv", " await_kv must call it before await_leadership.")
+                + c._if_own("3-replication", " Lab 3 must send with await_call, so "
+                            "that interceptors see its requests."))
 
 
 # ---- Clusters --------------------------------------------------------------
