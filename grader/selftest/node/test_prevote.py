@@ -4,7 +4,7 @@ should, and go when they should."""
 import re
 import unittest
 
-from conclave import test
+from conclave import Method, test
 from conclave.course import discover, results
 from conclave.course.spec import SIM
 from conclave.engine import trial
@@ -75,13 +75,54 @@ async def short_log_waits(c):
             observed=f"it requested votes in terms {campaigns(c, 1)}")
 
 
-SCENARIOS = (returns_quietly, gives_way, is_replaced, short_log_waits)
+@test("A voter does not depose the candidate that it has just elected", points=1,
+      nodes=5, config={**STAYS, "heartbeat_ms": 120, "rpc_timeout_ms": 110})
+async def voter_waits(c):
+    """Links take 30 ms, so a RequestVote often arrives during a node's own poll.
+    The leader is killed eight times."""
+    await c.link("*", "*", delay_ms=30)
+    term = 0
+    for _ in range(8):
+        leader, term = await agree(c, above_term=term)
+        await c.kill(leader)
+        await agree(c, others(c, leader), above_term=term)
+        await c.restart(leader)
+    voted_us = {}
+    for frame in c.frames:
+        if frame.method != Method.REQUEST_VOTE or not frame.msg:
+            continue
+        if frame.msg.get("granted"):
+            voted_us[frame.frm] = frame.time_us
+        elif frame.type == "REQUEST" and frame.frm in voted_us:
+            waited_ms = (frame.time_us - voted_us[frame.frm]) // 1000
+            c.check(waited_ms >= STAYS["election_min_ms"],
+                    expected="a vote is followed by a whole election timeout",
+                    observed=f"node {frame.frm} campaigned after {waited_ms} ms")
+
+
+@test("An isolated leader stays for step_down_ms", points=1, nodes=3,
+      config={**STAYS, "step_down_ms": 5_000})
+async def stays_as_configured(c):
+    """The leader is isolated, and asked for its role before and after that time."""
+    leader, _ = await agree(c)
+    await c.isolate(leader)
+    for wait_ms, wanted in (4_500, b"leader"), (2_500, b"follower"):
+        await c.sleep(wait_ms)
+        role = (await c.cmd(leader, "STATUS"))[1]
+        c.check(role == wanted, expected=str(wanted), observed=str(role))
+
+
+SCENARIOS = (returns_quietly, gives_way, is_replaced, short_log_waits, voter_waits,
+             stays_as_configured)
 PREVOTE = ROOT / "handout" / "node" / "boot_prevote.c"
 
 # Mistakes in that file: what stands there, what stands there instead, and the
 # scenario that must fail, whatever the seed. The stage is the kit's: no patch of
 # solution/bugs reaches it.
 BUGS = {
+    "a poll ignores a vote": (
+        "raft.current_term == term && raft.voted_for == voted_for",
+        "(term || voted_for || true)", voter_waits),
     "a voter ignores its current leader": (
         "!has_leader() && is_up_to_date",
         "(!has_leader() || true) && is_up_to_date", returns_quietly),
