@@ -7,10 +7,10 @@ import re
 import string
 from typing import Any, Dict, Sequence, Tuple
 
+from ..picture import picture
+from ..picture.view import View
 from ..reports.bundle import bundle
 from ..reports.timeline import embed
-from . import picture
-from .view import View
 
 _PAGE = pathlib.Path(__file__).resolve().parent / "page"
 
@@ -24,7 +24,7 @@ def _picture_style() -> str:
     light, dark = re.findall(r":root \{.*?\}",
                              _part("../../reports/page/common.css"), re.S)
     return (f"{light}\n@media (prefers-color-scheme: dark) {{ {dark} }}\n"
-            + _part("picture.css"))
+            + picture.stylesheet())
 
 
 def html(data: Dict[str, Any]) -> str:

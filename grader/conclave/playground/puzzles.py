@@ -10,10 +10,10 @@ import re
 from dataclasses import replace
 from typing import Any, Dict, List, Optional, Sequence, Tuple
 
+from ..picture.messages import listed
 from ..puzzles import catalog, search
 from ..puzzles.catalog import Puzzle
 from ..scenarios import syntax
-from ..scenarios.messages import listed
 from ..scenarios.narration import instruction
 from ..scenarios.scenario import PASSIVE, Scenario
 from ..submissions.build import NotBuilt

@@ -7,10 +7,11 @@ from typing import Collection, Dict, List, NamedTuple, Sequence, Tuple
 from ..language.cluster import Cluster
 from ..observed.listing import named_in
 from ..observed.record import Violation
+from ..picture.view import View
 from ..scenarios import narration, rules
 from ..scenarios.player import Player
 from ..scenarios.scenario import PASSIVE, Move, Scenario
-from .view import View, view_of
+from .view import view_of
 
 _MAX_FILM = 40   # pictures
 _MAX_NAMED = 6   # messages in one of them

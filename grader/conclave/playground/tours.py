@@ -21,10 +21,10 @@ from typing import (TYPE_CHECKING, Any, Dict, Iterable, List, NamedTuple,
                     Optional, Sequence, Tuple)
 
 from ..course.results import replace_file
+from ..picture.view import View
 from ..scenarios.questions import Question, view_at
 from ..submissions.build import build_word
 from . import document
-from .view import View
 
 if TYPE_CHECKING:
     from .recorder import Outcome

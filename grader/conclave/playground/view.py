@@ -1,56 +1,18 @@
-"""What the playground shows of a cluster, as data that JSON can hold."""
+"""Describes a simulated cluster for the picture."""
 
 from __future__ import annotations
 
 from collections import Counter
 from typing import (TYPE_CHECKING, Collection, Dict, List, Optional, Sequence,
-                    Tuple, TypedDict)
+                    Tuple)
+
+from ..picture.messages import ROUTINE, Message
+from ..picture.view import MessageView, NodeView, View
 
 if TYPE_CHECKING:
-    from ..scenarios.messages import Message
     from ..scenarios.player import Player
 
 _CLIENTS = 5  # the latest requests that are shown
-_ROUTINE = "heartbeat", "alive?", "ok"
-
-
-class NodeView(TypedDict):
-    id: int
-    role: str
-    term: Optional[int]
-    lines: List[str]              # its term and vote, or the lab's columns
-    timer: Sequence[int]          # ms until an election, and the longest time
-    commit: int
-    base: int                     # the last index of its snapshot
-    log: Sequence[Sequence[int]]  # runs: first index, last index and term
-    commands: Sequence[str]       # of the last entries
-    indexes: Sequence[Optional[int]]  # the leader's nextIndex and matchIndex
-    syncs: Optional[int]          # that wait; None unless the disk is stalled
-
-
-class MessageView(TypedDict):
-    link: Sequence[int]
-    name: str  # selects it in a move; empty unless it is in flight
-    kind: str
-    label: str
-    fields: str
-    late: bool
-    routine: bool  # a heartbeat, its reply, or a reply that comes too late
-    fate: str  # "flying", "delivered" or "lost"
-    mark: str  # "named" by the caption, "cited" by an alert, "dimmed" or ""
-
-
-class View(TypedDict):
-    nodes: List[NodeView]
-    messages: List[MessageView]  # oldest first
-    delivered: List[str]         # the links that the latest move used
-    sides: Sequence[Sequence[int]]
-    cuts: Sequence[Sequence[int]]
-    clients: Sequence[Tuple[int, str, str]]    # node, request and reply
-    panels: Sequence[Sequence[Sequence[str]]]  # a header, rows and any note
-    has_logs: bool
-    has_tables: bool
-    leader: int                  # of the highest term; 0 if there is none
 
 
 def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
@@ -78,7 +40,7 @@ def _messages(player: Player, named: Optional[Sequence[Tuple[Message, str]]],
             link=one.link, name=name, kind=one.kind, fields=one.fields_text,
             label=(f"frame {number}: " if mark == "cited" else "") + one.label,
             late=late, fate=fate, mark=mark,
-            routine=one.label in _ROUTINE or late and not one.is_request))
+            routine=one.label in ROUTINE or late and not one.is_request))
     return messages
 
 

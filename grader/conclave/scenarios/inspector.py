@@ -16,10 +16,10 @@ from ..language.client import pairs_in
 from ..language.cluster import Cluster
 from ..language.kv_history import kind_of
 from ..observed.raft_state import NO_VOTE
+from ..picture.messages import compact
 from . import details
 from .clients import Clients, let_tasks_run, written_value
 from .labs import Profile
-from .messages import compact
 from .network import Network, last_index
 from .scenario import Move
 from .syntax import MAX_MOVES

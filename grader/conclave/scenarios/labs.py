@@ -17,13 +17,12 @@ from ..demo import lab as demos
 from ..demo.messages import KIT_MESSAGES
 from ..observed import frames
 from ..observed.frames import Method
+from ..picture.messages import kinds_of
 
 OTHER = "Other"  # the type of a message that no lab describes
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
 _RAFT = (Method.REQUEST_VOTE, Method.APPEND_ENTRIES, Method.INSTALL_SNAPSHOT,
          Method.PRE_VOTE, *KIT_MESSAGES)
-_REPLIES = {"RequestVote": "VoteReply", "AppendEntries": "AppendReply",
-            "InstallSnapshot": "SnapshotReply"}
 
 
 class Profile:
@@ -46,8 +45,7 @@ class Profile:
             one for stage in stages[1:] or stages for one in stage.messages)]
         # The types of a method's request and reply.
         self.kinds: Dict[int, Sequence[str]] = {
-            one: (one.name, _REPLIES.get(one.name, one.name + "Reply"))
-            for one in methods}
+            one: kinds_of(one.name) for one in methods}
         allowed = {
             "timeout elect heartbeat": self.has_raft,
             "replicate": self.has_log,

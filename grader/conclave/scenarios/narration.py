@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Callable, Dict, Iterator, List, Mapping, Sequence, Tuple
 
 from ..observed.raft_state import NO_VOTE, RaftState
-from .messages import NEGATIVE, Message, entries_text, listed
+from ..picture.messages import NEGATIVE, Message, entries_text, listed
 from .network import last_index, term_at
 from .scenario import Move, Pattern
 

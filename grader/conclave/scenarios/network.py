@@ -9,10 +9,10 @@ from typing import Callable, Dict, List, Optional, Tuple
 from ..observed.frames import Frame
 from ..observed.named_messages import name_of
 from ..observed.raft_state import RaftState, self_reported
+from ..picture.messages import NEGATIVE, Message
+from ..picture.progress import Progress
 from ..worlds.sim_world import SimWorld
 from .labs import OTHER, Profile
-from .messages import NEGATIVE, Message
-from .progress import Progress
 from .scenario import DELIVERED, LOST, Pattern
 
 ALL_CLOCKS, NO_CLOCK = -1, 0
@@ -138,7 +138,7 @@ class Network:
         return self.clocks_us.get(caller, 0) - ago_us >= message.deadline_us
 
     def matching(self, pattern: Pattern) -> List[Message]:
-        return [one for one in self.held if one.matches(pattern)
+        return [one for one in self.held if pattern.matches(one)
                 and (not pattern.is_late or self.is_late(one))]
 
     def find(self, link: Tuple[int, int],

@@ -15,11 +15,11 @@ from typing import (Awaitable, Callable, Dict, Iterator, List, Optional,
 from ..common.failure import Failure
 from ..language.cluster import Cluster
 from ..observed.frames import Method
+from ..picture.messages import Message, listed
 from ..worlds.sim_world import SimWorld
 from . import details, initial, narration
 from .clients import Clients, let_tasks_run
 from .inspector import Inspector
-from .messages import Message, listed
 from .narration import nodes_text
 from .network import ALL_CLOCKS, NO_CLOCK, Network, last_index, term_at
 from .scenario import IN_FLIGHT, PASSIVE, Move, Pattern, Scenario
@@ -195,7 +195,7 @@ class Player:
         for link in pattern.links:
             found = [(one, fate) for one, fate
                      in self.net.past[self._narrated:]
-                     if one.link == link and one.matches(pattern)
+                     if one.link == link and pattern.matches(one)
                      and pattern.fate in ("", fate)][-1:]
             if not (found or pattern.fate):
                 held = self._wait_for(link, pattern)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
+from ..picture.messages import Message, compact
 from . import labs
 from .questions import KEY, Question
 
@@ -24,6 +25,15 @@ class Pattern(NamedTuple):
     label: str = ""  # the start of its label
     entry: int = 0   # an index that it carries
     fate: str = ""   # for `show`: DELIVERED or LOST
+
+    def matches(self, message: Message) -> bool:
+        """Compares the contents; links, deadlines and fates are ignored."""
+        return (not self.kinds
+                or message.kind.lower() in map(str.lower, self.kinds)) \
+            and self.term in (None, message.term) \
+            and (not self.entry or self.entry in message.indexes) \
+            and (not self.label
+                 or compact(message.label).startswith(self.label))
 
 
 class Move(NamedTuple):

@@ -9,7 +9,8 @@ import re
 import unittest
 from xml.etree import ElementTree
 
-from conclave.playground import picture, tours
+from conclave.picture import picture
+from conclave.playground import tours
 from conclave.scenarios.syntax import parse
 from playing import alarms, played, random_moves, reference
 from transcripts import assert_transcript

@@ -7,12 +7,19 @@ from typing import Dict, NamedTuple, Sequence, Tuple
 
 from ..observed.frames import OUTCOMES, Frame, field_texts
 from ..observed.named_messages import name_of
-from .scenario import Pattern
 
 _MAX_VALUE = 8  # characters of a value in a label
 _MAX_TEXT = 40  # bytes of a field that is shown as text
 # The labels of replies that say no, and what to call such a reply.
 NEGATIVE = {"refused": "a refusal", "rejected": "a rejection"}
+ROUTINE = "heartbeat", "alive?", "ok"  # labels that give way to others
+_REPLIES = {"RequestVote": "VoteReply", "AppendEntries": "AppendReply",
+            "InstallSnapshot": "SnapshotReply"}
+
+
+def kinds_of(method: str) -> Tuple[str, str]:
+    """The types of a method's request and reply."""
+    return method, _REPLIES.get(method, method + "Reply")
 
 
 def listed(words: Sequence[object]) -> str:
@@ -31,7 +38,7 @@ def compact(text: str) -> str:
 
 class Message(NamedTuple):
     frame: Frame
-    kind: str  # its type; see Profile.kinds
+    kind: str  # its type; see kinds_of
     term: int
     deadline_us: int  # of the call, on the caller's clock
     is_leaders: bool  # the caller led the request's term
@@ -57,15 +64,6 @@ class Message(NamedTuple):
         first = fields["prev_log_index"] + 1
         return range(first, first + len(fields["entries"]))
 
-    def matches(self, pattern: Pattern) -> bool:
-        """Whether its contents do; links, deadlines and fates are ignored."""
-        return (not pattern.kinds
-                or self.kind.lower() in map(str.lower, pattern.kinds)) \
-            and pattern.term in (None, self.term) \
-            and (not pattern.entry or pattern.entry in self.indexes) \
-            and (not pattern.label
-                 or compact(self.label).startswith(pattern.label))
-
     @property
     def label(self) -> str:
         """A word or two on what it says."""
@@ -90,7 +88,10 @@ class Message(NamedTuple):
 
     def _lab_label(self) -> str:
         """The lab's own description in short, or else the last field."""
-        for text in filter(None, field_texts(self.frame).values()):
+        texts = dict(field_texts(self.frame))
+        if texts.pop("view", ""):  # Like a term, it does not tell the purpose.
+            return self.kind if self.is_request else "reply"
+        for text in filter(None, texts.values()):
             start = re.match(r"[A-Za-z]+( [a-z]+(?=$|,| \())?", text)
             if start:
                 return start[0] + "".join(re.findall(r": [a-z]+$", text))

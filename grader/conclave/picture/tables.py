@@ -15,6 +15,7 @@ _INDEX_XS = 402, 453  # of nextIndex and matchIndex
 _MIN_COLUMNS, _MAX_COLUMNS = 4, 12
 _LINE_CHARACTERS = 48
 _NOTE_CHARACTERS = 54
+_TIGHT_CHARACTERS = 10  # from here on, wide letters can overflow a full cell
 _TERM_COLORS = 8
 
 _Row = Tuple[int, str]  # a height, and elements that are centered on y = 0
@@ -43,9 +44,10 @@ def _logs(view: View) -> Iterator[_Row]:
     last = max(_MIN_COLUMNS, *map(_last_index, nodes))
     longest = max((len(command) for node in nodes for command
                    in node["commands"] if command != "no-op"), default=1)
-    fitting = max(_MIN_COLUMNS, _CELLS_WIDTH // (9 * longest + 5))
+    width = WIDTH - _CELLS_X if "log_notes" in view else _CELLS_WIDTH
+    fitting = max(_MIN_COLUMNS, width // (9 * longest + 5))
     count = min(last if last < 9 else _MAX_COLUMNS, fitting)
-    pitch = _CELLS_WIDTH // count
+    pitch = width // count
     first = max(last - count, 0) + 1
     columns = {first + place: _CELLS_X + pitch * (place + .5)
                for place in range(count)}
@@ -62,6 +64,9 @@ def _logs(view: View) -> Iterator[_Row]:
               for index, x in zip(node["indexes"], _INDEX_XS)), "</g>"])
     yield 24, text(0, "Entries show term and command. Solid: committed.",
                    "left dim small")
+    if "log_notes" in view:
+        yield from _note(" ".join(view["log_notes"]))
+        return
     yield 18, text(
         0, f"next, match: derived from node {view['leader']}'s " "messages.",
         "left dim small") if names else ""
@@ -85,11 +90,15 @@ def _log(node: NodeView, columns: Dict[int, float],
         command = commands.get(index, "")
         if command == "no-op" and most < len(command):
             command = "–"
+        style = "small struck" if index in node.get("ineffective", ()) else "small"
+        is_tight = most >= _TIGHT_CHARACTERS and len(command) >= most - 1
+        label = text(x + 10j, command, style, most,
+                     int(size.real) - 8 if is_tight else 0)
         yield (f'<g class="cell term{term % _TERM_COLORS}'
                f'{" committed" if index <= node["commit"] else ""}">'
                + Box(x, size).rect(6)
                + text(x - (9j if command else 0j), term, "large bold")
-               + (text(x + 10j, command, "small", most) if command else "")
+               + (label if command else "")
                + "</g>")
     covered = [x for index, x in columns.items() if index <= node["base"]]
     if covered:
@@ -110,6 +119,11 @@ def _panel(rows: Sequence[Sequence[str]]) -> Iterator[_Row]:
             text(10 * scale * sum(widths[:at]), cell,
                  "left" if number else "left dim", int(scale * widths[at]))
             for at, cell in enumerate(row))
+    yield from _note(note)
+
+
+def _note(note: str) -> Iterator[_Row]:
+    """The end of a table."""
     for line in textwrap.wrap(note, _NOTE_CHARACTERS):
         yield 22, text(0, line, "left dim small")
     yield 14, ""

@@ -22,12 +22,15 @@ class Box(NamedTuple):
                 f'height="{self.size.imag:.0f}" rx="{radius}"/>')
 
 
-def text(at: complex, content: object, style: str = "", most: int = 99) -> str:
-    """Content of more than `most` characters is cut, and gets a tooltip."""
+def text(at: complex, content: object, style: str = "", most: int = 99,
+         width: int = 0) -> str:
+    """Content of more than `most` characters is cut, and gets a tooltip. With
+    a `width`, the text is scaled to exactly that width."""
     whole = str(content)
     shown = escape(whole) if len(whole) <= most else \
         f"{escape(whole[:most - 1])}…<title>{escape(whole)}</title>"
-    return (f'<text class="{style}" x="{at.real:.0f}" y="{at.imag:.0f}">'
+    fit = f' textLength="{width}" lengthAdjust="spacingAndGlyphs"' if width else ""
+    return (f'<text class="{style}" x="{at.real:.0f}" y="{at.imag:.0f}"{fit}>'
             f"{shown}</text>")
 
 

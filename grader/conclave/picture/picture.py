@@ -3,13 +3,15 @@
 The nodes form a ring, and tables.py draws what is next to it. A message that a
 caption or an alert names has its own label; the others on a link share one,
 which names the most important of them and has a badge with their number.
-page/picture.css has the styles.
+picture.css has the styles.
 """
 
 from __future__ import annotations
 
 import itertools
+import pathlib
 import textwrap
+from html import escape
 from typing import Dict, Iterator, List, Sequence, Tuple
 
 from . import tables
@@ -26,7 +28,13 @@ _RINGS = ([0], [-1, 1], [0, 1 + 1j, -1 + 1j],
           [0, 1 + .25j, 1 + .8j, 1j, -1 + .8j, -1 + .25j],
           [0, 1 + .14j, 1 + .66j, .4 + 1j, -.4 + 1j, -1 + .66j, -1 + .14j])
 
+MAX_RING_NODES = len(_RINGS)
+
 Places = Dict[int, complex]
+
+
+def stylesheet() -> str:
+    return pathlib.Path(__file__).with_name("picture.css").read_text("utf-8")
 
 
 def _height(view: View) -> int:
@@ -35,7 +43,8 @@ def _height(view: View) -> int:
 
 def draw(view: View) -> str:
     """One SVG element or two, which the page arranges to fit."""
-    ring = svg(_WIDTH, _height(view), 'class="ring"', _ring(view))
+    ring = svg(_WIDTH, _height(view), 'class="ring"', _ring(view)) \
+        if len(view["nodes"]) <= MAX_RING_NODES else ""
     if not view["has_tables"]:
         return ring
     height, parts = tables.draw(view)
@@ -62,16 +71,23 @@ def figure(view: View, paragraphs: Sequence[str], css: str) -> str:
 
 
 def _ring(view: View) -> List[str]:
-    places = {node: complex(_WIDTH / 2 + 218 * at.real, 60 + 338 * at.imag)
-              for node, at in enumerate(_RINGS[len(view["nodes"]) - 1], 1)}
+    places = {
+        node["id"]: complex(_WIDTH / 2 + 218 * at.real, 60 + 338 * at.imag)
+        for node, at in zip(view["nodes"], _RINGS[len(view["nodes"]) - 1])}
     sides = {node: chr(ord("A") + number)
              for number, side in enumerate(view["sides"]) for node in side}
-    arrows, labels = _messages(view["messages"], places)
-    legend = "Dashed: in flight. Solid: delivered."
+    unit = view.get("unit", "node")
+    notes = {Box((places[one] + places[other]) / 2, 10 * len(note) + 20j): note
+             for one, other, note in view.get("link_notes", ())}
+    arrows, labels = _messages(view["messages"], places, list(notes), unit)
+    legend = view.get("legend", "Dashed: in flight. Solid: delivered.")
     if any(one["timer"] for one in view["nodes"]):
         legend += " Bar: election timer."
     return [*_wires(view, places, sides), *arrows,
-            *(_node(one, places[one["id"]], sides.get(one["id"], ""))
+            *_dots(view["messages"], places),
+            *(text(box.center, note, "warning small")
+              for box, note in notes.items()),
+            *(_node(one, places[one["id"]], sides.get(one["id"], ""), unit)
               for one in view["nodes"]), *labels,
             text(complex(_WIDTH / 2, _height(view) - 11), legend, "dim small")]
 
@@ -87,8 +103,20 @@ def _wires(view: View, places: Places, sides: Dict[int, str]) -> Iterator[str]:
                        else "cut {}→{}".format(*cuts[0]), "warning bold")
 
 
-def _node(node: NodeView, at: complex, side: str) -> str:
-    lines = [f"Node {node['id']}", node["role"], *node["lines"]]
+def _dots(messages: Sequence[MessageView], places: Places) -> Iterator[str]:
+    """The page moves them."""
+    for message in messages:
+        if "flight_us" in message:
+            start, end = _arrow(*(places[node] for node in message["link"]))
+            left_us, due_us = message["flight_us"]
+            yield (f'<circle class="arrow dot {escape(message["kind"])}" r="7" '
+                   f'data-from="{start.real:.0f}px {start.imag:.0f}px" '
+                   f'data-to="{end.real:.0f}px {end.imag:.0f}px" '
+                   f'data-left="{left_us}" data-due="{due_us}"/>')
+
+
+def _node(node: NodeView, at: complex, side: str, unit: str) -> str:
+    lines = [f"{unit.title()} {node['id']}", node["role"], *node["lines"]]
     parts = [Box(at, _NODE_SIZE).rect(14)]
     parts += [text(at - 3j + 19.5j * (row - (len(lines) - 1) / 2), line, style,
                    12) for row, (line, style)
@@ -148,13 +176,13 @@ def _labels(messages: Sequence[MessageView]
                 "…" if top["mark"] else f"{len(held)} late", 1
 
 
-def _messages(messages: Sequence[MessageView],
-              places: Places) -> Tuple[List[str], List[str]]:
+def _messages(messages: Sequence[MessageView], places: Places,
+              notes: List[Box], unit: str) -> Tuple[List[str], List[str]]:
     """The arrows and the labels."""
     wanted = list(_labels(messages))
     ends = {(link[0], link[1]): _arrow(places[link[0]], places[link[1]])
             for link, *_ in wanted}
-    taken = [Box(at, _NODE_SIZE) for at in places.values()]
+    taken = notes + [Box(at, _NODE_SIZE) for at in places.values()]
     taken += [Box(end, 14 + 14j) for _, end in ends.values()]
     arrows, labels = [], []
     for (sender, receiver), styles, label, count in wanted:
@@ -180,7 +208,7 @@ def _messages(messages: Sequence[MessageView],
                         end + ahead * other) for one, other in tips]
         labels.append(button(
             f"message {style}", f"{sender}>{receiver}",
-            f"from node {sender} to node {receiver}: {label}"
+            f"from {unit} {sender} to {unit} {receiver}: {label}"
             + (f" (one of {count} messages)" if count > 1 else ""),
             [box.rect(int(size.imag / 2)),
              text(box.center, label, "small" if is_faint else "bold")]))

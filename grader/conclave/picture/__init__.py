@@ -1,0 +1,1 @@
+"""The picture of a cluster, which the demo and the playground share."""

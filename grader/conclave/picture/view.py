@@ -1,0 +1,59 @@
+"""What the picture shows of a cluster, as data that JSON can hold."""
+
+from __future__ import annotations
+
+from typing import List, Optional, Sequence, Tuple, TypedDict
+
+
+class _NodeOptions(TypedDict, total=False):
+    ineffective: Sequence[int]    # the indexes of writes that changed no key
+
+
+class NodeView(_NodeOptions):
+    id: int
+    role: str
+    term: Optional[int]
+    lines: List[str]              # its term and vote, or the lab's columns
+    timer: Sequence[int]          # ms until an election, and the longest time
+    commit: int
+    base: int                     # the last index of its snapshot
+    log: Sequence[Sequence[int]]  # runs: first index, last index and term
+    commands: Sequence[str]       # of the last entries
+    indexes: Sequence[Optional[int]]  # the leader's nextIndex and matchIndex
+    syncs: Optional[int]          # that wait; None unless the disk is stalled
+
+
+class _MessageOptions(TypedDict, total=False):
+    flight_us: Tuple[int, int]  # when a dot starts along its arrow, and arrives
+
+
+class MessageView(_MessageOptions):
+    link: Sequence[int]
+    name: str  # selects it in a move; empty unless it is in flight
+    kind: str
+    label: str
+    fields: str
+    late: bool
+    routine: bool  # a heartbeat, its reply, or a reply that comes too late
+    fate: str  # "flying", "delivered" or "lost"
+    mark: str  # "named" by the caption, "cited" by an alert, "dimmed" or ""
+
+
+class _Options(TypedDict, total=False):
+    unit: str                    # what a box stands for, if not a "node"
+    legend: str                  # replaces the line below the ring
+    link_notes: Sequence[Tuple[int, int, str]]  # such as a link's added delay
+    log_notes: Sequence[str]     # they replace nextIndex and matchIndex
+
+
+class View(_Options):
+    nodes: List[NodeView]
+    messages: List[MessageView]  # oldest first
+    delivered: List[str]         # the links that the latest move used
+    sides: Sequence[Sequence[int]]
+    cuts: Sequence[Sequence[int]]
+    clients: Sequence[Tuple[int, str, str]]    # node, request and reply
+    panels: Sequence[Sequence[Sequence[str]]]  # a header, rows and any note
+    has_logs: bool
+    has_tables: bool
+    leader: int                  # of the highest term; 0 if there is none
