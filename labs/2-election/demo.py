@@ -3,5 +3,5 @@
 from conclave.demo.lab import Column, LabDemo
 
 DEMO = LabDemo(
-    what="leader election", sessions=False, load=(), probe=["PING"],
+    what="leader election", sessions=False, load=(),
     columns=[Column("term", width=5)])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import List, Tuple
 
-from conclave.demo.lab import Column, LabDemo
+from conclave.demo.lab import Column, LabDemo, Requirement
 
 
 def _entry(data: bytes) -> List[Tuple[str, str]]:
@@ -12,10 +12,11 @@ def _entry(data: bytes) -> List[Tuple[str, str]]:
 
 
 DEMO = LabDemo(
-    what="a replicated log", sessions=False, load=(), probe=["PING"],
+    what="a replicated log", sessions=False, load=(),
     reads={"LEDGER": ""}, writes={"PROPOSE": "COMMAND"}, entry=_entry,
     columns=[Column("term", width=5), Column("commit", needs=44),
              Column("applied", needs=54)],
+    requirements=[Requirement("replication/8a", "PROPOSED_OK", "propose|answer")],
     formats={
         "PROPOSE": lambda reply: "applied at index {}, in term {}".format(*reply),
         "LEDGER": lambda reply: f"commands applied: {reply[0]}"})

@@ -6,14 +6,36 @@ import math
 from typing import List, Tuple
 
 from conclave.demo.conditions import (
-    State, among, committed, later_term, logs_match, nobody_serves, parted,
-    printed, role, same_term, serves, uncommitted, write_latency)
-from conclave.demo.lab import Column, LabDemo, Step, Story
+    State, among, committed, later_term, logs_match, nobody_serves, not_printed,
+    on_majority, parted, printed, role, same_term, serves, uncommitted,
+    write_latency)
+from conclave.demo.lab import Column, LabDemo, Requirement, Step, Story
 from conclave_lab_5_kv.messages import entry_commands
 
 _MOST_SHOWN = 16                 # commands of an entry
 _SIGNS = {"SET": "=", "INCRBY": "+="}
 _NAMES = {"a new session": "session", "a timestamp": "time"}
+_WRITES = "SET", "DEL", "INCRBY", "APPEND", "CAS", "EXPIRE"
+
+_SET_WITH = r"set \S+ \S+ (\S+ )*"
+_REQUIREMENTS = [
+    Requirement("persistence/8a", "await_machine_snapshot", "snapshot"),
+    Requirement("kv/1a", "KV_SET", "m?set"),
+    Requirement("kv/1b", "KV_GET", "getm?|getset|getrange|substr|strlen|load"),
+    Requirement("kv/2a", "KV_MGET", "mget|exists|touch|type|dbsize"),
+    Requirement("kv/2b", "KV_DEL", "del|unlink|getdel|flushall|flushdb"),
+    Requirement("kv/4a", "pairs_advance",
+                f"p?ttl|p?expiretime|p?setex|{_SET_WITH}[ep]x(at)?"),
+    Requirement("kv/4b", "KV_EXPIRE", "p?expire(at)?|persist|getex"),
+    Requirement("kv/2c", "KV_INCRBY", "(in|de)cr(by)?"),
+    Requirement("kv/2d", "KV_APPEND", "append"),
+    Requirement("kv/3a", "KV_CAS", "cas"),
+    Requirement("kv/3b", "KV_CHECK", "m?setnx|rename(nx)?|copy|setrange|incrbyfloat|"
+                f"watch|{_SET_WITH}[nx]x"),
+    Requirement("kv/2e", "KV_OPEN", "session"),
+    Requirement("kv/5b", "pairs_freeze", "snapshot"),
+    Requirement("kv/10b", "KV_OLD_SEQUENCE", "req"),
+]
 
 
 def entry(data: bytes) -> List[Tuple[str, str]]:
@@ -26,7 +48,7 @@ def entry(data: bytes) -> List[Tuple[str, str]]:
             else str(fields.get("amount", ""))
         words = f"{keys[0]} {_SIGNS[name]} {rest}" if name in _SIGNS and keys else " ".join(
             filter(None, (_NAMES.get(name, name.lower()), *keys[:4], rest)))
-        found.append((words, keys[0] if keys else ""))
+        found.append((words, keys[0] if keys and name in _WRITES else ""))
     return found
 
 
@@ -66,16 +88,17 @@ _CUT_OFF = Story("A leader is cut off", [
     Step("partition {leader}; @{leader} set colour red &",
          "Node {leader} was cut off, and accepted a write of red before it "
          "noticed. The entry is in its log only, so the client gets no OK.",
-         [parted("leader"), uncommitted("colour = red", "leader")]),
+         [parted("leader"), uncommitted("colour = red", "leader"), not_printed("OK")]),
     Step("wait",
          "The others heard no leader, and elected node {new} in a later term. "
-         "Node {leader} has stepped down, because no majority answers it.",
+         "Node {leader} cannot hear of that, and cannot commit red.",
          [serves("new"), later_term("new", "first_term"),
-          role("leader", "follower")]),
+          uncommitted("colour = red", "leader"), not_printed("OK")]),
     Step("set colour green",
          "The new leader sets the colour to green. A majority has stored the "
          "entry, so it is committed.",
-         [printed("OK"), committed("colour = green", "new")]),
+         [printed("OK"), committed("colour = green", "new"),
+          on_majority("colour = green")]),
     Step("heal",
          "The network has healed. Node {leader} follows the new leader, which "
          "has replaced the uncommitted red entry.",
@@ -96,13 +119,13 @@ _HALVES = Story("Two halves", [
     Step("wait",
          "The other side has three nodes. Node {new} needed three votes, and "
          "has won the election.",
-         [serves("new"), among("new", "b c d"), role("leader", "follower")]),
+         [serves("new"), among("new", "b c d")]),
     Step("set colour green", "The majority side still accepts writes.",
          [printed("OK"), committed("colour = green", "b c d")]),
-    Step("@{a} get colour",
-         "The minority side refuses even a read, because it cannot know what "
-         "the majority has written.",
-         [printed(r"\(error\) CLUSTERDOWN")], repeats=True),
+    Step("@{leader} get colour",
+         "The minority side cannot serve even a read, because it cannot know "
+         "what the majority has written.",
+         [printed(r"\(error\)|node \d does not answer")]),
     Step("kill {new}; sleep 3",
          "Node {new} has crashed, so neither side has a majority. The terms "
          "do not rise: a node starts an election only after a majority has "
@@ -177,7 +200,7 @@ _SLOW_DISK = Story("The slow disk", [
          "All disks are fast again, and so are the writes.", [_FAST]),
     Step("load 0", "Every acknowledged write has been read back.",
          [printed(".* were acknowledged; none was lost")]),
-], nodes=5, is_exact=True)
+], nodes=5, is_exact=True, needs_full_speed=True)
 
 DEMO = LabDemo(
     what="a key-value store",
@@ -188,6 +211,7 @@ DEMO = LabDemo(
             "CAS": "KEY VERSION VALUE"},
     columns=[Column("term", width=5), Column("commit", needs=44),
              Column("applied", needs=90),
-             Column("keys", is_probe=True, width=6, needs=40)],
-    probe=["DBSIZE"], entry=entry, value=["GETM", "{key}"],
+             Column("keys", width=6, needs=40)],
+    details=["PEEK"], entry=entry, value=["PEEK", "{key}"],
+    requirements=_REQUIREMENTS,
     stories=[_CUT_OFF, _HALVES, _FIGURE_8, _SLOW_DISK])

@@ -58,7 +58,7 @@ DEMO = LabDemo(
     columns=[Column("view", field="term", width=5),
              Column("update", field="applied", width=7),
              Column("held", field="commit", needs=44)],
-    leader="primary", term="view", probe=["GET", "who leads?"],
+    leader="primary", term="view", background=["Heartbeat", "View"],
     needs="the monitor and a member of its view are running and connected",
     stories=[_EMPTY, _WRONG],
     config={"detect_ms": 1000})   # a busy machine makes nobody look dead

@@ -8,13 +8,12 @@ from typing import Awaitable, Callable, Dict, List, Sequence
 from ..common.sides import split_sides
 from ..language.world import set_words
 from ..observed.frames import known_messages
-from .client import Watch
-from .cluster import CONFIG, DemoCluster
+from .cluster import DemoCluster
 from .lab import LabDemo
+from .watch import Watch
 from .words import Refused, listed, to_number
 
 MOST_DELAY_MS = 10_000
-_TIMEOUT_MS = CONFIG["rpc_timeout_ms"]
 
 
 class Breaker:
@@ -45,7 +44,7 @@ class Breaker:
         if word in ("leader", self._lab.leader):
             leader = self._watch.leader()
             if not leader or not self._lab.leader:
-                raise Refused("there is no leader now; name a node"
+                raise Refused("there is no confirmed leader now; name a node"
                               if self._lab.leader else
                               "this lab has no leader; name a node")
             return leader
@@ -168,8 +167,8 @@ class Breaker:
         if not delay_ms:
             self._say(f"node {node}'s links are fast again")
             return
-        late = "" if 2 * delay_ms < _TIMEOUT_MS else \
-            (f". A round trip now exceeds the {_TIMEOUT_MS} ms RPC timeout, "
+        late = "" if not self._cluster.is_too_slow(delay_ms) else \
+            (f". A round trip now exceeds the {self._cluster.timeout_ms} ms RPC timeout, "
              "so the node is effectively cut off. If the node is the leader, "
              "clients get no replies until the node steps down or you type "
              "`heal`")

@@ -28,7 +28,7 @@ class NodeState:
 
     role: str                  # or "down", "paused", "silent"
     term: int = 0
-    serves: bool = False       # it answers the lab's probe
+    serves: bool = False       # it is a confirmed leader, or needs none
     columns: Mapping[str, Any] = field(default_factory=dict)
     log: List[Entry] = field(default_factory=list)  # its last known entries
 
@@ -61,6 +61,10 @@ def printed(pattern: str, times: int = 1) -> Condition:
     """So many lines that the step printed start with a regular expression."""
     return lambda state: len(re.findall(
         f"^(?:{pattern})", state.output, re.MULTILINE)) >= times
+
+
+def not_printed(pattern: str) -> Condition:
+    return lambda state: not printed(pattern)(state)
 
 
 def role(names: str, *roles: str) -> Condition:
@@ -120,6 +124,12 @@ def committed(text: str, names: str) -> Condition:
     return lambda state: all(
         any(entry.text == text and entry.is_committed for entry in one.log)
         for one in state.of(names))
+
+
+def on_majority(text: str) -> Condition:
+    """More than half of the nodes hold an entry with the text."""
+    return lambda state: len(state.nodes) < 2 * sum(
+        any(entry.text == text for entry in node.log) for node in state.nodes.values())
 
 
 def group_has_shards(group: int, count: int) -> Condition:

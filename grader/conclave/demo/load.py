@@ -1,14 +1,16 @@
 """The demo's load: a process of its own, so that the view stays alive.
 
-    python3 -m conclave.demo.load LAB CLIENTS HOST:PORT ...
+    python3 -m conclave.demo.load LAB CLIENTS SLOW HOST:PORT ...
 
-Each client has a connection, a session and a key. It writes a rising number to
-that key, the next one when the last has been acknowledged, and follows the
-leader. What is measured is one Python process that waits for each answer: a
-lower bound of what the cluster can do. Twice a second a line of JSON says how
-it goes. After SIGTERM every key is read back: a number below the last one that
-was acknowledged is an acknowledged write that was lost. For an eventually
-consistent lab, the load is paced, and convergence.py checks it.
+Each client has a connection and a key. It writes a rising number to that key,
+the next one when the last has been acknowledged, and follows the leader. What
+is measured is one Python process that waits for each answer: a lower bound of
+what the cluster can do. Twice a second a line of JSON says how it goes.
+
+No write may cover the loss of an earlier one, so a read of the key precedes
+each write, in the same batch. After a failure, and after SIGTERM, the read is
+sent alone. For an eventually consistent lab, the load is paced, and
+convergence.py checks it.
 """
 
 from __future__ import annotations
@@ -19,181 +21,116 @@ import pathlib
 import secrets
 import signal
 import sys
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Dict, List, Optional, Sequence
 
-from ..common import ports
-from ..common.patience import within
+from ..common.patience import Patience
 from ..processes import reaper
-from ..common.resp import encode_command
+from ..common.resp import RespError
 from . import convergence
-from .client import Follower, NoAnswer, Whom
+from .client import BROKEN, Line, Whom, is_error
 from .lab import LabDemo, filled, find
+from .load_key import LoadKey
 
 PREFIX = "load:"          # of the keys
 _LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
-_SESSION = encode_command("SESSION")
 _TELL_S = 0.5
 _SILENCE_S = 2.0          # then a client turns to another node
 _PAUSE_S = 0.1            # before that
 _PACED_PER_S = 100        # writes, if the nodes keep each one forever
-_READ_BACK_TRIES = 3      # of 10 s each
-
-
-class _Wire(asyncio.Protocol):
-    """A connection on which one command at a time is answered by one line, or
-    by an array of numbers."""
-
-    def __init__(self) -> None:
-        self._got = b""
-        self._waiting: Optional["asyncio.Future[bytes]"] = None
-        self.transport: Any = None
-        self.asked_s = 0.0        # when, by the loop's clock; 0: nothing is
-
-    def connection_made(self, transport: Any) -> None:
-        self.transport = transport
-
-    def data_received(self, data: bytes) -> None:
-        self._got += data
-        head, *rest = self._got.split(b"\r\n")
-        items = int(head[1:]) if head[:1] == b"*" and head[1:].isdigit() else 0
-        if len(rest) > items and not rest[-1] and self._waiting is not None:
-            line, self._got = self._got, b""
-            if not self._waiting.done():
-                self._waiting.set_result(line)
-
-    def connection_lost(self, _: Optional[Exception]) -> None:
-        if self._waiting is not None and not self._waiting.done():
-            self._waiting.set_exception(ConnectionError("the connection was "
-                                                        "closed"))
-
-    async def ask(self, data: bytes) -> bytes:
-        if self.transport is None or self.transport.is_closing():
-            raise ConnectionError("the connection was closed")
-        loop = asyncio.get_running_loop()
-        self._waiting = loop.create_future()
-        self.asked_s = loop.time()
-        self.transport.write(data)
-        try:
-            return await self._waiting
-        finally:
-            self.asked_s = 0.0
+_READ_BACK_S = 30.0
 
 
 class Writer:
     """One client."""
 
     def __init__(self, load: "Load", number: int):
-        self.key = f"{load.prefix}{number}"
-        self.acknowledged = 0     # the highest number that was
+        self.key = LoadKey(f"{load.prefix}{number}")
         self._load = load
+        self._read = filled(load.lab.read_back, key=self.key.name)
         places = range(len(load.addresses))
         self._whom = Whom(places, number % len(places))
-        self._wire: Optional[_Wire] = None
-        self._session = 0
-        self._sequence = 0
+        self._line = Line(load.addresses[self._whom.node])
 
     async def run(self) -> None:
+        is_checked = False
         while not self._load.is_over:
-            try:
-                await self._write()
-            except OSError:
-                await self._silent()
             if self._load.lab.list_writes:
-                await asyncio.sleep(len(self._load.writers) / _PACED_PER_S)
-        self._leave()
+                await self._add()
+            else:
+                is_checked = await (self._write() if is_checked else self._check())
 
-    async def _write(self) -> None:
-        lab = self._load.lab
-        if lab.sessions and not self._session:
-            opened = await self._ask(_SESSION)
-            if not opened.startswith(b":"):
-                return
-            self._session, self._sequence = int(opened[1:]), 0
-        number = self.acknowledged + 1
-        self._sequence += 1
-        once = ["REQ", self._session, self._sequence] if self._session else []
-        data = encode_command(*once, *filled(lab.load, key=self.key,
-                                             number=number))
-        while not self._load.is_over:
-            try:
-                reply = await self._ask(data)
-            except OSError:  # asked again: the session knows
-                await self._silent()
-                continue
-            if reply.startswith((b"+OK", b":")):
-                self.acknowledged = number
-                return
-            value = reply.rpartition(b":")[2].strip()
-            if reply.startswith(b"*") and value.isdigit():
-                self.acknowledged = int(value)
-                return
-            if reply.startswith(b"-NOSESSION"):
-                self._session = 0
-                return
+    async def read_back(self) -> bool:
+        """Returns whether a node has answered."""
+        patience = Patience(_READ_BACK_S * self._load.slow, _SILENCE_S)
+        while not patience.over():
+            if await self._check():
+                return True
+        return False
 
-    async def _ask(self, data: bytes) -> bytes:
-        """One answer, after some time if it only says to ask elsewhere."""
-        wire = self._wire
-        if wire is None:
-            host, port = ports.split(self._load.addresses[self._whom.node])
-            wire = self._wire = await self._connect(host, port)
+    async def _add(self) -> None:
         began_s = self._load.now_s()
-        self._load.asking.add(wire)
+        number = self.key.writes + 1
+        if await self._ask(filled(self._load.lab.load, key=self.key.name, number=number)):
+            self.key.acknowledge(number)
+            self._load.answered(self._load.now_s() - began_s)
+        await asyncio.sleep(len(self._load.writers) / _PACED_PER_S)
+
+    async def _check(self) -> bool:
+        replies = await self._ask(self._read)
+        if replies:
+            self.key.check(replies[0])
+        return bool(replies)
+
+    async def _write(self) -> bool:
+        began_s, words = self._load.now_s(), self._load.lab.load
+        is_increment = not any("{number}" in word for word in words)
+        number = 0 if is_increment else self.key.next_number()
+        replies = await self._ask(
+            self._read, filled(words, key=self.key.name, number=number))
+        if not replies:
+            return False
+        before = self.key.check(replies[0])
+        if len(replies) == 1:
+            return False
+        self.key.acknowledge(before + 1 if is_increment else number)
+        self._load.answered(self._load.now_s() - began_s)
+        return True
+
+    async def _ask(self, *commands: Sequence[str]) -> List[Any]:
+        """The replies before the first error."""
         try:
-            reply = await wire.ask(data)
-        finally:
-            self._load.asking.discard(wire)
-        if reply.startswith((b"+", b":", b"*")):
-            if data != _SESSION:
-                self._load.answered(self._load.now_s() - began_s)
-            return reply
-        self._load.refused += 1
-        if reply.startswith(b"-MOVED"):
-            self._whom.named(self._load.place(reply.split()[-1].decode(),
-                                              self._whom.node))
-            self._leave()
-        elif reply.startswith((b"-CLUSTERDOWN", b"-LOST")):
-            self._whom.next()
-            self._leave()
+            replies = await self._line.ask_all(_SILENCE_S * self._load.slow, commands)
+        except BROKEN:
+            self._whom.silent()
+            await self._turn()
+            return []
+        for count, reply in enumerate(replies):
+            if is_error(reply, "MOVED"):
+                self._whom.named(self._load.place(reply.split()[-1], self._whom.node))
+            elif is_error(reply, "CLUSTERDOWN", "LOST"):
+                self._whom.next()
+            if isinstance(reply, RespError):
+                await self._turn()
+                return replies[:count]
+        return replies
+
+    async def _turn(self) -> None:
+        """Pauses, and then uses the node that is to be asked next."""
+        self._line.close()
+        self._line.address = self._load.addresses[self._whom.node]
         await asyncio.sleep(_PAUSE_S)
-        return reply
-
-    @staticmethod
-    async def _connect(host: str, port: int) -> _Wire:
-        """A connection. OSError if there is none soon: a system whose node
-        stands still lets us wait for minutes."""
-        loop = asyncio.get_running_loop()
-        try:
-            _, wire = await within(
-                _SILENCE_S, loop.create_connection(_Wire, host, port))
-        except asyncio.TimeoutError:
-            raise ConnectionError("the connection was not accepted") from None
-        return wire
-
-    async def _silent(self) -> None:
-        """The node did not answer."""
-        self._whom.silent()
-        self._leave()
-        await asyncio.sleep(_PAUSE_S)
-
-    def _leave(self) -> None:
-        """Closes the connection; the next is to whom is to be asked next."""
-        if self._wire is not None:
-            self._wire.transport.abort()
-            self._wire = None
 
 
 class Load:
     """All clients, and what they measure."""
 
-    def __init__(self, lab: LabDemo, clients: int, addresses: List[str]):
+    def __init__(self, lab: LabDemo, clients: int, slow: int, addresses: List[str]):
+        self.slow = slow
         self.lab = lab
         self.addresses = addresses
         # An earlier load's elements must not count as this one's.
         self.prefix = f"{secrets.token_hex(3)}:" if lab.list_writes else PREFIX
         self.is_over = False
-        self.refused = 0          # answers that sent us elsewhere
-        self.asking: "set[_Wire]" = set()
         self.writers = [Writer(self, number) for number in range(clients)]
         self._took_s: List[float] = []  # since the last line
         self._total = 0
@@ -227,31 +164,6 @@ class Load:
                 ops=round(len(took) / (now_s - last_s)),
                 p50_ms=_quantile_ms(took, 0.5), p99_ms=_quantile_ms(took, 0.99))
             last_s = now_s
-            for wire in list(self.asking):
-                if wire.asked_s and now_s - wire.asked_s > _SILENCE_S:
-                    wire.transport.abort()
-
-    async def read_back(self) -> Tuple[int, List[str]]:
-        """(how many keys were read, those that lost an acknowledged write)"""
-        wanted = [one for one in self.writers if one.acknowledged]
-        follower = Follower(dict(enumerate(self.addresses)), self.lab)
-        lost = []
-        for done, writer in enumerate(wanted):
-            for left in reversed(range(_READ_BACK_TRIES)):
-                try:
-                    _, value = await follower.ask(
-                        filled(self.lab.read_back, key=writer.key))
-                    break
-                except NoAnswer:
-                    if left == 0:
-                        return done, lost
-            if isinstance(value, int):
-                value = b"%d" % value
-            if not isinstance(value, bytes) or not value.isdigit() or \
-                    int(value) < writer.acknowledged:
-                lost.append(writer.key)
-        follower.close()
-        return len(wanted), lost
 
 
 def _quantile_ms(ordered_s: List[float], share: float) -> Optional[float]:
@@ -273,14 +185,12 @@ def told(line: str) -> Dict[str, Any]:
     return facts if isinstance(facts, dict) else {}
 
 
-async def _main(lab: str, clients: int, addresses: List[str]) -> None:
-    load = Load(find(_LABS, lab), clients, addresses)
+async def _main(lab: str, clients: int, slow: int, addresses: List[str]) -> None:
+    load = Load(find(_LABS, lab), clients, slow, addresses)
     loop = asyncio.get_running_loop()
 
     def end() -> None:
         load.is_over = True
-        for wire in list(load.asking):  # an answer may never come
-            loop.call_later(_SILENCE_S, wire.transport.abort)
 
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, end)
@@ -289,15 +199,16 @@ async def _main(lab: str, clients: int, addresses: List[str]) -> None:
     await load.run()
     if load.lab.list_writes:
         say(audit=await convergence.audit(addresses, load.lab.list_writes, {
-            filled(load.lab.load, key=one.key, number=count + 1)[-1].encode()
-            for one in load.writers for count in range(one.acknowledged)}))
+            filled(load.lab.load, key=one.key.name, number=count + 1)[-1].encode()
+            for one in load.writers for count in range(one.key.writes)}))
         return
-    wanted = sum(1 for one in load.writers if one.acknowledged)
-    read, lost = await load.read_back()
-    say(acknowledged=sum(one.acknowledged for one in load.writers),
-        keys=wanted, read=read, lost=lost)
+    wanted = [writer for writer in load.writers if writer.key.writes]
+    read = await asyncio.gather(*(writer.read_back() for writer in wanted))
+    losses = [writer.key.loss for writer in wanted if writer.key.loss]
+    say(acknowledged=sum(writer.key.writes for writer in wanted), keys=len(wanted),
+        read=sum(read), lost=len(losses), evidence=losses[:1])
 
 
 if __name__ == "__main__":
     reaper.die_with_parent(signal.SIGKILL)
-    asyncio.run(_main(sys.argv[1], int(sys.argv[2]), sys.argv[3:]))
+    asyncio.run(_main(sys.argv[1], int(sys.argv[2]), int(sys.argv[3]), sys.argv[4:]))

@@ -11,9 +11,9 @@ from typing import Dict, List, Sequence
 
 from ..observed.frames import method_name
 from ..reports.lanes import Faults
-from .client import Health
 from .lab import Column
 from .overview import Overview
+from .watch import Health
 
 LEAST_WIDTH = 20          # columns of a terminal that a view makes sense in
 _FULL_ROOM = 5            # rows that a full view leaves for what is typed
@@ -39,6 +39,8 @@ class Scene:
     hint: str = ""                         # what to type elsewhere
     authors: Dict[int, str] = field(default_factory=dict)  # if they differ
     overview: Overview = field(default_factory=Overview)
+    crashes: Dict[int, str] = field(default_factory=dict)  # "state.c:12", or ""
+    leader: str = ""                       # the role that needs confirmation
 
     def role(self, node: int) -> str:
         """One word."""
@@ -113,7 +115,8 @@ def _cell(scene: Scene, node: int, column: Column) -> str:
     if column is _AUTHOR:
         return scene.authors[node][:_AUTHOR.width]
     if column is _ROLE:
-        return scene.role(node)
+        role = scene.role(node)
+        return f"{role}?" if role == scene.leader and not scene.health[node].serves else role
     if column is _LINKS:
         return links(scene.faults, node)
     health = scene.health[node]

@@ -25,6 +25,7 @@ from ..reports import lanes, timeline
 NEVER_US = 1 << 52         # the end of what goes on
 _KEPT = {"frames": 6_000, "roles": 500, "lives": 300, "curves": 2_400,
          "lines": 400}
+_SAMPLE_US = 2_000_000     # after the last frame that the proxy left out
 _MOST_ORDERS = 300         # to the network, drawn as bands
 
 Row = List[Any]
@@ -34,7 +35,12 @@ class Sight:
     """Gathers it, and makes messages of it."""
 
     def __init__(self, ids: Sequence[int], record: Record,
-                 now_us: Callable[[], int]):
+                 now_us: Callable[[], int], orders: List[lanes.Order],
+                 on_frame: Callable[[Frame], None]):
+        self._new_orders = orders  # the cluster appends, and this empties it
+        self._on_frame = on_frame
+        self._last_frame = 0      # its number
+        self._samples: List[Row] = []  # [from, until]: frames were left out
         self.now_us = now_us      # the record's clock
         self._ids = ids
         self._record = record
@@ -79,7 +85,6 @@ class Sight:
 
     def message(self) -> Optional[str]:
         """What is new since the last one; None: nothing."""
-        self._take_record()
         told: Dict[str, Any] = dict(self._fresh)
         if self._new:
             told["add"] = self._new
@@ -89,31 +94,42 @@ class Sight:
         return self._json(told) if told else None
 
     def past(self) -> str:
-        """All that a new page has to know."""
+        """All that a new page has to know, before the next message."""
         return self._json({**self._last, "begin": True, "add": {
-            kind: list(rows) for kind, rows in self._past.items()}})
+            kind: list(rows)[:max(0, len(rows) - len(self._new.get(kind, ())))]
+            for kind, rows in self._past.items()}})
 
     def _json(self, told: Dict[str, Any]) -> str:
         return json.dumps({"now": self.now_us(), **told}, separators=(",", ":"))
 
     # The proxy's record, which is forgotten as it is read
 
-    def _take_record(self) -> None:
+    def take_record(self) -> None:
         record = self._record
         frames, record.frames = record.frames, []
-        orders, record.orders = record.orders, []
-        record.notes, record.streams, record.garbage = [], [], []
+        record.notes, record.streams, record.garbage, record.orders = [], [], [], []
         for frame in frames:
             self._take_frame(frame)
         self._settle()
-        told = [one for one in orders
-                if one[1].split(" ")[0] in ("link", "partition", "heal")]
-        if told:
-            self._orders = [*self._orders, *told][-_MOST_ORDERS:]
+        self.put(samples=self._samples, is_sample=any(
+            self.now_us() - until_us < _SAMPLE_US for _, until_us in self._samples[-1:]))
+        if self._new_orders:
+            self._orders = [*self._orders, *self._new_orders][-_MOST_ORDERS:]
+            self._new_orders.clear()
             bands, sides = lanes.network(self._orders, self._ids, NEVER_US)
             self.put(**timeline.network_rows(bands, sides, self._ids))
 
+    def _note_sample(self, time_us: int) -> None:
+        earlier, from_us = self._samples[-_MOST_ORDERS:], time_us
+        if earlier and time_us - earlier[-1][1] < _SAMPLE_US:
+            from_us = earlier.pop()[0]
+        self._samples = [*earlier, [from_us, time_us]]
+
     def _take_frame(self, frame: Frame) -> None:
+        if frame.n > self._last_frame + 1:
+            self._note_sample(frame.time_us)
+        self._last_frame = frame.n
+        self._on_frame(frame)
         turn = lanes.next_turn(self._turns.get(frame.frm), frame)
         if turn is not None:
             self._turns[frame.frm] = turn

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import List
 
-from .client import Watch
 from .cluster import DemoCluster
 from .commands import Commands
 from .conditions import Entry, NodeState, State
 from .loading import LoadProcess
 from .looks import Looks
+from .watch import Watch
 from .words import listed
 
 

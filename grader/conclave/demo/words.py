@@ -62,6 +62,12 @@ def shown(reply: Any, depth: int = 0) -> str:
         text if text == "OK" else f'"{_printable(text)}"'
 
 
+def brief(text: str) -> str:
+    """A shown reply in one line; of an error, only its code."""
+    words = text.split()
+    return " ".join(words[:2] if words[:1] == ["(error)"] else words[:20])
+
+
 def _printable(text: str) -> str:
     return "".join(one if one.isprintable() else repr(one)[1:-1]
                    for one in text)

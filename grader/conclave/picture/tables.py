@@ -65,7 +65,7 @@ def _logs(view: View) -> Iterator[_Row]:
     yield 24, text(0, "Entries show term and command. Solid: committed.",
                    "left dim small")
     if "log_notes" in view:
-        yield from _note(" ".join(view["log_notes"]))
+        yield from _notes(*view["log_notes"])
         return
     yield 18, text(
         0, f"next, match: derived from node {view['leader']}'s " "messages.",
@@ -119,13 +119,14 @@ def _panel(rows: Sequence[Sequence[str]]) -> Iterator[_Row]:
             text(10 * scale * sum(widths[:at]), cell,
                  "left" if number else "left dim", int(scale * widths[at]))
             for at, cell in enumerate(row))
-    yield from _note(note)
+    yield from _notes(note)
 
 
-def _note(note: str) -> Iterator[_Row]:
+def _notes(*notes: str) -> Iterator[_Row]:
     """The end of a table."""
-    for line in textwrap.wrap(note, _NOTE_CHARACTERS):
-        yield 22, text(0, line, "left dim small")
+    for note in notes:
+        for line in textwrap.wrap(note, _NOTE_CHARACTERS):
+            yield 22, text(0, line, "left dim small")
     yield 14, ""
 
 

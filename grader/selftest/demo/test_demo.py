@@ -176,14 +176,12 @@ class Drive(unittest.TestCase):
         demo = self.demo("--nodes", "3")
         demo.type("wait", "set a 1", "partition leader")
         old = demo.until(r"is partitioned: (\d) \|")[1]
-        demo.type("wait", "set a 2")
+        demo.type("wait", f"@{old} set a lost", "set a 2")
         self.assertNotEqual(demo.until(r"^node (\d) leads in term")[1], old)
-        limit_s = time.monotonic() + LIMIT_S
-        role = "leader"
-        while role not in ("follower", "candidate"):
-            self.assertLess(time.monotonic(), limit_s, f"the role is still {role}")
-            demo.type("status")
-            role = demo.until(rf"^ +{old}  \S+ +(\w+) .*cut off")[1]
+        demo.until(f"node {old} stepped down, because no majority.* raised its own term")
+        demo.type("status", "heal", "get a")
+        demo.until(rf"^ +{old}  \S+ +follower .*cut off")
+        demo.until('^"2" ')
         demo.type("quit")
         self.assertEqual(demo.end(), 0)
 
@@ -222,6 +220,24 @@ class Drive(unittest.TestCase):
         demo = self.demo("--nodes", "1")
         demo.type("get a")
         demo.until(r"^\(nil\) ")
+
+    def test_the_prompt_passes_on_the_stores_commands(self):
+        demo = self.demo("--nodes", "3")
+        demo.type("mset a 1 b 2", "decr b", "keys b", "snapshot", "multi",
+                  "incr a", "exec")
+        for reply in ("OK", r"\(integer\) 1", r'1\) "b"', "OK", "OK", '"QUEUED"',
+                      r"1\) \(integer\) 2"):
+            self.assertRegex(demo.until(r"\(node \d\)|unknown").string, f"^{reply} ")
+
+    def test_the_last_line_and_enter_keep_the_data_of_another_lab(self):
+        demo = self.demo("--lab", "replication", "--nodes", "1",
+                         "--with", "append_window=2 apply_ms=1")
+        demo.type("propose a", "quit")
+        again = demo.until("`(make demo .*)` continues")[1]
+        self.on_terminal(80, 24, answer=b"\r")  # This is LAB=kv.
+        output = subprocess.check_output(again, shell=True, cwd=ROOT, text=True,
+                                         input="patience 180\npropose b\nledger\n")
+        self.assertIn("commands applied: 2", output)
 
     def test_a_folder_of_somebody_elses_is_left_alone(self):
         self.data.mkdir()
@@ -294,7 +310,7 @@ class Drive(unittest.TestCase):
         demo.process.wait()
         self.nothing_runs()
 
-    def on_terminal(self, columns, rows, end=b"quit\r", **env):
+    def on_terminal(self, columns, rows, end=b"quit\r", answer=b"delete\r", **env):
         """What a terminal of some size is sent until the demo is over."""
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
@@ -310,7 +326,7 @@ class Drive(unittest.TestCase):
         self.addCleanup(child.kill)
         text = ""
         # Nothing is deleted without a question.
-        asked = [("[keep/delete] ", b"delete\r")] * \
+        asked = [("[keep/delete] ", answer)] * \
             (self.data / "demo.json").exists()
         for wanted, typed in (*asked, ("lists the", b"set a 1\r"),
                               ("(node ", b""), ("(node ", end), (OVER, b"")):

@@ -7,10 +7,11 @@ from types import SimpleNamespace
 from unittest import mock
 
 from conclave.demo import screen
-from conclave.demo.client import Health, Line, Watch
+from conclave.demo.client import Line
 from conclave.demo.lab import find
 from conclave.demo.looks import Looks
 from conclave.demo.overview import NodeReport
+from conclave.demo.watch import Health, Watch
 from conclave.reports.lanes import Faults
 from paths import ROOT
 from transcripts import assert_transcript
@@ -46,10 +47,10 @@ class Page(unittest.IsolatedAsyncioTestCase):
 
         async def tail(*_):
             index = next(indexes)
-            return [index, index, 1, b""]
+            return [[index, index, 1, b""]]
 
         for leader in 1, 2, 3:
-            with mock.patch.object(Line, "ask", tail):
+            with mock.patch.object(Line, "ask_all", tail):
                 logs = await looks_at(leader)[0].logs()
             self.assertEqual(max(logs, key=lambda log: log["commit"])["id"],
                              leader)

@@ -18,7 +18,7 @@ from browser import Browser
 from conclave.demo.web import Web, is_loopback
 from demo_driver import LIMIT_S, Demo
 
-SLOW = 5
+SLOW = 12
 
 
 class Door(unittest.TestCase):
@@ -133,6 +133,38 @@ class Page(unittest.TestCase):
             "(() => { const one = document.documentElement.dataset.leader; "
             f"return one && one !== '0' && one !== '{but}' && one; }})()"))
 
+    def press(self, key, code):
+        for kind in "keyDown", "keyUp":
+            self.browser.do("Input.dispatchKeyEvent", type=kind, key=key,
+                            windowsVirtualKeyCode=code)
+
+    def test_the_lecturer_sets_the_pace(self):
+        self.leader()
+        self.browser.click('[data-key="h"]')
+        for is_running in False, True:
+            self.press(" ", 32)
+            self.assertEqual(self.browser.run("view.follows"), is_running)
+        self.browser.run("send('ping')")
+        self.demo.until("PONG")
+        self.assertEqual(self.demo.said.count("> heal"), 1)
+
+        self.browser.click("summary")
+        self.browser.click('[data-line="story 1"]')
+        self.demo.until(r"^\[1/")
+        self.demo.type("sleep 14", "ping")  # A script's step would be over by then.
+        self.demo.until("PONG")
+        self.assertEqual(self.browser.run("DATA.story.step"), 1)
+        self.browser.run("drawing.querySelector('.leader').focus()")
+        focused = "document.activeElement.dataset.key"
+        leader = self.browser.run(focused)
+        for step, key, code in (2, "ArrowRight", 39), (3, "PageDown", 34):
+            self.press(key, code)
+            self.browser.until(f"DATA.story.step === {step} && !DATA.story.is_running")
+        self.assertEqual(self.browser.run(focused), leader)
+
+        self.demo.type("load 1")
+        self.browser.until("tab === 'Chart'")
+
     def test_clicks_are_lines_and_lines_are_seen(self):
         first = self.leader()
         self.browser.click('[data-key="k"]', meanwhile="showCluster()")
@@ -147,10 +179,12 @@ class Page(unittest.TestCase):
         self.assertEqual(self.demo.until("^> (.*)")[1], "restart down")
         self.assertEqual(self.demo.until("^node .*")[0],
                          f"node {first} runs again")
-        for place, is_chosen in ("ring", True), ("heads", False), \
-                ("ring", True):
-            self.browser.click(f'#{place} [data-node="{first}"] small',
-                               meanwhile="showCluster()")
+        box = f'.node[data-key="{first}"]'
+        for tab, place, is_chosen in (
+                ("Cluster", box, True), ("Chart", f'[data-node="{first}"] small', False),
+                ("Cluster", box, True)):
+            self.browser.run(f"showTab('{tab}')")
+            self.browser.click(place, meanwhile="showCluster()")
             self.assertEqual(self.browser.run("chosen"), [first] * is_chosen)
         self.browser.click('[data-key="x"]')
         self.assertEqual(self.demo.until("^> (.*)")[1], f"partition {first}")
@@ -160,8 +194,7 @@ class Page(unittest.TestCase):
 
         self.demo.type("heal", "set colour blue")
         self.demo.until("^OK ")
-        self.browser.until("document.querySelector('#keys').innerText"
-                           ".includes('blue')")
+        self.browser.until("/as seen by\\s*colourblue/.test(drawing.textContent)")
         legend = self.browser.run("document.querySelector('#arrows').innerText")
         for kind in "reply", "AppendEntries", "RequestVote":
             self.assertIn(kind, legend)

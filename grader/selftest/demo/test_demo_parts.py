@@ -10,13 +10,14 @@ import tempfile
 import unittest
 
 from conclave.demo import __main__ as demo
-from conclave.demo import load as demo_load, screen as demo_screen
-from conclave.demo.client import Health, Watch, Whom
+from conclave.demo import screen as demo_screen
+from conclave.demo.client import Line, Whom
 from conclave.demo.cluster import BadFolder, Folder
 from conclave.reports.lanes import Faults
 from conclave.common.failure import GraderError
 from conclave.demo.lab import Column, LabDemo, find
 from conclave.demo.editor import Editor
+from conclave.demo.watch import Health, Watch
 
 
 class Drawing(unittest.TestCase):
@@ -160,9 +161,12 @@ class Finding(unittest.TestCase):
                 one.connect_ex(address)
                 waiting.append(one)
                 self.addCleanup(one.close)
-            with self.assertRaises(ConnectionError):
-                asyncio.run(asyncio.wait_for(
-                    demo_load.Writer._connect(*address), 60))
+
+            async def connect():
+                with self.assertRaises(asyncio.TimeoutError):
+                    await Line("{}:{}".format(*address)).ask(1, "PING")
+
+            asyncio.run(asyncio.wait_for(connect(), 60))
 
 
 class Labs(unittest.TestCase):

@@ -16,8 +16,10 @@ from store_client import wait_until
 SLOW = 25
 LABS = [path.parent.name.partition("-")[2]
         for path in sorted(ROOT.glob("labs/*/demo.py"))]
-# Longer than a leader takes to step down, as a reader's pause is.
+# Longer than a leader takes to step down with step_down_ms=0, as a reader's pause is.
 PAUSE_S = 7.0
+# This lab repeats the stories of kv, so they run with a leader of either kind.
+OPTIONS = {"membership": ("--with", "step_down_ms=0")}
 FAULTS = "partition", "pause", "prepare"
 
 
@@ -55,7 +57,7 @@ class Stories(unittest.TestCase):
 
     def test_every_story_is_true(self):
         with concurrent.futures.ThreadPoolExecutor(len(LABS)) as pool:
-            plays = {lab: pool.submit(self.play, self.start("--lab", lab),
+            plays = {lab: pool.submit(self.play, self.start("--lab", lab, *OPTIONS.get(lab, ())),
                                       find(ROOT / "labs", lab).stories)
                      for lab in LABS if find(ROOT / "labs", lab).stories}
             for lab, play in plays.items():
@@ -81,13 +83,13 @@ class Stories(unittest.TestCase):
                    "the abort is shown")
 
     def test_a_story_that_does_not_happen_stops(self):
-        """With pre_vote 0 the cut-off leader does not step down."""
-        demo = self.start("--nodes", "3", "--with", "pre_vote=0")
+        """Without nodes, nobody is elected."""
+        demo = self.start("--nodes", "3")
         demo.type("story 1")
         demo.until(r"^\[1/6\] Node")
         demo.type("story next")
         demo.until(r"^\[2/6\] Node")
-        demo.type("wait", "patience 2", "story next")
+        demo.type("kill all", "patience 2", "story next")
         demo.until(r"^\[3/6\] The scenario stops, because")
 
 
@@ -105,17 +107,23 @@ class Layout(unittest.TestCase):
         browser.until("DATA.panels?.[0].slice(1).map((row) => row[2]).join()"
                       " === '0-5,6-10,11-15'")
         demo.type("set colour green")
-        browser.until(r"/#\d+ t\d+\s+colour = green/.test("
-                      "document.getElementById('logs').innerText)")
+        demo.until("^OK ")
+        group = browser.until("DATA.keys[0]?.[3]")
+        browser.click(f'.node[data-key="{group}"]')
+        browser.until("drawing.textContent.includes('colour=green')")
         demo.type("story 1")
         browser.until("DATA.story && DATA.story.step > 0 && DATA.cluster")
+        self.assertGreaterEqual(browser.run(
+            "Math.min(...[...drawing.querySelectorAll('text')].map((text) => "
+            "parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM().a))"), 18)
+        browser.click("#tabs :last-child")
         browser.until("""(() => {
             const box = (one) => one.getBoundingClientRect();
             const lanes = box(document.getElementById("lanes"));
             const heads = [...document.querySelectorAll("#heads button")];
             return heads.length === 9 && lanes.bottom <= innerHeight
                 && heads.every((one) => box(one).bottom <= lanes.bottom)
-                && [...document.querySelectorAll("html, #left, #right")]
+                && [...document.querySelectorAll("html, #right")]
                     .every((one) => one.scrollHeight <= one.clientHeight);
         })()""")
         has_prevote = "shown.some((one) => one.kind === 'PreVote')"

@@ -68,7 +68,7 @@ async def short_log_waits(c):
     """Only nodes 1 and 2 run. Node 1 lacks an entry, so node 2 must win
     without node 1 requesting a vote."""
     await c.start(1)
-    await c.start(2)
+    await c.start(2, rate=0.25)  # Node 1's first poll only teaches it the term.
     await agree(c, [1, 2])
     c.check(not campaigns(c, 1),
             expected="node 1 requests no votes, because it cannot win",

@@ -1,0 +1,59 @@
+"""What the demo knows from the nodes' source: which steps are not written yet,
+and the line of a crash.
+
+Steps are recognized from the source, because trying a command is not safe: an
+entry that crashes an unfinished state machine would do so after every restart.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import List, Mapping, Optional, Sequence, Set, Tuple
+
+from basics.lab_names import name_of
+
+from ..common.c_source import without_comments
+from ..diagnosis.sources import Place, Sources
+from .lab import Requirement
+
+# By a lab's directory name: where its files are, and their contents.
+Stages = Mapping[str, Tuple[pathlib.Path, Mapping[str, bytes]]]
+
+
+class Code:
+    def __init__(self, requirements: Sequence[Requirement], authors: Sequence[Stages]):
+        """The nodes run the authors' code in turn."""
+        self._sources = [Sources(stages) for stages in authors]
+        self.unwritten: List[Requirement] = []
+        for stages in authors:
+            for folder, (_, files) in stages.items():
+                self.unwritten += _unwritten(requirements, name_of(folder), files)
+
+    def missing_for(self, words: Sequence[str]) -> Optional[Requirement]:
+        """The last unwritten step that a command needs."""
+        line = " ".join(re.sub(r"\s", "_", word) or "_" for word in words)
+        for requirement in reversed(self.unwritten):
+            if re.match(f"(?:{requirement.commands})(?: |$)", line, re.IGNORECASE):
+                return requirement
+        return None
+
+    def place_in(self, node: int, text: str) -> Optional[Place]:
+        """The first line of the node's lab code that a text names."""
+        places = self._sources[(node - 1) % len(self._sources)].places(text)
+        return places[0] if places else None
+
+
+def _unwritten(requirements: Sequence[Requirement], lab: str,
+               files: Mapping[str, bytes]) -> List[Requirement]:
+    """The lab's steps after the last one whose name the code uses. Code that is
+    further along may do without a name, for example in a `default:` case."""
+    names: Set[str] = set()
+    for file, content in files.items():
+        if file.endswith(".c"):
+            names.update(re.findall(r"\w+", without_comments(content.decode(errors="replace"))))
+    unwritten: List[Requirement] = []
+    for requirement in requirements:
+        if names and requirement.step.startswith(f"{lab}/"):
+            unwritten = [] if requirement.name in names else [*unwritten, requirement]
+    return unwritten

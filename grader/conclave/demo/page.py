@@ -1,0 +1,26 @@
+"""The demo's HTML. The page asks web.py for everything that changes."""
+
+from __future__ import annotations
+
+import html
+import pathlib
+import re
+
+from ..picture import picture
+from ..reports import timeline
+from ..reports.bundle import bundle
+
+_PARTS = pathlib.Path(timeline.__file__).resolve().with_name("page")
+
+
+def _part(name: str) -> str:
+    return (_PARTS / name).read_text(encoding="utf-8")
+
+
+def live_page(title: str) -> str:
+    parts = {"TITLE": html.escape(title),
+             "STYLE": _part("common.css") + picture.stylesheet() + _part("live.css"),
+             "SCRIPT": bundle(_PARTS / "redraw.js")
+             + timeline.script("legend.js", "cluster.js", "facts.js", "live.js")}
+    return re.sub(r"@(TITLE|STYLE|SCRIPT)@", lambda found: parts[found[1]],
+                  _part("live.html"))

@@ -1,0 +1,61 @@
+// Updates the demo's picture in place. Elements that have not changed stay, with
+// their focus, tooltip and animation.
+
+/** @type {WeakMap<Element, string>} The markup from which each was made. */
+const sources = new WeakMap();
+
+/**
+ * @param {SVGElement} dot
+ * @param {number} nowUs
+ */
+function move(dot, nowUs) {
+  const { from, to, left, due } = dot.dataset;
+  dot.animate({ translate: [String(from), String(to)], opacity: [1, 1] }, {
+    delay: (Number(left) - nowUs) / 1000,
+    duration: (Number(due) - Number(left)) / 1000,
+  });
+}
+
+/**
+ * @param {Element} svg
+ * @param {Element} wanted
+ * @param {number} nowUs
+ */
+function update(svg, wanted, nowUs) {
+  for (const { name, value } of wanted.attributes) svg.setAttribute(name, value);
+  const markups = [...wanted.children].map((element) => element.outerHTML);
+  for (const element of [...svg.children]) {
+    if (!markups.includes(sources.get(element) ?? "")) element.remove();
+  }
+  for (const [index, element] of [...wanted.children].entries()) {
+    const present = svg.children.item(index);
+    if (present && sources.get(present) === markups[index]) continue;
+    sources.set(element, markups[index]);
+    svg.insertBefore(element, present);
+    if (element.matches(".dot")) move(/** @type {SVGElement} */ (element), nowUs);
+    if (element.matches(".message")) { // Only the playground can act on a message.
+      element.removeAttribute("tabindex");
+      element.setAttribute("role", "img");
+    }
+  }
+  for (const extra of [...svg.children].slice(markups.length)) extra.remove();
+}
+
+/**
+ * @param {HTMLElement} container
+ * @param {string} markup The SVG elements of picture/picture.py.
+ * @param {number} nowUs The time on the clock of the proxy's record.
+ */
+export function redrawPicture(container, markup, nowUs) {
+  const focusedKey = container.querySelector(":focus")?.getAttribute("data-key");
+  const template = document.createElement("template");
+  template.innerHTML = markup;
+  const wanted = [...template.content.children];
+  for (const extra of [...container.children].slice(wanted.length)) extra.remove();
+  for (const [index, svg] of wanted.entries()) {
+    if (!container.children[index]) container.append(svg.cloneNode());
+    update(container.children[index], svg, nowUs);
+  }
+  const focused = container.querySelector(`.node[data-key="${focusedKey}"]`);
+  if (focused instanceof SVGElement) focused.focus({ preventScroll: true });
+}
