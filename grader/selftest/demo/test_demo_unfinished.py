@@ -1,0 +1,87 @@
+"""The demo runs partial solutions and faulty code, and says what is wrong."""
+
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+from conclave.course import tasks
+from demo_truth import WatchedDemo
+from paths import ROOT
+from store_client import wait_until
+
+SLOW = 30
+_SPREAD = "shard move 1 11 12 13 14 15"
+# For each step that invites students to the demo: lines, and a pattern for the output.
+INVITATIONS = {
+    "kv/1b": (["set a blue", "kill leader", "get a", "incr n", "snapshot"],
+              '"blue".*needs step kv/2c.*needs step kv/5b'),
+    "kv/6": (["load 64", "sleep 2", "kill leader", "wait", "load 0"], "none was lost"),
+    "register": (["set a 1", "kill 1 2", "get a"], '"1"'),
+    "sharding": (["load 4", "sleep 2", _SPREAD, "kill 7 8 9", "load 0"], "OK.*none was lost"),
+    "transactions": (["txn transfer 30 alice bob"], r"2\) \(integer\) \d*0"),
+    "gossip": (["partition 1 2", "@1 sadd set a", "@3 sadd set b", "heal"],
+               r"\(integer\) 1.*\(integer\) 1"),
+}
+
+
+def inviting_steps():
+    """Milestones are left out, because they have tests of their own."""
+    steps = {"kv/1b"}
+    for readme in ROOT.glob("labs/*/README.md"):
+        step = ""
+        for section in re.split(r"(?m)^(?=##)", readme.read_text()):
+            heading = tasks.STEP_HEADING.match(section)
+            if heading and not heading["optional"]:
+                step = f"{readme.parent.name.partition('-')[2]}/{heading['label']}"
+            if "make demo" in section and not section.startswith("### Milestone"):
+                steps.add(step)
+    return sorted(steps)
+
+
+class Unfinished(unittest.TestCase):
+    def start(self, step, *words, edit=None):
+        """`edit` is a file, a text in it, and its replacement."""
+        directory = tempfile.TemporaryDirectory(prefix="cv-demo-")
+        self.addCleanup(directory.cleanup)
+        labs = pathlib.Path(directory.name, "labs")
+        lab, label = step.split("/")
+        subprocess.run([ROOT / "grader/selftest/steps", "write", lab, label, labs], check=True)
+        if edit:
+            file, old, new = edit
+            text = (labs / file).read_text()
+            self.assertIn(old, text)
+            (labs / file).write_text(text.replace(old, new))
+        demo = WatchedDemo(directory.name, "--lab", lab, "--submission", labs, *words)
+        self.addCleanup(demo.kill)
+        demo.open_page()
+        return demo
+
+    def test_every_invitation_works_at_its_step(self):
+        for step in inviting_steps():
+            with self.subTest(step):
+                lines, pattern = INVITATIONS.get(step) or INVITATIONS[step.split("/")[0]]
+                demo = self.start(step)
+                self.assertRegex(demo.do(*lines), re.compile(pattern, re.DOTALL))
+                demo.kill()
+
+    def test_only_typed_commands_reach_a_store_that_crashes_on_others(self):
+        demo = self.start("kv/1b", "--nodes", "1", edit=(
+            "5-kv/state.c", "    default:\n", "    default:\n        *(volatile int *)0 = 1;\n"))
+        self.assertIn('"1"', demo.do("set a 1", "sleep 2", "get a"))
+        self.assertEqual(demo.status(1)["commit"], 3)  # with the leader's no-op
+        demo.type("@1 incr a")
+        demo.until("node 1 crashed: SIGSEGV")
+        line = demo.until(r"^  at .*5-kv/(state\.c:\d+)")[1]
+        demo.until(r"\*\(volatile int \*\)0 = 1;")
+        wait_until(lambda: line in demo.page["pictures"]["Cluster"], "the crash is shown")
+
+    def test_a_load_reports_a_loss_that_later_writes_cover(self):
+        write = "write_pair(pair, command->value, command->expires_in_ms);"
+        demo = self.start("kv/1b", "--nodes", "1", edit=(
+            "5-kv/state.c", write,
+            'if (!bytes_equal(command->value, bytes_text("5")))\n        ' + write))
+        demo.do("load 1")
+        wait_until(lambda: demo.status(1)["commit"] > 30, "later writes have followed")
+        self.assertRegex(demo.do("load 0"), "LOST.* was 4 after 5 was acknowledged")
