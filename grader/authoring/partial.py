@@ -41,6 +41,10 @@ def rules_in(path: pathlib.Path, labels: Sequence[str]
     return rules
 
 
+def without_markers(source: str) -> str:
+    return _MARKER.sub("", source)
+
+
 def code_in(source: str) -> List[Tuple[str, ...]]:
     return [one.code for one in items(source)
             if one.code[:2] != ("@", "include")]
@@ -83,7 +87,7 @@ class Partial:
                 text[old.end:]
         for file, given in self._skeletons.items():
             if files[file] != after[file] and self._has_rules:
-                text = c_edits.without_unused(_MARKER.sub("", files[file]),
+                text = c_edits.without_unused(without_markers(files[file]),
                                               given)
                 is_same = code_in(text) == code_in(given)
                 files[file] = given if is_same else text

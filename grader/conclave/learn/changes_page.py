@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import List, Optional
+import contextlib
+from typing import Iterator, List, Optional
 
 from ..command.options import UsageError
 from ..reports.explanation import short_path
@@ -72,27 +73,34 @@ def restore(session: Session, number: Optional[int] = None) -> str:
     """Restores a checkpoint, by default the last "Done". Returns what it did.
     Raises UsageError."""
     checkpoint = _find(session, number)
-    try:
+    with explained(session, "restore", "restore"):
         changes, saved = session.history.restore(checkpoint, session.step)
-    except OSError as error:
-        raise UsageError(f"Cannot restore: {_cause(error)} Your code was not "
-                         "changed.") from None
-    except Unfinished as error:
-        cause = _cause(error.__cause__) \
-            if isinstance(error.__cause__, OSError) else "it was interrupted."
-        raise UsageError(
-            f"The restore stopped: {cause} Repeat it to finish it. "
-            + _way_back(session, error.saved)) from None
     if changes:
         files = ", ".join(change.name for change in changes)
         result = (f"Restored {files} to when {checkpoint.title}. "
-                  + _way_back(session, saved))
+                  + way_back(session, saved))
     else:
         result = f"{_unchanged(session, checkpoint)} since {checkpoint.title}."
     return " ".join([*_problems(session), result])
 
 
-def _way_back(session: Session, saved: int) -> str:
+@contextlib.contextmanager
+def explained(session: Session, noun: str, verb: str) -> Iterator[None]:
+    """Turns a failure to replace the student's files into a UsageError."""
+    try:
+        yield
+    except OSError as error:
+        raise UsageError(f"Cannot {verb}: {_cause(error)} Your code was not "
+                         "changed.") from None
+    except Unfinished as error:
+        cause = _cause(error.__cause__) \
+            if isinstance(error.__cause__, OSError) else "it was interrupted."
+        raise UsageError(
+            f"The {noun} stopped: {cause} Repeat it to finish it. "
+            + way_back(session, error.saved)) from None
+
+
+def way_back(session: Session, saved: int) -> str:
     return (f"The code that you had is saved as checkpoint {saved}. To get it "
             f'back, run: {session.progress.command} ARGS="--restore {saved}"')
 

@@ -26,6 +26,7 @@ from .code import digest
 DONE, PASSED_AGAIN, REPLACED = "done", "passed again", "replaced"
 _TITLES = {DONE: "{} was done", PASSED_AGAIN: "{} passed again",
            REPLACED: "your code for {} was saved by a restore"}
+MODEL = -1  # in place of the number of a restored checkpoint
 _HEADER = "checkpoint.json"
 _FILE_NAME = re.compile(r"([1-9][0-9]{0,4})\.zip")
 
@@ -49,6 +50,9 @@ class Checkpoint(NamedTuple):
     @property
     def title(self) -> str:
         when = time.strftime("%b %d, %H:%M", time.localtime(self.time))
+        if self.replaced_by == MODEL:
+            return (f"your code for {self.step} was replaced by the model's "
+                    f"({when})")
         return f"{_TITLES[self.kind].format(self.step)} ({when})"
 
 

@@ -6,6 +6,7 @@ here" starts no task.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import pathlib
@@ -100,6 +101,15 @@ class LabCode:
                       for name, content in self.sources.items()}
         self.digest = digest(self.files)
         self.is_started = begun.is_started(root, self._folder, self.sources)
+
+    @property
+    def saved_ns(self) -> int:
+        """When a C file was last written."""
+        times = [0]
+        for name in filter(sources.is_c_file, self.files):
+            with contextlib.suppress(OSError):
+                times.append((self._directory / name).stat().st_mtime_ns)
+        return max(times)
 
     @property
     def _skeleton(self) -> Mapping[str, bytes]:

@@ -39,6 +39,12 @@ def upcoming(session: Session) -> Optional[str]:
     return None
 
 
+def is_exhausted(session: Session) -> bool:
+    """Whether all of the step's own hints are shown, and its recipe."""
+    return session.hints_shown.get(session.step.id, 0) >= \
+        len(_on_request(session))
+
+
 def request(session: Session) -> Optional[str]:
     """Shows the next piece of help, and returns its kind."""
     kind, task = upcoming(session), session.step.id

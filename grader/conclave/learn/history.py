@@ -11,14 +11,15 @@ import contextlib
 import difflib
 import os
 import time
-from typing import Dict, Iterable, Iterator, List, NamedTuple, Optional, Tuple
+from typing import (Dict, Iterable, Iterator, List, Mapping, NamedTuple,
+                    Optional, Sequence, Tuple)
 
 from basics import atomic, lab_names, sources
 
 from ..course import kit, starters
 from ..submissions import begun
 from . import code, history_1_8
-from .checkpoints import (DONE, PASSED_AGAIN, REPLACED, Checkpoint, Labs,
+from .checkpoints import (DONE, MODEL, PASSED_AGAIN, REPLACED, Checkpoint, Labs,
                           SavedLab, Store, pack)
 from .code import definitions
 from .progress import Progress
@@ -56,7 +57,7 @@ class Unfinished(Exception):
 
 
 class History:
-    """remember(), changes() and restore() may raise OSError."""
+    """remember(), changes(), restore() and replace() may raise OSError."""
 
     def __init__(self, progress: Progress):
         self._progress, self._root = progress, progress.root
@@ -216,40 +217,60 @@ class History:
                 ) -> Tuple[List[Change], int]:
         """Undoes the changes. Returns them, and the number of the checkpoint
         that has the replaced code. Raises Unfinished."""
-        progress = self._progress
         with self._writing():
+            return self._write(self.store.read(checkpoint.number),
+                               self.scope(checkpoint, step), step,
+                               checkpoint.number)
+
+    def replace(self, model: Mapping[str, Mapping[str, str]], step: Step
+                ) -> int:
+        """Gives labs the model's files. Returns the number of the checkpoint
+        that has the replaced code, or 0 if none differs. Raises Unfinished."""
+        labs = {}
+        for folder, files in model.items():
+            labs[folder] = SavedLab(
+                True, {name: files[name].encode() for name in files}, ())
+        with self._writing():
+            return self._write(labs, list(labs), step, MODEL)[1]
+
+    def _write(self, labs: Labs, scope: Sequence[str], step: Step, origin: int
+               ) -> Tuple[List[Change], int]:
+        """`origin` is the number of the checkpoint with `labs`, or MODEL."""
+        progress = self._progress
+        progress.reread()
+        changes = self._changes(labs, scope)
+        if not changes:
+            return [], 0
+        for change in changes:
+            path = progress.submission / change.name
+            if change.new is None and os.path.lexists(path):
+                raise OSError(0, "it cannot be saved first", str(path))
+        folders = list(dict.fromkeys(
+            os.path.dirname(change.name) for change in changes))
+        saved = self._saved_before(labs, origin, step, folders) or self._add(
+            Checkpoint(step.id, REPLACED, time.time(), folders, origin),
+            self._snapshot(folders))
+        try:
+            atomic.replace_files({progress.submission / change.name: change.old
+                                  for change in changes})
+        except (OSError, KeyboardInterrupt) as error:
+            raise Unfinished(saved) from error
+        finally:
             progress.reread()
-            changes = self.changes(checkpoint, step)
-            if not changes:
-                return [], 0
-            for change in changes:
-                path = progress.submission / change.name
-                if change.new is None and os.path.lexists(path):
-                    raise OSError(0, "it cannot be saved first", str(path))
-            folders = list(dict.fromkeys(
-                os.path.dirname(change.name) for change in changes))
-            saved = self._saved_before(checkpoint, folders) or self._add(
-                Checkpoint(step.id, REPLACED, time.time(), folders,
-                           checkpoint.number), self._snapshot(folders))
-            try:
-                atomic.replace_files({
-                    progress.submission / change.name: change.old
-                    for change in changes})
-            except (OSError, KeyboardInterrupt) as error:
-                raise Unfinished(saved) from error
-            finally:
-                progress.reread()
         return changes, saved
 
-    def _saved_before(self, checkpoint: Checkpoint, folders: List[str]) -> int:
+    def _saved_before(self, labs: Labs, origin: int, step: Step,
+                      folders: List[str]) -> int:
         """If this restore continues one that failed, returns the checkpoint
         that the first attempt saved, which has the whole code. Otherwise 0."""
         for last in self.store.intact()[-1:]:
-            if last.replaced_by == checkpoint.number and \
-                    set(folders) <= set(last.scope):
-                replaced, pending = ({change.name for change in self._changes(
-                    self.store.read(number), last.scope)}
-                    for number in (last.number, checkpoint.number))
+            if origin == MODEL and last.step != step.id:
+                continue
+            if last.replaced_by == origin and \
+                    set(folders) <= set(last.scope) <= labs.keys():
+                replaced, pending = (
+                    {change.name for change in self._changes(state, last.scope)}
+                    for state in (self.store.read(last.number), labs))
                 if replaced.isdisjoint(pending):
                     return last.number
         return 0

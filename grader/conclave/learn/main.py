@@ -12,7 +12,7 @@ from typing import List, Optional, Sequence
 
 from basics import lab_names
 
-from ..command import upload, watch
+from ..command import clangd, upload, watch
 from ..command.options import UsageError
 from ..common import archive
 from ..common.failure import GraderError
@@ -22,11 +22,12 @@ from ..engine.verdict import EXIT_GRADER, EXIT_INTERRUPTED, EXIT_USAGE
 from ..reports.explanation import printable, short_path
 from ..submissions import hunts
 from ..submissions.older import BadKit
-from . import (changes_page, hint_page, puzzles, route, screen, task_page,
-               terminal)
+from . import (changes_page, hint_page, model, model_page, notices, puzzles,
+               route, screen, task_page, terminal)
 from .check import Check, Outcome
 from .interactive import Interactive
 from .progress import Progress
+from .route import Step
 from .screen import Line
 from .session import EXPLAIN, VERIFY, Job, Session
 
@@ -51,6 +52,13 @@ def parser() -> argparse.ArgumentParser:
              "task's hints, and then its recipe; repeat it for the next")
     add("--recipe", action="store_true",
         help="show the task's hints and its recipe")
+    add("--model", nargs="?", const="step", choices=("step", "files"),
+        help="in a self-study workspace, print the task's model answer, or its "
+             "whole files, and exit")
+    add("--use-model", nargs="?", const="lab", choices=("lab", "below"),
+        help="replace the task's lab, or also those below it, with the model's "
+             "code at this task, and exit")
+    add("--yes", action="store_true", help="confirm --use-model")
     add("--guidance", choices=(guidance.GUIDED, guidance.GOALS),
         help="from now on, show each recipe at once (guided) or on request "
              "(goals)")
@@ -81,6 +89,7 @@ def main() -> int:
             return 0
         session = start(options.submission, options.name,
                         is_staff=(ROOT / "solution").is_dir())
+        clangd.refresh(ROOT)
         if options.guidance:
             _print([Line(hint_page.switch(session, options.guidance)), Line()])
         if options.checkpoints:
@@ -92,6 +101,9 @@ def main() -> int:
         if options.restore is not None:
             number = None if options.restore is _LAST_DONE else options.restore
             _print([Line(changes_page.restore(session, number))])
+            return 0
+        if options.model or options.use_model:
+            _print_model(session, options)
             return 0
         if options.puzzles:
             return _print_puzzles(session.progress)
@@ -105,7 +117,7 @@ def main() -> int:
         with terminal.Terminal() as opened:
             Interactive(session, opened).run()
         _print([*screen.header(session),
-                Line(f"To continue, run: {session.progress.command}")])
+                Line(f"To continue, run: {_to_continue(session)}")])
         return 0
     except (UsageError, BadOfficial, BadKit, GraderError,
             archive.BadArchive) as error:
@@ -113,6 +125,14 @@ def main() -> int:
         return EXIT_GRADER if isinstance(error, GraderError) else EXIT_USAGE
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
+
+
+def _to_continue(session: Session) -> str:
+    """Without LAB, the first round would come before this step."""
+    step, command = session.step, session.progress.command
+    if step.lab == session.chosen_lab and step.round == route.SECOND_ROUND:
+        return f"{command} LAB={step.lab}"
+    return command
 
 
 def _without_steps(name: str) -> List[Line]:
@@ -172,7 +192,11 @@ def start(submission: pathlib.Path, name: str = "", is_staff: bool = False
         scope = list(itertools.dropwhile(
             lambda one: not progress.code(one.folder).is_started,
             scope)) or scope
+    elif not name:
+        scope = progress.resumed()
     session = Session(progress, scope)
+    if name and not label:
+        session.chosen_lab = scope[0].lab
     session.is_review = is_review
     return session
 
@@ -224,6 +248,14 @@ def _request_help(session: Session, options: argparse.Namespace) -> bool:
 def _help(session: Session, options: argparse.Namespace, was_found: bool,
           command: str) -> List[Line]:
     """Says how to get more help, or why there is none."""
+    lines = _next_hint(session, options, was_found, command)
+    if model_page.is_offered(session):
+        lines += _model_offer(session.progress, session.step)
+    return lines
+
+
+def _next_hint(session: Session, options: argparse.Namespace, was_found: bool,
+               command: str) -> List[Line]:
     kind = hint_page.upcoming(session)
     if not was_found:
         is_open = session.progress.level(session.step) == guidance.OPEN
@@ -236,6 +268,34 @@ def _help(session: Session, options: argparse.Namespace, was_found: bool,
     what = "a hint" if kind == hint_page.HINT else f"the {kind}"
     more = ("--check " if options.check else "") + more
     return [Line(f'For {what}, run: {command} ARGS="{more}"')]
+
+
+def _model_offer(progress: Progress, step: Step) -> List[Line]:
+    return [Line(f"For a model answer, run: {progress.command} TASK={step.id} "
+                 "ARGS=--model")] if progress.has_models else []
+
+
+def _print_model(session: Session, options: argparse.Namespace) -> None:
+    progress = session.progress
+    if progress.has_models and options.name != session.step.id:
+        _check_all(session)  # to find the current step
+    step = session.step
+    command = f"{progress.command} TASK={step.id}"
+    answer, below = model.fetch(progress, step), model.steps_below(progress, step)
+    steps = [*below, step] if options.use_model == "below" else [step]
+    if not options.use_model:
+        _print([*model_page.lines(step, answer, options.model == "files"),
+                Line(), Line(f"To continue from the model's code, run: "
+                             f"{command} ARGS=--use-model")])
+    elif not options.yes:
+        _print([Line(model_page.question(steps)),
+                Line(f"To confirm, run: {command} "
+                     f'ARGS="--use-model={options.use_model} --yes"')])
+    else:
+        _print([Line(model.adopt(session, steps))])
+        if below and steps == [step]:
+            _print([Line("If the check still fails, replace the labs below "
+                         f"too: {command} ARGS=--use-model=below")])
 
 
 def _print_changes(session: Session, options: argparse.Namespace) -> None:
@@ -287,11 +347,13 @@ def _print_state(session: Session, options: argparse.Namespace) -> int:
     was_found = _request_help(session, options)
     lines = [*screen.header(session), *task_page.lines(session, width),
              *hint_page.lines(session, width), *screen.result(session),
-             *screen.own_failure(session), Line(), *screen.status(session),
+             *screen.own_failure(session), Line(), *notices.status(session),
+             *notices.milestone(session, has_keys=False),
              *puzzles.harm_notice(session, has_keys=False)]
     if first is not step and progress.is_done(first):
         lines[:0] = [Line(f"Done: {first.subject} ({first.id})"),
-                     *map(Line, warnings), Line()]
+                     *map(Line, warnings), *_model_offer(progress, first),
+                     Line()]
     following = session.following()
     command = f"{progress.command} TASK={step.id}" if options.name else \
         progress.command

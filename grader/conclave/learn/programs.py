@@ -1,4 +1,4 @@
-"""Opens the student's editor and browser. Each function returns a message."""
+"""Opens the student's editor, browser and demo. Each returns a message."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from typing import Sequence, Union
 
 from ..common import browser
 from ..reports.explanation import short_path
+from .milestones import Milestone
 
 _TAKE_PLUS_LINE = ("vi", "vim", "nvim", "nano", "emacs", "emacsclient",
                    "micro", "gedit", "hx", "kak")
@@ -38,21 +39,38 @@ def edit(path: str, line: int) -> str:
     return ""
 
 
+def demo(root: pathlib.Path, milestone: Milestone) -> str:
+    """Waits until the demo ends."""
+    advice = [milestone.title, *milestone.things_to_try,
+              "`quit`: back to your steps."]
+    if os.environ.get("CONCLAVE_MAKE"):
+        advice.append("To reach the page and the nodes from your machine, run "
+                      f"instead: grader/container {shlex.join(milestone.args)}")
+    options = shlex.join(f"--try={text}" for text in advice)
+    try:
+        status = _run_in_foreground([
+            "make", "-s", "-C", str(root), *milestone.args, f"ARGS={options}"])
+    except OSError as error:
+        return f"Cannot start the demo: {error}"
+    return "" if status == 0 else \
+        f"The demo failed. To see why, run: make {shlex.join(milestone.args)}"
+
+
 def _is_in_container() -> bool:
     """grader/container sets the first variable, and its image the second."""
     return any(map(os.environ.get, ("CONCLAVE_MAKE", "CONCLAVE_WORKSPACE")))
 
 
-def _run_in_foreground(command: Sequence[str]) -> None:
+def _run_in_foreground(command: Sequence[str]) -> int:
     """Gives a program the terminal, as a shell does, so that Ctrl-C reaches
-    neither this process nor make."""
+    neither this process nor make. Returns its exit status."""
     try:
         with subprocess.Popen(command, preexec_fn=_lead_new_group) as child:
             while True:
                 event = os.waitid(os.P_PID, child.pid,
                                   os.WEXITED | os.WSTOPPED | os.WNOWAIT)
                 if event is None or event.si_code != os.CLD_STOPPED:
-                    return
+                    return child.wait()
                 # Ctrl-Z stopped the program. The shell waits for our group.
                 _give_terminal(os.getpgrp())
                 os.killpg(0, signal.SIGTSTP)

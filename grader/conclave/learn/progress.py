@@ -22,7 +22,7 @@ from typing import (Collection, Dict, List, Mapping, NamedTuple, Optional,
 from basics.atomic import replace_file
 
 from ..common import contents
-from ..course import guidance, inputs, syllabus, tasks
+from ..course import guidance, inputs, self_study, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..submissions.build import build_word
 from . import route
@@ -106,6 +106,11 @@ class Progress:
                 if one.id not in self.skipped]
 
     # Guidance
+
+    @functools.cached_property
+    def has_models(self) -> bool:
+        """Whether model answers are on offer, at least after connecting."""
+        return self_study.is_workspace(self.root)
 
     def course_level(self, step: Step) -> str:
         return guidance.level(self.root, self.plan, step.folder)
@@ -255,13 +260,57 @@ class Progress:
 
     # What is next
 
+    def _shows_work(self, step: Step) -> bool:
+        return self.verdict(step).has_ever_passed or \
+            self.code(step.folder).has_edited(step.new_code)
+
     def reached(self) -> List[Step]:
-        """The tasks up to the last one that shows signs of work."""
-        for at, step in reversed(list(enumerate(self.steps))):
-            if self.verdict(step).has_ever_passed or \
-                    self.code(step.folder).has_edited(step.new_code):
-                return self.steps[:at + 1]
-        return []
+        """The tasks up to the last one that shows signs of work. A lab that is
+        finished ahead of its round says nothing about the labs above it."""
+        found: List[Step] = []
+        covered: Set[str] = set()
+        for step in reversed(self.steps):
+            if step.folder not in covered and self._shows_work(step):
+                covered.update(step.stack)
+            if step.folder in covered or found and step.round == route.NO_ROUND:
+                found.append(step)
+        return found[::-1]
+
+    def resumed(self) -> List[Step]:
+        """All steps, in the order in which a new session looks for an open
+        one: in each round, the lab that was last worked on comes first."""
+        last = self._last_worked_on()
+        if last is None:
+            return list(self.steps)
+        if last.round == route.NO_ROUND:
+            return sorted(self.steps, key=lambda step: step.lab != last.lab)
+        return sorted(self.steps,
+                      key=lambda step: (step.round, step.lab != last.lab))
+
+    def _last_worked_on(self) -> Optional[Step]:
+        """A step of the lab with the newest C file. But an edit below the lab
+        that was last shown is a repair, unless it begins an open step."""
+        labs = [steps[0] for steps in self._by_lab.values()
+                if self._is_in_progress(steps)]
+        newest = max(reversed(labs), default=None,
+                     key=lambda step: self.code(step.folder).saved_ns)
+        if newest is None:
+            return None
+        for shown in labs:
+            if self._opened[0].startswith(f"{shown.lab}/") and \
+                    newest.folder in shown.stack[:-1]:
+                step = self.first_open(self.of_lab(newest))
+                if step is None or not self._shows_work(step):
+                    return shown
+        return newest
+
+    def _is_in_progress(self, steps: Sequence[Step]) -> bool:
+        """Whether a lab shows signs of work, and has code to run on."""
+        if not all(self.code(folder).is_started for folder in steps[0].stack
+                   if folder in self._by_lab):
+            return False
+        return self.code(steps[0].folder).has_own_design or \
+            any(map(self._shows_work, steps))
 
     def first_open(self, steps: Sequence[Step], is_final: bool = False
                    ) -> Optional[Step]:

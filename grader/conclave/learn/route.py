@@ -1,4 +1,9 @@
-"""The tasks that a student has to do, in order."""
+"""The tasks that a student has to do, in order.
+
+A class goes lab by lab. A self-study workspace takes two rounds: first each
+core lab up to its heading "Limits", which gives a working store, and then the
+rest of each. The electives follow.
+"""
 
 from __future__ import annotations
 
@@ -9,12 +14,14 @@ from typing import List, Optional, Set, Tuple
 
 from basics.lab_names import name_of
 
-from ..course import discover, schedule, syllabus, tasks
+from ..course import discover, schedule, self_study, syllabus, tasks
 from ..course.course_file import CourseFile
 from ..course.places import Function
 from ..course.spec import SIM
 from ..submissions import older, reference
 from .code import LabCode
+
+FIRST_ROUND, SECOND_ROUND, NO_ROUND = 1, 2, 3  # in the order of the route
 
 
 @dataclass(frozen=True, eq=False)
@@ -25,6 +32,7 @@ class Step:
     folder: str              # of its lab: "2-election"
     stack: Tuple[str, ...]   # that lab's directory and those below it
     new_code: Tuple[Function, ...]  # the functions that no earlier task has
+    round: int = NO_ROUND
 
     @functools.cached_property
     def id(self) -> str:
@@ -67,12 +75,17 @@ def steps(root: pathlib.Path, submission: pathlib.Path, plan: CourseFile,
         if is_supplied and folder != folders.get(wanted):
             continue
         seen: Set[Function] = set()
+        has_rounds = (submission / self_study.ROUNDS).exists() and \
+            tasks.has_first_round(labs / folder)
         for task in tasks.of_lab(labs / folder):
             if not task.optional and (graded is None or task.id in graded):
-                found.append(Step(task, folder, stacks[folder], tuple(
-                    one for one in task.code if one not in seen)))
+                number = SECOND_ROUND if task.is_deferred else FIRST_ROUND
+                found.append(Step(
+                    task, folder, stacks[folder],
+                    tuple(one for one in task.code if one not in seen),
+                    number if has_rounds else NO_ROUND))
                 seen.update(task.code)
-    return found
+    return sorted(found, key=lambda step: step.round)
 
 
 def optional(root: pathlib.Path, of_lab: Step, label: str) -> Optional[Step]:

@@ -7,9 +7,9 @@ import functools
 import pathlib
 import shlex
 import textwrap
-from typing import Callable, Iterable, List, NamedTuple, Optional, Tuple
+from typing import Iterable, List, NamedTuple, Optional, Tuple
 
-from ..course import kit, maximum, tasks
+from ..course import kit
 from ..course.places import Function, Place, to_edit
 from ..playground import tours
 from ..reports.explanation import LABEL_WIDTH, printable, short_path, wrap
@@ -103,21 +103,29 @@ def header(session: Session) -> List[Line]:
     """The progress, the task, and where to edit."""
     progress, step = session.progress, session.step
     is_held_back = session.passes and not session.is_done
+    in_lab = [other for other in progress.required(step)
+              if other.round <= step.round]
     bar = "".join("#" if progress.verdict(one).passed
                   and not (one is step and is_held_back) else
                   ">" if one is step else "."
-                  for one in progress.required(step))
+                  for one in in_lab)
     required = [other for other in progress.steps if not other.task.optional]
     # The counts keep their last state while the labs are checked again.
     others = [one for one in required
               if one.lab != step.lab and progress.verdict(one).passed]
     done = bar.count("#") + len(others)
+    total = f"{done}/{len(required)} in all labs"
+    if step.round != route.NO_ROUND:
+        in_round = [other for other in required if other.round == step.round]
+        done = sum(other.round == step.round for other in others) + sum(
+            other.round == step.round and mark == "#"
+            for other, mark in zip(in_lab, bar))
+        total = f"{done}/{len(in_round)} in round {step.round} of 2"
     position = "Optional step" if step.task.optional else \
         f"Step {progress.position(step)} of {len(bar)}"
     return [
         Line(f"{lab_title(progress, step)}  [{bar}]  {bar.count('#')}/"
-             f"{len(bar)} done ({done}/{len(required)} in all "
-             "labs)"), _being_checked(session, others),
+             f"{len(bar)} done ({total})"), _being_checked(session, others),
         Line(f"{position}: {step.subject} ({step.id})", BOLD),
         *where_to_edit(progress, step), Line()]
 
@@ -235,62 +243,6 @@ def _missing_code(session: Session) -> List[Line]:
     return [] if session.is_done else lines
 
 
-def status(session: Session) -> List[Line]:
-    """The verdict on the current task, and the notices below it."""
-    return [_verdict(session),
-            *(line for notice in NOTICES for line in notice(session))]
-
-
-def _warnings(session: Session) -> List[Line]:
-    lines = []
-    if session.passes and session.outcome and session.outcome.warnings:
-        lines.append(Line("Read the warnings above before you go on.", YELLOW))
-    if session.history_error:
-        lines.append(Line(
-            f"Cannot save a checkpoint in "
-            f"{short_path(session.history.directory)}: "
-            f"{session.history_error}.", YELLOW))
-    return lines
-
-
-def _own_tests(session: Session) -> List[Line]:
-    own = session.own_tests
-    return [Line(
-        f"Your own tests: {own.tally or 'they could not run'}."
-        + (" The report is at the end of the page." if own.problem else ""),
-        YELLOW if own.problem else PLAIN)] if own else []
-
-
-def _verdict(session: Session) -> Line:
-    """One sentence about the current task."""
-    outcome = session.outcome
-    if outcome and not session.is_outdated:
-        if session.is_done:
-            has_earlier = bool(session.progress.earlier(session.step))
-            return Line(
-                f"Done: {outcome.tally}"
-                f"{', and so did the earlier steps' if has_earlier else ''}.",
-                GREEN)
-        for step in session.blockers():
-            return Line(f"Not yet: {outcome.tally} here, but "
-                        f"{called(session.progress, step)}, fails.", RED)
-        if session.passes:
-            return Line(f"This step: {outcome.tally}. Checking the earlier "
-                        "steps...", BOLD)
-        if not outcome.builds:
-            return Line("Fix the first error above, and save.", RED)
-        if not outcome.passed:
-            return Line("The check could not run; see above.", RED)
-        if session.shows_failure:
-            return Line(f"Not yet: {outcome.tally}; {outcome.reason} (see "
-                        "above).", RED)
-    if session.shows_failure:
-        return Line("Checking your code...", BOLD)
-    if not session.step.task.code:
-        return Line("Do the earlier steps of this lab first.", BOLD)
-    return Line("Your turn: edit the code and save it.", BOLD)
-
-
 def names(steps: List[Step]) -> str:
     return _some([one.id for one in steps], _MAX_NAMES)
 
@@ -300,52 +252,18 @@ def _some(items: List[str], limit: int) -> str:
     return ", ".join(items[:limit]) + (f" and {more} more" if more > 0 else "")
 
 
-def _milestone(session: Session) -> List[Line]:
-    """What to say when the last task of a lab, or of the course, is done."""
-    if session.step.task.optional:
-        return []
-    progress, last = session.progress, session.finished_lab()
-    lines = _lab_end(progress, last) if last else []
-    if session.is_done and not session.job() and session.following() is None:
-        left = [step for step in progress.steps
-                if not (progress.verdict(step).passed or step.task.optional)]
-        lines.append(Line(f"Only skipped steps are left: {names(left)}."
-                          if left else "You have done every step.", GREEN))
-    return lines
-
-
-def _lab_end(progress: Progress, step: Step) -> List[Line]:
-    """What is left to do in a finished lab."""
-    lines = [Line(f"The code of {step.folder} is done. When its answers.md is "
-                  "complete, run: make submission", GREEN)]
-    note = maximum.note(progress.root, [step.lab])
-    if note:
-        lines.append(Line(note))
-    for optional in route.optional_with_checks(progress.root, step):
-        lines.append(Line(f"Optional: {optional.subject} "
-                          f"({progress.command} TASK={optional.id})"))
-    labels = [task.label
-              for task in tasks.of_lab(progress.root / "labs" / step.folder)
-              if task.optional and not task.tests]
-    if labels:
-        lines.append(Line(
-            f"Optional steps to read: {', '.join(labels)} "
-            f"({progress.command} TASK={step.lab}/{labels[0]})"))
-    return lines
-
-
-# What the screen says below the verdict, with or without a terminal.
-NOTICES: List[Callable[[Session], List[Line]]] = [
-    _warnings, _own_tests, _milestone]
-
-
 def task_list(progress: Progress, marked: Step
               ) -> List[Tuple[Optional[Step], Line]]:
     """A line for each lab and each task."""
     lines: List[Tuple[Optional[Step], Line]] = []
-    for step in progress.steps:
-        if step is progress.of_lab(step)[0]:
-            lines.append((None, Line(lab_title(progress, step), BOLD)))
+    for at, step in enumerate(progress.steps):
+        previous = progress.steps[at - 1]
+        if not at or step.lab != previous.lab or \
+                step.round != previous.round and not step.task.optional:
+            title = lab_title(progress, step)
+            if step.round != route.NO_ROUND:
+                title += f" (round {step.round})"
+            lines.append((None, Line(title, BOLD)))
         state = _state(progress, step)
         lines.append((step, Line(
             f"{'>' if step is marked else ' '} {state:<8} "

@@ -17,7 +17,7 @@ from .check import PREPARE, Outcome
 from .checkpoints import DONE, PASSED_AGAIN
 from .history import History
 from .progress import Progress
-from .route import Step
+from .route import FIRST_ROUND, SECOND_ROUND, Step
 
 EXPLAIN, VERIFY, SCORE = "explain", "verify", "score"
 EARLIER, OWN_TESTS = "earlier", "own tests"
@@ -59,16 +59,24 @@ class Session:
         self.tests_hinted: Set[str] = set()     # whose hints were asked for
         self.history = History(progress)
         self.history_error = ""
+        self.adopted = "", ""  # a step, and the digest of its model's code
         # Until the student acts, each verdict may change the current task.
         self._scope = scope
         self.is_review = False  # Staff look at code that they have not edited.
         self.wants_failure = False
-        self.step = progress.first_open(scope) or scope[-1]
+        self.chosen_lab = ""  # is finished first, whatever the round
+        self.step = self._first_in_scope()
         # The task whose next "Done" makes a checkpoint, if there is one.
         self._worked_on: List[Step] = []
         self._note_work()
         self._was_edited = False  # since the task was shown
         progress.open(self.step)
+
+    def _first_in_scope(self) -> Step:
+        """The first open task, or else the route's last one."""
+        on_route = [step for step in self.progress.steps if step in self._scope]
+        return self.progress.first_open(self._scope) or \
+            (on_route or self._scope)[-1]
 
     @property
     def is_done(self) -> bool:
@@ -121,17 +129,39 @@ class Session:
         """The task to do after the current one."""
         steps = self.progress.steps
         at = steps.index(self.step)
-        return self.progress.first_open(
-            [*self.blockers(), *self.broken(), *steps[at + 1:], *steps[:at]])
+        later = steps[at + 1:]
+        chosen = [step for step in later if step.lab == self.chosen_lab]
+        # A lab may have been finished ahead of its round.
+        behind = [step for step in steps[:at]
+                  if (step.round, self.step.round) == (FIRST_ROUND, SECOND_ROUND)
+                  and self.step is self.progress.required(self.step)[-1]]
+        return self.progress.first_open([
+            *self.blockers(), *self.broken(), *chosen, *behind, *later,
+            *steps[:at]])
+
+    def skipped_before(self) -> List[Step]:
+        """The skipped steps whose code the current step may lack."""
+        progress, step = self.progress, self.step
+        return [other for other in progress.steps[:progress.steps.index(step)]
+                if other.id in progress.skipped and other.folder in step.stack
+                and not progress.verdict(other).passed]
+
+    def just_done(self) -> Optional[Step]:
+        """The current step if it is done. A new session passes over such a
+        step, so the previous one counts until the current one is started."""
+        progress = self.progress
+        if self.is_done:
+            return self.step
+        at = progress.steps.index(self.step)
+        if at and not self.shows_failure and \
+                progress.is_done(progress.steps[at - 1]):
+            return progress.steps[at - 1]
+        return None
 
     def finished_lab(self) -> Optional[Step]:
-        """The last step of the lab that the student has just finished. A new
-        session passes over that lab, and opens the next one."""
-        progress, step = self.progress, self.step
-        at = progress.steps.index(step)
-        if at and progress.position(step) == 1 and not self.shows_failure:
-            step = progress.steps[at - 1]
-        elif not self.is_done or self.job():
+        """The last step of the lab that the student has just finished."""
+        progress, step = self.progress, self.just_done()
+        if step is None or step is self.step and self.job():
             return None
         required = progress.required(step)
         is_finished = progress.is_done(required[-1]) and all(
@@ -163,6 +193,10 @@ class Session:
         """Checks again, and shows a failure even if the task is untouched."""
         self.saved()
         self.wants_failure = True
+
+    def stay(self) -> None:
+        """From now on, no verdict changes the current task."""
+        self._scope = ()
 
     def go_to(self, step: Step) -> None:
         if self._was_edited and self.is_done:
@@ -214,11 +248,15 @@ class Session:
 
     def _stale(self) -> List[Step]:
         progress = self.progress
-        count = max(progress.steps.index(self.step), len(progress.reached()))
+        at, reached = progress.steps.index(self.step), progress.reached()
+        # Labs above this one come before it only in an earlier round.
+        above = {step for step in progress.steps
+                 if self.step.folder in step.stack[:-1]}
+        due = set(progress.steps[:at]).difference(above).union(reached)
         # The later labs would only repeat the current task's failure.
         if self.shows_failure and not self.is_done:
-            last = progress.of_lab(self.step)[-1]
-            count = min(count, progress.steps.index(last) + 1)
+            due -= above.union(step for step in progress.steps[at:]
+                               if step.lab != self.step.lab)
         # A later task that never passed is tried once, when this one is done.
         later = []
         for step in progress.of_lab(self.step)[progress.position(self.step):]:
@@ -227,8 +265,8 @@ class Session:
                     or self.is_done and known.passed is None):
                 later.append(step)
         return sorted((
-            one for one in progress.steps[:count]
-            if one not in later and not progress.is_checked(one)
+            one for one in progress.steps
+            if one in due and one not in later and not progress.is_checked(one)
             and not one.task.optional
             and (one.lab == self.step.lab or one.id not in progress.skipped)
             and (progress.code(one.folder).is_started
@@ -300,5 +338,4 @@ class Session:
         if not self.is_review:
             self._remember()
         if self._scope:
-            self._show(self.progress.first_open(self._scope)
-                       or self._scope[-1])
+            self._show(self._first_in_scope())

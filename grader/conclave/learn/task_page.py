@@ -10,7 +10,7 @@ from ..reports.explanation import short_path
 from . import hint_page, markdown, screen
 from .code import skeletons
 from .progress import Progress
-from .route import Step
+from .route import SECOND_ROUND, Step
 from .screen import BOLD, DIM, Line
 from .session import Session
 
@@ -28,7 +28,9 @@ def lines(session: Session, width: int) -> List[Line]:
 
     skipped_lab_1 = not progress.code(step.stack[0]).is_started
     provided = list(_provided(progress, step))
-    prefaces = [prose(task.lesson if skipped_lab_1 else ""),
+    limits = task.limits.replace("Limits:", "Round 2:", 1)
+    prefaces = [prose(limits if step.round == SECOND_ROUND else ""),
+                prose(task.lesson if skipped_lab_1 else ""),
                 prose(f"{task.provided_text}\n\n{_OLDER}" if provided else "")]
     heading = [Line("Your task", BOLD)] if any(prefaces) else []
     recipe = prose(progress.recipe(step)) \

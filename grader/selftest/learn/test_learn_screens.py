@@ -14,8 +14,8 @@ from conclave.command.options import UsageError
 from conclave.common.failure import NOT_RUN, PASSED
 from conclave.course import results, starters, tasks
 from conclave.course.course_file import CourseFile
-from conclave.learn import (changes_page, hint_page, main, programs, screen,
-                            task_page, worker)
+from conclave.learn import (changes_page, hint_page, main, notices, programs,
+                            screen, task_page, worker)
 from conclave.learn.after_grade import next_step
 from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
@@ -121,7 +121,7 @@ class Guidance(WithLabs):
         settle(session, ids(ELECTION, REPLICATION))
         last, following = session.step, session.following()
         counts = screen.header(session)[0]
-        self.assertIn("TASK=replication/10f", text(screen.status(session)))
+        self.assertIn("TASK=replication/10f", text(notices.status(session)))
         for label in "10e", "10f", "8f", "10e":
             session.go_to(session.next_optional())
             settle(session, ids(ELECTION, REPLICATION))

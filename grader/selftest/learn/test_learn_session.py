@@ -1,5 +1,6 @@
 """What `make learn` concludes from verdicts. A model replaces the grader."""
 
+import itertools
 import os
 import pathlib
 import random
@@ -8,8 +9,9 @@ import tempfile
 import unittest
 from unittest import mock
 
+from conclave.course import self_study
 from conclave.course.course_file import CourseFile
-from conclave.learn import scheduler, screen, task_page
+from conclave.learn import main, notices, route, scheduler, screen, task_page
 from conclave.learn.check import Outcome
 from conclave.learn.progress import Progress
 from conclave.learn.session import Session
@@ -27,7 +29,7 @@ def settle(session, passing):
     for job in iter(session.job, None):
         session.finish(job, Outcome({one.id: one.id in passing
                                      for one in job.steps}))
-        was_done |= screen.status(session)[0].text.startswith("Done")
+        was_done |= notices.status(session)[0].text.startswith("Done")
     return was_done
 
 
@@ -81,7 +83,7 @@ class Verdicts(WithLabs):
                     held_back += 1
                     self.assertEqual(session.following().id, first_failing)
                     self.assertIn(first_failing,
-                                  screen.status(session)[0].text)
+                                  notices.status(session)[0].text)
             self.assertLessEqual(
                 {one.id for one in session.progress.steps
                  if session.progress.verdict(one).passed}, passing)
@@ -108,7 +110,7 @@ class Verdicts(WithLabs):
                 running.saved()
                 self.assertTrue(running.shows_failure, step.id)
                 self.assertTrue(settle(running, passing), step.id)
-                self.assertEqual("earlier" in screen.status(running)[0].text,
+                self.assertEqual("earlier" in notices.status(running)[0].text,
                                  len(passing) > 1)
                 running.go_to(running.following())
             self.save(folder, cuts.before(cuts.labels[0]))
@@ -125,7 +127,7 @@ class Verdicts(WithLabs):
                 session = self.start(folder)
                 settle(session, set(ids) - {failing})
                 self.assertEqual(session.step.id, failing)
-                self.assertRegex(screen.status(session)[0].text, "^Not yet")
+                self.assertRegex(notices.status(session)[0].text, "^Not yet")
 
     def test_a_skipped_task_is_not_required_even_if_it_was_split(self):
         self.save(LAB, Tasks(ROOT / "solution" / LAB).after("5a"))
@@ -143,7 +145,7 @@ class Verdicts(WithLabs):
             self.save(LAB, cuts.after(cuts.labels[-1]), f"// {missing}")
             session = self.start("3-replication")
             settle(session, [one.id for one in cuts.tasks][missing:])
-            self.assertEqual(f"{LAB} is done" in str(screen.status(session)),
+            self.assertEqual(f"{LAB} is done" in str(notices.status(session)),
                              not missing)
 
     def test_a_later_report_of_the_earlier_steps_replaces_a_pass(self):
@@ -245,3 +247,83 @@ class Code(WithLabs):
                                  {one.id for one in cuts.tasks[at + 1:]})
         self.assertEqual({one[-1] for one in waited["7a"] if "/6" in one},
                          set("def"))
+
+
+class Rounds(WithLabs):
+    def setUp(self):
+        super().setUp()
+        (self.labs / self_study.ROUNDS).touch()
+        self.passing, self.clock = set(), itertools.count(2_000_000_000)
+        patch = mock.patch.object(Progress, "_kit", "the same")
+        patch.start()
+        self.addCleanup(patch.stop)
+
+    def solve(self, folder, label):
+        cuts = Tasks(ROOT / "solution" / folder)
+        self.save(folder, cuts.after(label))
+        self.touch(folder)
+        self.passing.update(
+            task.id for task in cuts.tasks[:cuts.labels.index(label) + 1])
+
+    def touch(self, folder):
+        os.utime(next((self.labs / folder).glob("*.c")),
+                 (0, next(self.clock)))
+
+    def learn(self, name=""):
+        session = main.start(self.labs, name)
+        settle(session, self.passing)
+        return session
+
+    def test_each_lab_is_left_and_entered_where_its_round_says(self):
+        steps = [step for step in self.learn().progress.steps
+                 if step.round != route.NO_ROUND]
+        first = [step.lab for step in steps if step.round == route.FIRST_ROUND]
+        self.assertLessEqual(len(first), 67)
+        self.assertLessEqual(first.index("election"), 22)
+        entered = []
+        for last, following in zip(steps, steps[1:]):
+            if last.lab == following.lab:
+                continue
+            entered.append(following.folder[0])
+            self.solve(last.folder, last.task.label)
+            self.assertEqual(self.learn(last.id).following().id, following.id)
+            shutil.rmtree(self.top / "build")
+            session = self.learn()
+            self.assertEqual(session.step.id, following.id)
+            self.assertFalse(session.shows_failure, following.id)
+            self.assertIn(f"round {following.round}",
+                          screen.header(session)[0].text)
+            self.assertEqual("Round 2" in task_page.lines(session, 99)[0].text,
+                             following.round == route.SECOND_ROUND)
+            self.assertEqual(bool(notices.milestone(session, has_keys=True)),
+                             bool(last.task.milestone))
+        self.assertEqual("".join(entered), "23451345")
+
+    def test_a_named_lab_is_finished_and_then_the_round_continues(self):
+        self.solve("1-rpc", "6c")
+        session = self.learn("rpc")
+        self.assertEqual(session.following().id, "rpc/5a")
+        self.solve("1-rpc", "13d")
+        self.assertEqual(self.learn("rpc").following().id, "election/1")
+        self.assertEqual(self.learn().step.id, "election/1")
+
+    def test_a_class_continues_in_the_lab_that_was_last_worked_on(self):
+        (self.labs / self_study.ROUNDS).unlink()
+        self.solve("1-rpc", "8a")
+        self.assertEqual(self.learn().step.id, "rpc/5a")
+        self.solve(LAB, "1")
+        self.assertEqual(self.learn().step.id, "election/2")
+        self.touch("1-rpc")  # a repair
+        self.assertEqual(self.learn().step.id, "election/2")
+        self.solve("1-rpc", "5a")
+        self.assertEqual(self.learn().step.id, "rpc/5b")
+
+    def test_a_failure_names_the_skipped_steps_before_it(self):
+        self.solve("1-rpc", "6c")
+        self.solve(LAB, "1")
+        (self.labs / ".skipped").write_text("rpc/8a rpc/5a election/3")
+        session = self.learn("election/2")
+        self.assertNotIn("skipped", str(notices.status(session)))
+        session.explain()
+        session.finish(session.job(), Outcome({"election/2": False}, test="t"))
+        self.assertIn("You skipped rpc/8a, whose", str(notices.status(session)))

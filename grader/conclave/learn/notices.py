@@ -1,0 +1,170 @@
+"""The verdict on the current task, and the notices below it."""
+
+from __future__ import annotations
+
+import shlex
+from typing import Callable, List
+
+from ..course import maximum, tasks
+from ..reports.explanation import short_path
+from . import milestones, route
+from .progress import Progress
+from .route import Step
+from .screen import BOLD, GREEN, PLAIN, RED, YELLOW, Line, called, names
+from .session import Session
+
+
+def status(session: Session) -> List[Line]:
+    return [_verdict(session),
+            *(line for notice in NOTICES for line in notice(session))]
+
+
+def _warnings(session: Session) -> List[Line]:
+    lines = []
+    if session.passes and session.outcome and session.outcome.warnings:
+        lines.append(Line("Read the warnings above before you go on.", YELLOW))
+    if session.history_error:
+        lines.append(Line(
+            f"Cannot save a checkpoint in "
+            f"{short_path(session.history.directory)}: "
+            f"{session.history_error}.", YELLOW))
+    return lines
+
+
+def _own_tests(session: Session) -> List[Line]:
+    own = session.own_tests
+    return [Line(
+        f"Your own tests: {own.tally or 'they could not run'}."
+        + (" The report is at the end of the page." if own.problem else ""),
+        YELLOW if own.problem else PLAIN)] if own else []
+
+
+def _verdict(session: Session) -> Line:
+    """One sentence about the current task."""
+    outcome = session.outcome
+    if outcome and not session.is_outdated:
+        if session.is_done:
+            has_earlier = bool(session.progress.earlier(session.step))
+            return Line(
+                f"Done: {outcome.tally}"
+                f"{', and so did the earlier steps' if has_earlier else ''}.",
+                GREEN)
+        for step in session.blockers():
+            return Line(f"Not yet: {outcome.tally} here, but "
+                        f"{called(session.progress, step)}, fails.", RED)
+        if session.passes:
+            return Line(f"This step: {outcome.tally}. Checking the earlier "
+                        "steps...", BOLD)
+        if not outcome.builds:
+            return Line("Fix the first error above, and save.", RED)
+        if not outcome.passed:
+            return Line("The check could not run; see above.", RED)
+        if session.shows_failure:
+            return Line(f"Not yet: {outcome.tally}; {outcome.reason} (see "
+                        "above).", RED)
+    if session.shows_failure:
+        return Line("Checking your code...", BOLD)
+    if not session.step.task.code:
+        return Line("Do the earlier steps of this lab first.", BOLD)
+    return Line("Your turn: edit the code and save it.", BOLD)
+
+
+def _skipped(session: Session) -> List[Line]:
+    skipped = session.skipped_before()
+    if not (skipped and any(outcome.test for outcome in session.failures())):
+        return []
+    return [Line(f"You skipped {names(skipped)}, whose code this check may "
+                 f"need ({session.progress.command} TASK={skipped[0].id}).",
+                 YELLOW)]
+
+
+def _model_fails(session: Session) -> List[Line]:
+    step = session.step
+    if session.adopted != (step.id, session.progress.code(step.folder).digest) \
+            or session.is_outdated or len(step.stack) == 1 \
+            or not any(outcome.test for outcome in session.failures()):
+        return []
+    return [Line("This is the model's code, so the cause is probably in a lab "
+                 "below. To replace those too, press m and then b.", YELLOW)]
+
+
+def _round_end(session: Session) -> List[Line]:
+    """Says why the route leaves a lab that is not finished."""
+    progress, step = session.progress, session.just_done()
+    if step is None or step.round != route.FIRST_ROUND or \
+            step.lab == session.chosen_lab:
+        return []
+    rest = progress.required(step)[progress.position(step):]
+    if not rest or rest[0].round == step.round or session.finished_lab():
+        return []
+    if all(progress.verdict(other).passed for other in progress.steps
+           if other.round == step.round):
+        return [Line("Round 1 is done: your store works. Round 2 makes it "
+                     "robust.", GREEN)]
+    return [Line(f"Round 1 needs no more of {step.folder}. Its other "
+                 f"{len(rest)} steps come in round 2.", GREEN)]
+
+
+def milestone(session: Session, has_keys: bool) -> List[Line]:
+    found = milestones.just_reached(session)
+    if found is None:
+        return []
+    if has_keys:
+        return [Line(f"{found.title} Press x to try it on real processes.",
+                     GREEN)]
+    return [Line(found.title),
+            Line(f"To try it, run: make {shlex.join(found.args)}"),
+            *(Line(f"  {text}") for text in found.things_to_try)]
+
+
+def way_on(session: Session) -> List[Line]:
+    """What the key n does."""
+    broken, following = session.broken(), session.following()
+    if session.blockers():
+        return [Line("Fix it and save, or press n to go to that step.", BOLD)]
+    if broken:
+        return [Line(f"No longer passing: {names(broken)}. Press n to see why.",
+                     RED)]
+    if session.is_done and following:
+        return [Line(f"Press n for the next step: {following.subject} "
+                     f"({following.id})", BOLD)]
+    return []
+
+
+def _finished(session: Session) -> List[Line]:
+    """What to say when the last task of a lab, or of the course, is done."""
+    if session.step.task.optional:
+        return []
+    progress, last = session.progress, session.finished_lab()
+    lines = _lab_end(progress, last) if last else []
+    if session.is_done and not session.job() and session.following() is None:
+        left = [step for step in progress.steps
+                if not (progress.verdict(step).passed or step.task.optional)]
+        lines.append(Line(f"Only skipped steps are left: {names(left)}."
+                          if left else "You have done every step.", GREEN))
+    return lines
+
+
+def _lab_end(progress: Progress, step: Step) -> List[Line]:
+    """What is left to do in a finished lab."""
+    lines = [Line(f"The code of {step.folder} is done. When its answers.md is "
+                  "complete, run: make submission", GREEN)]
+    note = maximum.note(progress.root, [step.lab])
+    if note:
+        lines.append(Line(note))
+    for optional in route.optional_with_checks(progress.root, step):
+        lines.append(Line(f"Optional: {optional.subject} "
+                          f"({progress.command} TASK={optional.id})"))
+    labels = [task.label
+              for task in tasks.of_lab(progress.root / "labs" / step.folder)
+              if task.optional and not task.tests]
+    if labels:
+        lines.append(Line(
+            f"Optional steps to read: {', '.join(labels)} "
+            f"({progress.command} TASK={step.lab}/{labels[0]})"))
+    return lines
+
+
+# What the screen says below the verdict, with or without a terminal.
+NOTICES: List[Callable[[Session], List[Line]]] = [
+    _skipped, _model_fails, _warnings, _own_tests, _round_end, _finished]

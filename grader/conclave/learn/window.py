@@ -1,0 +1,64 @@
+"""Fits the task's page into a terminal, which may be an editor's low panel."""
+
+from __future__ import annotations
+
+from typing import List, Tuple
+
+from . import hint_page, screen, task_page
+from .screen import BOLD, DIM, YELLOW, Line
+from .session import Session
+from .terminal import DEFAULT_SIZE
+
+# Where the task's page is scrolled to, until the student scrolls it.
+AT_RESULT, AT_HINT = -1, -2
+_MIN_ROWS = 20
+_MIN_BODY_ROWS = 5
+
+
+def is_small(rows: int, fixed_rows: int) -> bool:
+    """In a small window, the header and the notices scroll with the page."""
+    return rows < _MIN_ROWS or rows - fixed_rows <= _MIN_BODY_ROWS
+
+
+class Window:
+    """The part of the screen that scrolls, as it was last drawn."""
+
+    def __init__(self) -> None:
+        self.top, self.height, self.width = 0, 1, 1
+
+    def task(self, session: Session, header: List[Line], notices: List[Line],
+             scroll: int) -> Tuple[List[Line], int]:
+        """The task's page, and its first line to show. The notices stand where
+        the page opens."""
+        prose = min(self.width, DEFAULT_SIZE[0])
+        text = screen.fold([*header, *task_page.lines(session, prose),
+                            *hint_page.lines(session, prose)], self.width)
+        result = screen.fold(screen.result(session), self.width)
+        own = screen.fold(screen.own_failure(session), self.width)
+        has_news = result or own and session.passes
+        news = result + own
+        if has_news:
+            news[1:1] = notices
+        else:
+            text[:0] = notices
+        # A recipe may be longer than the window.
+        newest = max((at for at, line in enumerate(text) if line.style == BOLD),
+                     default=0)
+        return text + news, {
+            AT_RESULT: len(text) + 1 if has_news else 0,
+            AT_HINT: min(newest, len(text) - self.height),
+        }.get(scroll, scroll)
+
+    def show(self, page: List[Line], top: int, remark: str) -> List[Line]:
+        """The visible lines, and a rule that says how many others there are."""
+        self.top = max(0, min(top, len(page) - self.height))
+        body = page[self.top:self.top + self.height]
+        hidden = ", ".join(f"{count} {side}" for count, side in (
+            (self.top, "above"), (len(page) - self.top - len(body), "below"))
+            if count)
+        rule = f"-- more lines: {hidden} (arrow keys) " if hidden else ""
+        if remark:
+            rule += f"-- {remark} "
+        return [*body, *[Line()] * (self.height - len(body)),
+                Line(rule.ljust(self.width, "-")[:self.width],
+                     YELLOW if hidden else DIM)]
