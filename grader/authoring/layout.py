@@ -49,7 +49,9 @@ def _aligned(run: re.Match[str]) -> str:
     rows = re.findall(r"(.*\S) +(/\*.*)", run[0])
     width = max(len(code) for code, _ in rows)
     lines = [f"{code:<{width}} {comment}" for code, comment in rows]
-    return "\n".join([*lines, ""]) if max(map(len, lines)) <= COLUMNS else run[0]
+    if max(map(len, lines)) > COLUMNS:
+        return run[0]
+    return "\n".join([*lines, ""])
 
 
 class _Body:
@@ -117,7 +119,8 @@ class _Body:
             comments = list(_COMMENT.finditer(gap))
             if comments and "\n" not in gap[:comments[0].start()]:
                 lines[-1] += " " + comments.pop(0)[0]
-            if "\n\n" in gap and self._words[first - 1] != "{" and not is_close:
+            if "\n\n" in gap and self._words[first - 1] != "{" and \
+                    not is_close:
                 lines.append("")
             indent = _INDENT * (depth + 1 if is_close else depth)
             for comment in comments:

@@ -64,10 +64,10 @@ def _names(source: str) -> Set[str]:
 def readable(source: str, reference: str, file: str) -> str:
     """A comment stays if the skeleton has it, or if the code that it describes
     is complete and it names nothing that is still to come."""
-    skeleton, final = make_skeleton(reference, file), without_markers(reference)
+    skeleton = make_skeleton(reference, file)
     if source == skeleton:
         return source
-    source = without_markers(source)
+    source, final = without_markers(source), without_markers(reference)
     complete = {comment for _, comment in _comments(final)}
     later = _names(final) - _names(source)
     for start, comment in reversed(list(_comments(source))):

@@ -52,7 +52,8 @@ def _deferred_files(root: pathlib.Path, lab: Lab) -> Set[str]:
 def _needs_all(order: Order, name: str) -> bool:
     """Whether a lab's chosen tests all lie beyond the first round. Only then
     can a deferred file be the reason that none passes."""
-    course = next(course for course in order.courses if course.lab.name == name)
+    course = next(course for course in order.courses
+                  if course.lab.name == name)
     directory = order.root / "labs" / course.lab.folder
     if not tasks.has_first_round(directory):
         return True

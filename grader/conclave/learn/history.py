@@ -19,8 +19,8 @@ from basics import atomic, lab_names, sources
 from ..course import kit, starters
 from ..submissions import begun
 from . import code, history_1_8
-from .checkpoints import (DONE, MODEL, PASSED_AGAIN, REPLACED, Checkpoint, Labs,
-                          SavedLab, Store, pack)
+from .checkpoints import (DONE, MODEL, PASSED_AGAIN, REPLACED, Checkpoint,
+                          Labs, SavedLab, Store, pack)
 from .code import definitions
 from .progress import Progress
 from .route import Step
@@ -269,7 +269,8 @@ class History:
             if last.replaced_by == origin and \
                     set(folders) <= set(last.scope) <= labs.keys():
                 replaced, pending = (
-                    {change.name for change in self._changes(state, last.scope)}
+                    {change.name
+                     for change in self._changes(state, last.scope)}
                     for state in (self.store.read(last.number), labs))
                 if replaced.isdisjoint(pending):
                     return last.number

@@ -53,11 +53,11 @@ def parser() -> argparse.ArgumentParser:
     add("--recipe", action="store_true",
         help="show the task's hints and its recipe")
     add("--model", nargs="?", const="step", choices=("step", "files"),
-        help="in a self-study workspace, print the task's model answer, or its "
-             "whole files, and exit")
+        help="in a self-study workspace, print the task's model answer, or "
+             "its whole files, and exit")
     add("--use-model", nargs="?", const="lab", choices=("lab", "below"),
-        help="replace the task's lab, or also those below it, with the model's "
-             "code at this task, and exit")
+        help="replace the task's lab, or also those below it, with the "
+             "model's code at this task, and exit")
     add("--yes", action="store_true", help="confirm --use-model")
     add("--guidance", choices=(guidance.GUIDED, guidance.GOALS),
         help="from now on, show each recipe at once (guided) or on request "
@@ -281,7 +281,8 @@ def _print_model(session: Session, options: argparse.Namespace) -> None:
         _check_all(session)  # to find the current step
     step = session.step
     command = f"{progress.command} TASK={step.id}"
-    answer, below = model.fetch(progress, step), model.steps_below(progress, step)
+    answer = model.fetch(progress, step)
+    below = model.steps_below(progress, step)
     steps = [*below, step] if options.use_model == "below" else [step]
     if not options.use_model:
         _print([*model_page.lines(step, answer, options.model == "files"),

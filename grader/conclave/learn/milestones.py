@@ -1,6 +1,6 @@
 """The points at which a learner's code can run as a cluster of real processes.
 
-The assignment has each milestone's command and things to try (course/tasks.py).
+The assignment has each one's command and things to try (course/tasks.py).
 """
 
 from __future__ import annotations

@@ -61,8 +61,9 @@ def steps_below(progress: Progress, step: Step) -> List[Step]:
 
 
 def describe(steps: Sequence[Step]) -> str:
-    return (f"all your code in {', '.join(step.folder for step in steps)} with "
-            f"the model's code up to {', '.join(step.id for step in steps)}")
+    labs = ", ".join(step.folder for step in steps)
+    ends = ", ".join(step.id for step in steps)
+    return f"all your code in {labs} with the model's code up to {ends}"
 
 
 def adopt(session: Session, steps: Sequence[Step]) -> str:
@@ -72,8 +73,9 @@ def adopt(session: Session, steps: Sequence[Step]) -> str:
     labs = {step.folder: fetch(progress, step).after for step in steps}
     with changes_page.explained(session, "replacement", "replace the lab"):
         saved = session.history.replace(labs, session.step)
-    session.adopted = session.step.id, progress.code(session.step.folder).digest
-    with contextlib.suppress(OSError):  # A skipped step that passes is harmless.
+    session.adopted = (session.step.id,
+                       progress.code(session.step.folder).digest)
+    with contextlib.suppress(OSError):  # They pass even if still skipped.
         for step in steps:
             for written in progress.of_lab(step):
                 if written.task.line <= step.task.line:

@@ -24,7 +24,7 @@ def lines(step: Step, answer: model.Answer, is_whole: bool = False
     """The definitions that the step changes, or their whole files."""
     files = [file for file, text in answer.after.items()
              if _new_rows(answer.before[file], text)]
-    note = "One way to do it. + marks the lines that this step adds or changes."
+    note = "One way to do it. + marks what this step adds or changes."
     if not files:
         files = [file for file in answer.after if file.endswith(".c")]
         note, is_whole = "This step adds no code. Here is the whole lab.", True
@@ -63,8 +63,9 @@ def _new_rows(before: str, after: str) -> Set[int]:
     pairs = []
     for name, function in c_source.functions_in(after).items():
         former = earlier.get(name)
-        pairs.append(([*range(former.first - 1, former.last)] if former else [],
-                      [*range(function.first - 1, function.last)]))
+        pairs.append((
+            [*range(former.first - 1, former.last)] if former else [],
+            [*range(function.first - 1, function.last)]))
     old_inside, new_inside = zip(*pairs, ([], []))
     pairs.append((sorted(set(range(len(old))).difference(*old_inside)),
                   sorted(set(range(len(new))).difference(*new_inside))))

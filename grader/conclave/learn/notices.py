@@ -80,7 +80,8 @@ def _skipped(session: Session) -> List[Line]:
 
 def _model_fails(session: Session) -> List[Line]:
     step = session.step
-    if session.adopted != (step.id, session.progress.code(step.folder).digest) \
+    digest = session.progress.code(step.folder).digest
+    if session.adopted != (step.id, digest) \
             or session.is_outdated or len(step.stack) == 1 \
             or not any(outcome.test for outcome in session.failures()):
         return []
@@ -123,8 +124,8 @@ def way_on(session: Session) -> List[Line]:
     if session.blockers():
         return [Line("Fix it and save, or press n to go to that step.", BOLD)]
     if broken:
-        return [Line(f"No longer passing: {names(broken)}. Press n to see why.",
-                     RED)]
+        return [Line(f"No longer passing: {names(broken)}. "
+                     "Press n to see why.", RED)]
     if session.is_done and following:
         return [Line(f"Press n for the next step: {following.subject} "
                      f"({following.id})", BOLD)]

@@ -45,7 +45,8 @@ def demo(root: pathlib.Path, milestone: Milestone) -> str:
               "`quit`: back to your steps."]
     if os.environ.get("CONCLAVE_MAKE"):
         advice.append("To reach the page and the nodes from your machine, run "
-                      f"instead: grader/container {shlex.join(milestone.args)}")
+                      "instead: grader/container "
+                      + shlex.join(milestone.args))
     options = shlex.join(f"--try={text}" for text in advice)
     try:
         status = _run_in_foreground([

@@ -272,7 +272,8 @@ class Progress:
         for step in reversed(self.steps):
             if step.folder not in covered and self._shows_work(step):
                 covered.update(step.stack)
-            if step.folder in covered or found and step.round == route.NO_ROUND:
+            if step.folder in covered or \
+                    found and step.round == route.NO_ROUND:
                 found.append(step)
         return found[::-1]
 
@@ -282,10 +283,14 @@ class Progress:
         last = self._last_worked_on()
         if last is None:
             return list(self.steps)
+        in_lab = self.of_lab(last)
         if last.round == route.NO_ROUND:
-            return sorted(self.steps, key=lambda step: step.lab != last.lab)
-        return sorted(self.steps,
-                      key=lambda step: (step.round, step.lab != last.lab))
+            return sorted(self.steps, key=lambda step: step not in in_lab)
+        # The lab that ends the first round does not begin the second.
+        begun = next((step.round for step in in_lab
+                      if step.id == self._opened[0]), route.FIRST_ROUND)
+        return sorted(self.steps, key=lambda step: (
+            step.round, step not in in_lab or step.round > begun))
 
     def _last_worked_on(self) -> Optional[Step]:
         """A step of the lab with the newest C file. But an edit below the lab

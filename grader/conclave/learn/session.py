@@ -74,7 +74,8 @@ class Session:
 
     def _first_in_scope(self) -> Step:
         """The first open task, or else the route's last one."""
-        on_route = [step for step in self.progress.steps if step in self._scope]
+        on_route = [step for step in self.progress.steps
+                    if step in self._scope]
         return self.progress.first_open(self._scope) or \
             (on_route or self._scope)[-1]
 
@@ -132,9 +133,10 @@ class Session:
         later = steps[at + 1:]
         chosen = [step for step in later if step.lab == self.chosen_lab]
         # A lab may have been finished ahead of its round.
-        behind = [step for step in steps[:at]
-                  if (step.round, self.step.round) == (FIRST_ROUND, SECOND_ROUND)
-                  and self.step is self.progress.required(self.step)[-1]]
+        behind = []
+        if self.step.round == SECOND_ROUND and \
+                self.step is self.progress.required(self.step)[-1]:
+            behind = [step for step in steps if step.round == FIRST_ROUND]
         return self.progress.first_open([
             *self.blockers(), *self.broken(), *chosen, *behind, *later,
             *steps[:at]])

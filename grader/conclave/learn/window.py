@@ -42,15 +42,15 @@ class Window:
         else:
             text[:0] = notices
         # A recipe may be longer than the window.
-        newest = max((at for at, line in enumerate(text) if line.style == BOLD),
-                     default=0)
+        newest = max((at for at, line in enumerate(text)
+                      if line.style == BOLD), default=0)
         return text + news, {
             AT_RESULT: len(text) + 1 if has_news else 0,
             AT_HINT: min(newest, len(text) - self.height),
         }.get(scroll, scroll)
 
     def show(self, page: List[Line], top: int, remark: str) -> List[Line]:
-        """The visible lines, and a rule that says how many others there are."""
+        """The visible lines, and a rule that counts the others."""
         self.top = max(0, min(top, len(page) - self.height))
         body = page[self.top:self.top + self.height]
         hidden = ", ".join(f"{count} {side}" for count, side in (

@@ -28,7 +28,8 @@ REPLIES = {
 
 
 def sources(work):
-    return {path: path.read_bytes() for path in work.home.glob("labs/*/*.[ch]")}
+    return {path: path.read_bytes()
+            for path in work.home.glob("labs/*/*.[ch]")}
 
 
 def in_kit(work, *variables):
@@ -62,7 +63,8 @@ class FirstRound(unittest.TestCase):
                 typed = re.findall("`(.*?)`", "".join(milestone.things_to_try))
                 output = subprocess.check_output(
                     ["make", "-s", *milestone.args], cwd=work.home, text=True,
-                    env=work.env, input="\n".join(["patience 180", *typed, ""]))
+                    env=work.env,
+                    input="\n".join(["patience 180", *typed, ""]))
                 self.assertRegex(output, "(?s)" + REPLIES[step.lab])
                 self.assertNotRegex(output, r"\(error\)|unknown command")
         self.assertEqual(reached, list(REPLIES))
@@ -109,9 +111,10 @@ class Link(unittest.TestCase):
             self.assertEqual(work.run("git", "ls-files", link.parent), "")
         work.save("labs/1-rpc/mine.c", "int my_own_idea;\n")
         before, good = sources(work), link.read_bytes()
-        for content, cause in ((b"/moved" + good, "no longer at"),
-                               (good.replace(b"+", b"+0"), "no longer matches"),
-                               (b"", "not connected"), (b"\xff\0", "")):
+        for content, cause in (
+                (b"/moved" + good, "no longer at"),
+                (good.replace(b"+", b"+0"), "no longer matches"),
+                (b"", "not connected"), (b"\xff\0", "")):
             link.write_bytes(content)
             self.assertRegex(
                 work.run("grader/learn", "rpc/0a", "--use-model", "--yes",

@@ -326,4 +326,5 @@ class Rounds(WithLabs):
         self.assertNotIn("skipped", str(notices.status(session)))
         session.explain()
         session.finish(session.job(), Outcome({"election/2": False}, test="t"))
-        self.assertIn("You skipped rpc/8a, whose", str(notices.status(session)))
+        self.assertIn("You skipped rpc/8a, whose",
+                      str(notices.status(session)))

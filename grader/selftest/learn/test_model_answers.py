@@ -52,8 +52,8 @@ class Answers(unittest.TestCase):
     def test_the_code_is_the_partial_solution_and_new_names_are_marked(self):
         for folder, task in steps():
             before, after = answer(folder, task.label)
-            marked = words("\n".join(
-                re.findall(r"(?m)^\+ (.*?)(?:/\*|$)", page(folder, task.label))))
+            marked = words("\n".join(re.findall(
+                r"(?m)^\+ (.*?)(?:/\*|$)", page(folder, task.label))))
             self.assertEqual(bool(marked), bool(task.code), task.id)
             for file, source in lab(folder).after(task.label).items():
                 self.assertEqual(words(after[file]), words(source), task.id)
