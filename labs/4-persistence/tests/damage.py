@@ -118,6 +118,16 @@ async def torn_tail(c):
 ENTRIES = [b"one", b"two", b"three"]
 
 
+class _Rewritten(Region):
+    """A record of a store that changes bytes it wrote earlier. Its checksums
+    may cover more than one record, up to a whole file."""
+
+
+def _overwrites(before: Dict[str, bytes], regions: List[Region]) -> bool:
+    return any(start < len(before.get(name, b"").rstrip(b"\0"))
+               for name, start, _ in regions)
+
+
 async def with_entries(c: Any, book: List[bytes]
                        ) -> Tuple[Any, dict, List[Region]]:
     """Gives a follower entries one by one, of which all but the last are
@@ -125,6 +135,7 @@ async def with_entries(c: Any, book: List[bytes]
     stands; first, if it is still there, what the node's start has written."""
     two, = await sit(c, 2)
     images, regions = [await c.disk.image(1)], []
+    rewrites = False
     for last, data in enumerate(book):
         await two.give(1, last, min(last, 1), [(1, data)], commit=last)
         images.append(await c.disk.image(1))
@@ -133,12 +144,15 @@ async def with_entries(c: Any, book: List[bytes]
                                 "contents of the disk",
                 observed="the disk is unchanged")
         regions.append(largest(found))
+        # The first entry also changes the term, which may have its own file.
+        rewrites |= last > 0 and _overwrites(images[-2], found)
     await c.power_cut(1)
     image = await c.disk.image(1)
     first = [one for one in changed({}, images[0])
              if image.get(one.name, b"")[one.start:one.end]
              == images[0][one.name][one.start:one.end]]
-    return two, images[-2], first[:1] + regions
+    kind = _Rewritten if rewrites else Region
+    return two, images[-2], [kind(*region) for region in first[:1] + regions]
 
 
 async def check_kept(c: Any, two: Any,
@@ -168,18 +182,23 @@ async def check_applied(c: Any, book: List[bytes]) -> None:
 
 
 def check_refusal(c: Any, regions: List[Region], damaged: int) -> None:
-    """The sentence of a node that found damage in one of its records: it names an
-    offset behind the record before and within this one."""
+    """The node's error message names the damaged file and an offset. If the
+    store only appends, the offset is after the previous record, and before
+    the end of the damaged one."""
     sentence, region = c.last_words(1), regions[damaged]
-    least = max((one.end for one in regions[:damaged]
-                 if one.name == region.name), default=0)
     numbers = [int(one, 16 if "x" in one else 10) for one in re.findall(
         r"0x[0-9a-fA-F]+|\d+", sentence.replace(region.name, ""))]
+    offset = "an offset"
+    if not isinstance(region, _Rewritten):
+        least = max((one.end for one in regions[:damaged]
+                     if one.name == region.name), default=0)
+        numbers = [number for number in numbers
+                   if min(least, region.start) <= number < region.end]
+        offset = f"the record's offset, {region.start}"
     with c.aside():
-        c.check(region.name in sentence
-                and any(least <= one < region.end for one in numbers),
+        c.check(region.name in sentence and numbers,
                 expected=f"an error message that names the file {region.name} "
-                         f"and the record's offset, {region.start}",
+                         f"and {offset}",
                 observed=f"'{sentence}'", rule=DAMAGE,
                 hint="The operator needs to find the damage. For example: "
                      "node_fatal(\"log file %s is damaged at offset %llu\", "

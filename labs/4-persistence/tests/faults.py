@@ -228,13 +228,7 @@ async def install_on_bad_disk(c):
                 await matches(c, two, 3, last, 2, True,
                               "node 1 acknowledged the snapshot that ends with "
                               "this entry", COMPACT)
-    last, end = 70, len(state_of(commands("held", 70)))
-    await sends(c, two, last, 0, 50)
-    told_last = await sends(c, two, last, 50, end)
-    c.check(told_last == end, expected="with a working disk, a snapshot of "
-                                       f"{end} bytes is received completely",
-            observed="the last reply has "
-            f"next_offset {told_last}")
+    await two.install_all(3, 70, 2, state_of(commands("held", 70)), 500)
     mark = beginning(commands("held", 2))
     most = await states_kept(c, mark)
     await c.disk.set(1, through=1)

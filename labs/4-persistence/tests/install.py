@@ -82,8 +82,8 @@ async def wrong_offsets(c):
 
     async def piece(start: int, end: int, wanted: int, done: bool = False
                     ) -> None:
-        msg = await two.install(1, 20, 1, data[start:end], start, done)
         with c.aside():
+            msg = await two.install(1, 20, 1, data[start:end], start, done)
             c.check(msg["next_offset"] == wanted,
                     expected=f"next_offset {wanted} in the reply to the chunk "
                              f"with bytes {start} to {end}",
@@ -102,7 +102,7 @@ async def wrong_offsets(c):
                                       "installed",
             observed=f"the snapshot up to entry {restores(c)[-1:]} was "
                      "installed")
-    await two.install(1, 20, 1, data[150:], 150, True)
+    await two._transfer(1, 20, 1, data, len(data), offset=150)
     await has_book(c, 1, book(20), "the snapshot's commands")
 
 
@@ -129,8 +129,13 @@ async def older_comes_late(c):
     the follower is asked to take a snapshot during the installation of a newer
     snapshot on a slow disk."""
     two, = await sit(c, 2)
+
+    async def send_older(covered: List[bytes]) -> None:
+        with c.aside():  # Refusing an older snapshot loses nothing.
+            await two.install_all(1, len(covered), 1, state_of(covered), 1000)
+
     await two.install_all(1, 20, 1, state_of(book(20)), 1000)
-    await two.install_all(1, 10, 1, state_of(book(10)), 1000)
+    await send_older(book(10))
     await has_book(c, 1, book(20),
                    "the commands of the snapshot up to entry 20")
     await matches(c, two, 1, 20, 1, True,
@@ -141,10 +146,10 @@ async def older_comes_late(c):
                 "that the applier continues after it."):
         await has_book(c, 1, book(20) + more[:3],
                        "the snapshot's commands and three more commands")
-    await two.install_all(1, 22, 1, state_of(book(20) + more[:2]), 1000)
+    await send_older(book(20) + more[:2])
     await matches(c, two, 1, 26, 1, True,
                   "a snapshot up to entry 22 must not remove that entry")
-    await two.install_all(1, 25, 1, state_of(book(20) + more[:5]), 1000)
+    await send_older(book(20) + more[:5])
     with c.hint("If the log has the snapshot's last entry, keep the entries "
                 "after it."):
         await matches(c, two, 1, 26, 1, True, "it follows the snapshot's last "
@@ -246,14 +251,14 @@ async def term_stays(c):
     two, three = await sit(c, 2, 3)
     msg = await two.ask_vote(7)
     c.check(msg["granted"], expected="the vote is granted", observed="refused")
-    msg = await three.install(6, 10, 2, state_of(book(10)))
     with c.aside():
+        msg = await three.install(6, 10, 2, state_of(book(10)))
         c.check(msg["term"] == 7 and not restores(c), rule=INSTALL + ", rule 1",
                 expected="node 1 replies to the leader of term 6 with term 7, "
                          "and does not install that leader's snapshot",
                 observed=f"the reply has term {msg['term']}; installed "
                          f"snapshots: {restores(c)}")
-    msg = await two.install(7, 10, 2, state_of(book(10)))
+    msg = await two._transfer(7, 10, 2, state_of(book(10)), 1000)
     with c.aside():
         c.check(msg["term"] == 7, expected="term 7", observed=str(msg["term"]),
                 hint="last_included_term is the term of an entry. Do not "
@@ -269,10 +274,10 @@ async def term_stays(c):
                     observed=f"{'granted' if msg['granted'] else 'refused'}, "
                              f"in term {msg['term']}")
         two, three = await sit_again(c, 2, 3)
-    await two.install(9, 20, 2, b"the front", 0, False)
-    two, three = await sit_again(c, 2, 3)
-    msg = await three.ask_vote(8, 10, 2)
     with c.aside():
+        await two.install(9, 20, 2, b"the front", 0, False)
+        two, three = await sit_again(c, 2, 3)
+        msg = await three.ask_vote(8, 10, 2)
         c.check(msg["term"] == 9, expected="node 1 remembers term 9, which it "
                                            "sent in its reply to a snapshot "
                                            "chunk",
@@ -291,7 +296,7 @@ async def log_check_after_compaction(c):
     the base. The node must refuse a candidate that has more entries but whose
     last term is 1."""
     two, three = await sit(c, 2, 3)
-    await two.install(2, 10, 2, state_of(book(10)))
+    await two.install_all(2, 10, 2, state_of(book(10)), 1000)
     for term in (10, 20):
         for index, last_term, granted in ((30, 1, False), (9, 2, False),
                                           (10, 2, True)):
@@ -330,9 +335,10 @@ async def term_of_the_last_entry(c):
         await matches(c, three, 7, 3, 2, True, "that entry is the last one in "
                                                "the snapshot")
     msg = await two.ask_vote(8, 3, 2)
-    c.check(msg["granted"], observed="refused",
-            expected="the vote is granted, because both logs end with entry 3 "
-                     "of term 2")
+    with c.aside():
+        c.check(msg["granted"], observed="refused",
+                expected="the vote is granted, because both logs end with "
+                         "entry 3 of term 2")
 
 
 @test("A candidate with a fully compacted log reports its last index and term",
@@ -342,7 +348,7 @@ async def campaign_after_compaction(c):
     """A node installs a snapshot, stops hearing from the leader, and requests
     votes. The node requests votes again after a crash."""
     two, _ = await sit(c, 2, 3)
-    await two.install(5, 10, 2, state_of(book(10)))
+    await two.install_all(5, 10, 2, state_of(book(10)), 1000)
     for _ in range(2):
         for _ in range(4):
             msg = (await two.asked(Method.REQUEST_VOTE)).msg

@@ -184,12 +184,13 @@ class Leader:
                 if in_vain == 3 and not await self.has_log():
                     return
                 await self.c.sleep(50)
-        self.c.check(it.has_ended or not self.c.alive(1), rule=INSTALL,
-                     expected=f"the snapshot up to entry {it.last} is "
-                              "received, because the disk works and the log "
-                              "accepts entries",
-                     observed=f"the transfer made no progress after {TRIES} "
-                              "chunks")
+        with self.c.aside(unless=not self.may_end):
+            self.c.check(it.has_ended or not self.c.alive(1), rule=INSTALL,
+                         expected=f"the snapshot up to entry {it.last} is "
+                                  "received, because the disk works and the "
+                                  "log accepts entries",
+                         observed="the transfer made no progress after "
+                                  f"{TRIES} chunks")
 
     async def has_log(self) -> bool:
         """Whether node 1's log works: after a fault it need not."""

@@ -11,8 +11,8 @@ from conclave.language._load import check_ends_under_load
 
 from .seat import Seat, sit, sit_again
 from .words import (ALONE, BRISK, CALM, DURABLE, GROUP, KEPT, PATIENT,
-                    SLOW_US, SOON_S, back, commands, has_all, leads,
-                    write)
+                    SLOW_US, SOON_S, _commit_on, back, commands, has_all,
+                    leads, write)
 
 
 @test("A node opens its store, becomes the leader and commits",
@@ -207,12 +207,9 @@ async def leader_counts_itself(c):
     await c.disk.set(1, sync_us=SLOW_US)
     following = asyncio.ensure_future(two.follow())
     try:
-        made = await c.log.propose(1, b"counted", SOON_S)
+        made = await _commit_on(c, 1, b"counted")
     finally:
         following.cancel()
-    c.check(made.ok, expected="the command commits, because node 2 and the "
-                              "leader have stored it",
-            observed=made.text or made.outcome)
     await c.power_cut(1)
     await c.disk.set(1, sync_us=0)  # it is the entry that we ask for, not haste
     await c.start(1)

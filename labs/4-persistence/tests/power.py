@@ -106,7 +106,11 @@ async def majority_power(c):
       about="durable", safety=True)
 async def power_cuts(c):
     """Clients propose commands continuously. At three random moments, all
-    nodes lose power."""
+    nodes lose power. In the simulator, that tears the writes in progress."""
+    tears = c.proxy.name == "sim" and c.kit_at_least("1.10")
+    if tears:
+        for node in c.ids:
+            await c.disk.set(node, torn=1, sync_us=2000)
     for round_number in range(3 if c.proxy.name == "sim" else 2):
         leader = (await c.log.commit(b"round %d" % round_number)).node
         cut_after = c.rng.randrange(1, 30)
@@ -123,6 +127,8 @@ async def power_cuts(c):
         tasks = [asyncio.ensure_future(client(name)) for name in range(3)]
         while answered[0] < cut_after and not all(one.done() for one in tasks):
             await asyncio.sleep(0.001 * c.rng.random())
+        if tears:  # Every reply comes just after a sync has ended.
+            await asyncio.sleep(0.004 * c.rng.random())
         await c.power_cut()
         await asyncio.gather(*tasks)
         await c.start()

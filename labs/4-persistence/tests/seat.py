@@ -12,7 +12,7 @@ from conclave.language.seat import ErrorReply
 
 from .words import DAMAGE, HELD, SOON_S
 
-REFUSALS = 200  # of one chunk, a heartbeat interval apart
+REFUSALS = 200  # in one transfer, a heartbeat interval apart
 
 
 class Seat(conclave.Seat):
@@ -47,41 +47,44 @@ class Seat(conclave.Seat):
                     + f", term {msg['term']}")
         return msg
 
-    async def _install_when_free(self, term: int, last: int, last_term: int,
-                                 data: bytes, offset: int, done: bool
-                                 ) -> Dict[str, Any]:
-        """Like install, but repeats a refused chunk as a leader does. A
-        follower that is busy with another snapshot may reply with an error or
-        without progress."""
-        chunk = term, last, last_term, data, offset, done
-        for attempt in range(REFUSALS):
-            with self.c.story.quiet() if attempt else contextlib.nullcontext():
+    async def _transfer(self, term: int, last: int, last_term: int,
+                        data: bytes, size: int, offset: int = 0
+                        ) -> Dict[str, Any]:
+        """Sends a snapshot as a leader does, and returns the last reply. It
+        repeats a chunk after an error, and otherwise continues at the offset
+        that the follower asks for."""
+        sent = refusals = 0
+        while True:
+            end = min(offset + size, len(data))
+            sent = max(sent, end)
+            is_quiet = 1 < refusals < REFUSALS
+            with self.c.story.quiet() if is_quiet else contextlib.nullcontext():
                 try:
-                    msg = await self.install(*chunk)
-                    if msg["next_offset"] > offset:
-                        return msg
+                    msg = await self.install(term, last, last_term,
+                                             data[offset:end], offset,
+                                             end == len(data))
+                    wanted = msg["next_offset"]
                 except ErrorReply:
-                    pass
-            await self.c.sleep(self.c.config["heartbeat_ms"])
-        return await self.install(*chunk)
+                    if refusals == REFUSALS:
+                        raise
+                    wanted = offset
+            if wanted >= len(data):
+                return msg
+            self.c.check(
+                wanted <= sent and (wanted > offset or refusals < REFUSALS),
+                expected=f"next_offset {end}, the end of this chunk"
+                if end < len(data) else "next_offset after the last chunk is "
+                f"at least the state's length, {end}",
+                observed=str(wanted), rule="docs/protocol.md, InstallSnapshot")
+            if wanted <= offset:
+                refusals += 1
+                await self.c.sleep(self.c.config["heartbeat_ms"])
+            offset = wanted
 
     async def install_all(self, term: int, last: int, last_term: int,
                           data: bytes, size: int) -> None:
         """A whole snapshot, in chunks of a size."""
-        for offset in range(0, len(data), size):
-            part = data[offset:offset + size]
-            done = offset + size >= len(data)
-            msg = await self._install_when_free(term, last, last_term, part,
-                                                offset, done)
-            if msg["next_offset"] >= len(data):
-                return
-            self.c.check(not done and msg["next_offset"] == offset + len(part),
-                         expected=f"next_offset {offset + len(part)}, the end "
-                                  "of this chunk" if not done else
-                                  "next_offset after the last chunk is at "
-                                  f"least the state's length, {len(data)}",
-                         observed=str(msg["next_offset"]),
-                         rule="docs/protocol.md, InstallSnapshot")
+        await self._transfer(term, last, last_term, data, size)
 
     # It is asked
 

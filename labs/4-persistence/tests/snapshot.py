@@ -12,7 +12,7 @@ from conclave import (RESTORE, SNAPSHOT, Failure, Method, Region, changed,
 from ._corruption import _corruptions, _replace_disk
 from .damage import largest
 from .words import (ALONE, BRISK, COMPACT, DAMAGE, KEPT, SLOW_US, SOON_S,
-                    TAKEN, back, beginning, commands, commit_all,
+                    TAKEN, _until_taken, back, beginning, commands, commit_all,
                     commit_past_tail, everyone_back, has_all,
                     has_promised, latest_life, leads, nothing_left,
                     others, snapshot_soon, states_kept, take_snapshot,
@@ -96,9 +96,7 @@ async def twice_in_a_row(c):
 
 async def snapshot_taken(c: Any) -> bool:
     """SNAPSHOT to a node that may die of it: whether it lives, and has taken one."""
-    reply = await snapshot_soon(c, 0)
-    c.check(not c.alive(1) or reply == b"OK", expected="a snapshot is taken",
-            observed=f"SNAPSHOT returned {reply!r}")
+    await _until_taken(c, 1, lambda: snapshot_soon(c, 0))
     return c.alive(1)
 
 

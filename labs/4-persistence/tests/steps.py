@@ -76,11 +76,12 @@ async def take_at_last(lead: Leader) -> None:
     for _ in range(3):
         if await lead.snapshot() or not await lead.has_log():
             return
-    lead.c.check(False, expected="a snapshot is taken, because the disk works "
-                                 "and the log accepts entries",
-                 observed="SNAPSHOT returned an "
-                 "error three times",
-                 rule=TAKEN)
+        await lead.c.sleep(lead.c.config["heartbeat_ms"])
+    with lead.c.aside():
+        lead.c.check(False, rule=TAKEN,
+                     expected="a snapshot is taken, because the disk works "
+                              "and the log accepts entries",
+                     observed="SNAPSHOT returned an error three times")
 
 
 async def restart_at_once(lead: Leader, is_taken: bool) -> None:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import struct
-from typing import Any, Callable, Dict, Iterable, List, Sequence, Tuple
+from typing import (Any, Awaitable, Callable, Dict, Iterable, List, Sequence,
+                    Tuple)
 
 from conclave import RESTORE, SNAPSHOT, START, Failure
 
@@ -26,6 +27,7 @@ PATIENT = {"heartbeat_ms": 100, "election_min_ms": 200,
 SOON_S = 20.0      # for what must happen; in virtual time that costs nothing
 SLOW_US = 100_000  # a simulated sync that nothing overtakes by chance
 PAST_TAIL = 110    # entries: more than may stay behind a snapshot (snapshot.h)
+_SNAPSHOT_ATTEMPTS = 12
 
 DURABLE = ("Raft paper, Figure 2, State: persistent state is updated on stable "
            "storage before responding to RPCs")
@@ -57,13 +59,22 @@ async def leads(c: Any, node: int = 1, limit_s: float = SOON_S) -> None:
                   rule="Raft paper, section 5.2 (Leader election)")
 
 
-async def write(c: Any, commands: Iterable[bytes], node: int = 1) -> None:
-    """Proposes one after the other to the leader, which must take them."""
-    for command in commands:
-        made = await c.log.propose(node, command, SOON_S)
+async def _commit_on(c: Any, node: int, command: bytes) -> Any:
+    """Returns the committed proposal. For a safety test, a refusal is
+    incidental, and the client tries again."""
+    made = await c.log.propose(node, command, SOON_S)
+    with c.aside(unless=not c.spec.safety or made.outcome == "GONE"):
         c.check(made.ok, expected=f"node {node}, the leader, commits "
                                   f"{made.shown}",
                 observed=made.text or made.outcome)
+        return made
+    return await c.log.commit(b"again " + command, among=[node])
+
+
+async def write(c: Any, commands: Iterable[bytes], node: int = 1) -> None:
+    """Proposes one after the other to the leader, which must take them."""
+    for command in commands:
+        await _commit_on(c, node, command)
 
 
 async def leads_again(c: Any, node: int = 1) -> None:
@@ -222,13 +233,26 @@ def latest_life(c: Any, node: int) -> List[Any]:
     return acts
 
 
+async def _until_taken(c: Any, node: int,
+                       request: Callable[[], Awaitable[Any]]) -> None:
+    """Sends SNAPSHOT with `request`, which returns the reply, or None after a
+    planned crash. A safety test treats a refusal as _commit_on does."""
+    for left in reversed(range(_SNAPSHOT_ATTEMPTS if c.spec.safety else 1)):
+        reply = await request()
+        with c.aside(unless=not left):
+            c.check(reply == b"OK" or not c.alive(node), rule=COMPACT,
+                    expected=f"node {node} takes a snapshot", node=node,
+                    observed=f"SNAPSHOT returned {reply!r}")
+            return
+        await c.sleep(250)
+
+
 async def take_snapshot(c: Any, node: int = 1) -> None:
     """SNAPSHOT, which must be answered by OK, when there is one of all that had
     been applied before."""
     held = c.log.reached(node)
-    reply = await c.cmd(node, "SNAPSHOT", timeout_s=SOON_S)
-    c.check(reply == b"OK", expected=f"node {node} takes a snapshot",
-            observed=f"SNAPSHOT returned {reply!r}", rule=COMPACT, node=node)
+    await _until_taken(c, node,
+                       lambda: c.cmd(node, "SNAPSHOT", timeout_s=SOON_S))
     last = max((act.index for act in latest_life(c, node)
                 if act.kind in (SNAPSHOT, RESTORE)), default=0)
     c.check(last >= held, expected="SNAPSHOT returns OK only when a snapshot "
