@@ -125,14 +125,17 @@ async def newer_in_the_middle(c):
       nodes=2, peers=[2], config=CALM, rule=INSTALL, safety=True)
 async def older_comes_late(c):
     """The follower receives snapshots that are older than its own snapshot,
-    older than its applied entries, and older than its stored entries. Finally,
-    the follower is asked to take a snapshot during the installation of a newer
-    snapshot on a slow disk."""
+    older than its applied entries, and older than its stored entries. It is
+    then asked to take a snapshot during the installation of a newer snapshot
+    on a slow disk. Finally, a new leader sends an older snapshot, and the
+    power fails."""
     two, = await sit(c, 2)
 
-    async def send_older(covered: List[bytes]) -> None:
-        with c.aside():  # Refusing an older snapshot loses nothing.
-            await two.install_all(1, len(covered), 1, state_of(covered), 1000)
+    async def send_older(covered: List[bytes], term: int = 1) -> None:
+        """Refusing an older snapshot loses nothing."""
+        with c.aside(unless=not c.kit_at_least("1.10")):
+            await two.install_all(term, len(covered), 1, state_of(covered),
+                                  1000)
 
     await two.install_all(1, 20, 1, state_of(book(20)), 1000)
     await send_older(book(10))
@@ -180,6 +183,13 @@ async def older_comes_late(c):
             await has_book(c, 1, book(last),
                            f"the commands of the snapshot up to entry {last}")
         await two.give(1, last, 1, [(1, b"one more")], commit=last + 1)
+    if c.kit_at_least("1.10"):
+        await send_older(book(last - 1), term=2)
+        with c.hint("An older snapshot must not replace the snapshot's file."):
+            two, = await sit_again(c, 2)
+            await two.append(2, last + 1, 1, commit=last + 1)
+            await has_book(c, 1, book(last) + [b"one more"],
+                           "all commands, after a crash")
 
 
 async def repeat_first_request(c: Any, two: Seat, last: int) -> None:
