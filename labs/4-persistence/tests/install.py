@@ -196,10 +196,11 @@ async def repeat_first_request(c: Any, two: Seat, last: int) -> None:
     """The request with entries 1 to 5 arrives again after the log has been
     compacted up to `last`. The node may accept or reject it."""
     await two.append(1, 0, 0, [(1, one) for one in book(5)], commit=5)
-    with c.hint("In lab 3, the first entry of a request has index "
-                "prev_log_index + 1, even if prev_log_index is 0 and the log "
-                "has been compacted. Skip the entries at or below "
-                "store_base_index()."):
+    with c.hint(c._if_own(
+            "3-replication",
+            "In lab 3, the first entry of a request has index prev_log_index "
+            "+ 1, even if prev_log_index is 0 and the log has been compacted. "
+            "Skip the entries at or below store_base_index().")):
         await matches(c, two, 1, last + 1, 1, False, "the leader never sent that "
                                                      "entry",
                       REPEATED)
@@ -321,9 +322,7 @@ async def log_check_after_compaction(c):
                         observed=f"{'granted' if msg['granted'] else 'refused'}",
                         hint="store_term_at(store_base_index()) must return "
                              "the snapshot's term, not 0, also after a "
-                             "restart. In lab 2, get the last term from "
-                             "store_term_at, because store_entry has no entry "
-                             "at the base.")
+                             "restart.")
         two, three = await sit_again(c, 2, 3)
     await matches(c, two, 30, 10, 2, True, "that entry is the last one in "
                                            "the snapshot")
