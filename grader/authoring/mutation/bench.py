@@ -258,6 +258,11 @@ def _run(trial: Trial) -> TestResult:
         if used_kb > _LIMIT_MB * 1024:
             raise _Overrun(f"{trial.name} took more than {_LIMIT_MB} MB")
 
+    # A simulator inherits this limit, and its end there is a grader error.
+    hard = resource.getrlimit(resource.RLIMIT_CPU)[1]
+    if hard == resource.RLIM_INFINITY:
+        resource.setrlimit(resource.RLIMIT_CPU,
+                           (int(began) + 2 * _LIMIT_S, hard))
     signal.signal(signal.SIGPROF, check_limits)
     signal.setitimer(signal.ITIMER_PROF, 0.5, 0.5)
     try:

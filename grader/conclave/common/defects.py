@@ -18,6 +18,7 @@ class Defect(str, enum.Enum):
     COROUTINE_LIMIT = "coroutine-limit"
     DIVISION_BY_ZERO = "division-by-zero"
     ENDLESS_APPLY = "endless-apply"
+    ENDLESS_DISK = "endless-disk"
     ENDLESS_SNAPSHOT = "endless-snapshot"
     EXIT = "exit"
     EXPIRED_LOCAL = "expired-local"
@@ -45,7 +46,8 @@ class Defect(str, enum.Enum):
         """Whether the code ran until it reached a limit on its work."""
         return self in (Defect.LOOP, Defect.ZERO_WAIT, Defect.FLOOD,
                         Defect.MEMORY_LIMIT, Defect.COROUTINE_LIMIT,
-                        Defect.ENDLESS_APPLY, Defect.ENDLESS_SNAPSHOT)
+                        Defect.ENDLESS_APPLY, Defect.ENDLESS_DISK,
+                        Defect.ENDLESS_SNAPSHOT)
 
 
 _HINTS = {
@@ -72,6 +74,9 @@ _HINTS = {
     Defect.ENDLESS_APPLY:
         "Check that raft.last_applied advances after each applied entry, and "
         "that the next entry to apply is the one after it.",
+    Defect.ENDLESS_DISK:
+        "Check what ends the loop around this disk operation: an offset that "
+        "must advance, a buffer that must be cleared, or an error.",
     Defect.ENDLESS_SNAPSHOT:
         "A snapshot ends when the snapshot function of struct machine appends "
         "nothing. Check what it appends after the last of the state, and "

@@ -51,12 +51,13 @@ static void copy_content(struct content *to, const struct content *from)
 static struct change *add_change(struct disk *disk, struct file *file,
                                  size_t len)
 {
-    struct change **end = &file->changes;
     struct change *change = alloc_new(sizeof(*change) + len);
 
-    while (*end != NULL)
-        end = &(*end)->next;
-    *end = change;
+    if (file->changes == NULL)
+        file->changes = change;
+    else
+        file->newest->next = change;
+    file->newest = change;
     change->number = ++disk->changes;
     change->len = len;
     return change;
@@ -195,12 +196,13 @@ static void take_step(struct names *names, const struct step *step)
 static void add_step(struct disk *disk, struct file *file, const char *from,
                      const char *to)
 {
-    struct step **end = &disk->steps;
     struct step *step = alloc_new(sizeof(*step));
 
-    while (*end != NULL)
-        end = &(*end)->next;
-    *end = step;
+    if (disk->steps == NULL)
+        disk->steps = step;
+    else
+        disk->newest->next = step;
+    disk->newest = step;
     step->number = ++disk->changes;
     step->file = file;
     memcpy(step->from, from, strlen(from) + 1);

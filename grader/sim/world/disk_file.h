@@ -32,6 +32,7 @@ struct file {
     struct content live;    /* what the node sees */
     struct content durable; /* what a crash leaves */
     struct change *changes; /* what makes the one the other */
+    struct change *newest;  /* the last of these, if there is any */
     uint64_t busy_us;       /* when its last sync ends */
     int syncs;              /* syncs under way */
     bool is_marked; /* It has a name; set only within files_forget_unused. */
@@ -68,6 +69,7 @@ struct disk {
     struct names live;         /* what the node sees */
     struct names durable;      /* what a crash leaves */
     struct step *steps;        /* what makes the one the other */
+    struct step *newest;       /* the last of these, if there is any */
     uint64_t changes;          /* changes and steps so far */
     uint64_t last_number;      /* of files */
     uint64_t busy_us;          /* when the folder's last sync ends */

@@ -23,6 +23,12 @@
  * entries, so such a loop reaches no limit of a single upcall. */
 #define MAX_REAPPLIES 100
 
+/* Per struct disk_burst. */
+#define MAX_DISK_OPERATIONS 1000000
+#define MAX_READ_BYTES      (UINT64_C(2) << 30)
+#define MAX_WRITTEN_BYTES   (UINT64_C(256) << 20)
+#define DISK_IDLE_US        100
+
 /* A snapshot may exceed what the node's heap explains by this much. */
 #define SPARE_CHUNKS         2000
 #define SPARE_SNAPSHOT_BYTES (16u << 20)
@@ -134,6 +140,36 @@ void runaway_count_apply(uint64_t index)
         guest_end(END_BUSY, "endless-apply", how);
     }
     host->applied_index = index;
+}
+
+void runaway_count_disk(struct host *host, const struct disk_op *op,
+                        const struct disk_work *work)
+{
+    struct disk_burst *burst = &host->disk_burst;
+    char how[192];
+
+    if (host->world->now_us > burst->until_us + DISK_IDLE_US)
+        *burst = (struct disk_burst){0};
+    if (work->due_us > burst->until_us)
+        burst->until_us = work->due_us;
+    burst->operations++;
+    burst->read_bytes += work->len;
+    if (op->kind == DISK_APPEND || op->kind == DISK_WRITE)
+        burst->written_bytes += op->len;
+    if (burst->operations < MAX_DISK_OPERATIONS &&
+        burst->read_bytes <= MAX_READ_BYTES &&
+        burst->written_bytes <= MAX_WRITTEN_BYTES)
+        return;
+    snprintf(how, sizeof(how),
+             "endless loop: it issued %llu disk operations without a pause, "
+             "which read %llu MB and wrote %llu MB",
+             (unsigned long long)burst->operations,
+             (unsigned long long)(burst->read_bytes >> 20),
+             (unsigned long long)(burst->written_bytes >> 20));
+    if (guest_running() != NULL)
+        guest_end(END_BUSY, "endless-disk", how);
+    report_add_defect("endless-disk", how, sizeof(how));
+    host_doom(host, END_BUSY, how);
 }
 
 bool runaway_count_line(void)

@@ -11,7 +11,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct disk_op;
+struct disk_work;
 struct host;
+
+/* A node's disk operations since its disk was idle or it applied an entry. */
+struct disk_burst {
+    uint64_t until_us; /* when the last of them ends */
+    uint64_t operations;
+    uint64_t read_bytes;
+    uint64_t written_bytes;
+};
 
 /* Call it after the node's code is loaded. It stops a snapshot that grows far
  * beyond the node's memory, even if the node waits between its chunks. */
@@ -27,5 +37,10 @@ void runaway_count_allocation(const struct host *host);
 
 /* The same for a log line. Returns whether the line should be kept. */
 bool runaway_count_line(void);
+
+/* The same for a disk operation that was issued. If the node runs in another
+ * process, this returns, and the node ends after its upcall. */
+void runaway_count_disk(struct host *host, const struct disk_op *op,
+                        const struct disk_work *work);
 
 #endif
