@@ -11,7 +11,7 @@ from __future__ import annotations
 import functools
 import re
 from typing import (AbstractSet, FrozenSet, Iterable, List, Mapping,
-                    NamedTuple, Optional, Tuple)
+                    NamedTuple, Optional, Set, Tuple)
 
 from conclave.common import c_source
 
@@ -28,6 +28,7 @@ _IGNORED = frozenset("{ } const static inline".split())
 _KEYWORDS = frozenset("break case continue default do else enum for goto if "
                       "return sizeof struct switch union while".split())
 _EXAMPLE = re.compile(r"^ *```c?\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
+Solutions = Mapping[str, Mapping[str, FrozenSet[str]]]  # by name, then by file
 
 
 class Match(NamedTuple):
@@ -44,6 +45,8 @@ class Match(NamedTuple):
         kind, _, name = self.solution.partition("-")
         if kind == "variant":
             return f"the solution '{name}' in solution/right"
+        if kind == "selftest":
+            return f"the solution '{name}' in grader/selftest"
         return "the reference solution" + (f" of kit {name}" if name else "")
 
 
@@ -57,10 +60,36 @@ def _symbol(token: str) -> str:
     return chr(int.from_bytes(token.encode(errors="replace"), "big") % 55291)
 
 
+@functools.lru_cache(maxsize=64)
+def functions(code: str) -> Tuple[str, ...]:
+    """The symbols of a file, split after each outermost block."""
+    found: List[str] = []
+    symbols: List[str] = []
+    depth = 0
+    for match in c_source.tokens_in(code):
+        token = match[0]
+        symbols.append(_symbol(token))
+        if token == "{":
+            depth += 1
+        elif token == "}":
+            depth = max(0, depth - 1)
+            if not depth:
+                found.append("".join(symbols))
+                symbols.clear()
+    return (*found, "".join(symbols))
+
+
+def cut(*texts: str) -> FrozenSet[str]:
+    """The sequences in some strings of symbols."""
+    found: Set[str] = set()
+    for text in texts:
+        found.update([text[at:at + _LENGTH]
+                      for at in range(len(text) - _LENGTH + 1)])
+    return frozenset(found)
+
+
 def _sequences(code: str) -> FrozenSet[str]:
-    text = "".join(_symbol(token[0]) for token in c_source.tokens_in(code))
-    return frozenset(text[at:at + _LENGTH]
-                     for at in range(len(text) - _LENGTH + 1))
+    return cut("".join(functions(code)))
 
 
 _of_function = functools.lru_cache(maxsize=None)(_sequences)
@@ -73,29 +102,43 @@ def _of_shipped(code: str) -> FrozenSet[str]:
 
 
 @functools.lru_cache(maxsize=None)
-def _solutions(stage: str) -> Mapping[str, Mapping[str, FrozenSet[str]]]:
-    given = shipped.all_starter_code(stage)
+def given(stage: str) -> FrozenSet[str]:
+    """The sequences of the starter code and of the pages' examples."""
+    texts = shipped.all_starter_code(stage)
     for page in (*ROOT.glob(f"labs/{stage}/*.md"), ROOT / "docs/runtime.md"):
-        given += _EXAMPLE.findall(page.read_text("utf-8", "replace"))
-    known = frozenset().union(*map(_of_shipped, given))
-    own = functools.cache(lambda code: _of_shipped(code) - known)
+        texts += _EXAMPLE.findall(page.read_text("utf-8", "replace"))
+    return frozenset().union(*map(_of_shipped, texts))
+
+
+@functools.lru_cache(maxsize=None)
+def dictated(stage: str) -> FrozenSet[str]:
+    """given(), and the reference solutions, which the recipes describe."""
+    found = set(given(stage))
+    for files in shipped.references(stage).values():
+        found.update(*map(_of_shipped, files.values()))
+    return frozenset(found)
+
+
+@functools.lru_cache(maxsize=None)
+def _solutions(stage: str) -> Solutions:
+    own = functools.cache(lambda code: _of_shipped(code) - given(stage))
     return {name: {file: own(code) for file, code in files.items()
                    if own(code)}
             for name, files in shipped.solutions(stage).items()}
 
 
-def _matches(stage: str, written: AbstractSet[str]) -> List[Match]:
+def matches(solutions: Solutions, written: AbstractSet[str]) -> List[Match]:
     count = functools.cache(lambda theirs: len(theirs & written))
-    matches = []
-    for name, files in _solutions(stage).items():
+    result = []
+    for name, files in solutions.items():
         alike = {file: theirs for file, theirs in files.items()
                  if count(theirs) >= _FILE_SHARE * len(theirs)}
         for some, least in (files, _LAB_COUNT), (alike, _FILE_COUNT):
             found = sum(map(count, some.values()))
             total = sum(map(len, some.values()))
             if found >= max(least, _LAB_SHARE * total):
-                matches.append(Match(name, tuple(some), found, total))
-    return matches
+                result.append(Match(name, tuple(some), found, total))
+    return result
 
 
 def find(stage: str, sources: Iterable[str]) -> Optional[Match]:
@@ -103,6 +146,6 @@ def find(stage: str, sources: Iterable[str]) -> Optional[Match]:
     written = frozenset().union(*map(_sequences, sources))
     if len(written) < _LAB_COUNT:
         return None
-    matches = _matches(stage, written)
-    matches.sort(key=lambda match: (match.total - match.found) - match.found)
-    return matches[0] if matches else None
+    found = matches(_solutions(stage), written)
+    found.sort(key=lambda match: (match.total - match.found) - match.found)
+    return found[0] if found else None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import pathlib
 import tarfile
 from typing import Dict, List, Mapping
 
@@ -14,6 +15,11 @@ from ..grading.grading import ROOT
 
 Files = Mapping[str, str]  # a lab's sources by their names
 REFERENCE = "reference"
+
+
+def _sources(directory: pathlib.Path) -> Files:
+    return {path.name: path.read_text("utf-8", "replace")
+            for path in sorted(directory.glob("*.[ch]"))}
 
 
 @functools.lru_cache(maxsize=None)
@@ -37,8 +43,7 @@ def _released(stage: str) -> Mapping[str, Files]:
 def references(stage: str) -> Mapping[str, Files]:
     """Each distinct reference solution of a lab, such as "2-election". Their
     names are REFERENCE and "kit-1.2"."""
-    current = {path.name: path.read_text("utf-8", "replace")
-               for path in sorted((ROOT / "solution" / stage).glob("*.[ch]"))}
+    current = _sources(ROOT / "solution" / stage)
     if not current:
         return {}
     found: Dict[str, Files] = {REFERENCE: current}
@@ -50,7 +55,8 @@ def references(stage: str) -> Mapping[str, Files]:
 
 @functools.lru_cache(maxsize=None)
 def solutions(stage: str) -> Mapping[str, Files]:
-    """references(), and each correct variant as "variant-NAME"."""
+    """references(), each correct variant as "variant-NAME", and the solutions
+    in the self-tests as "selftest-NAME"."""
     from conclave.bugs import patch, planted  # Few reports need these.
 
     found = dict(references(stage))
@@ -65,6 +71,9 @@ def solutions(stage: str) -> Mapping[str, Files]:
             continue  # A course may have edited the reference solution.
         found[f"variant-{path.stem}"] = {
             name: text for name, text in files.items() if text}
+    for directory in sorted(ROOT.glob(f"grader/selftest/**/{stage}/")):
+        if _sources(directory):
+            found[f"selftest-{directory.parent.name}"] = _sources(directory)
     return found
 
 

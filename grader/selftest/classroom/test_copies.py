@@ -1,15 +1,13 @@
 """Copies of shipped solutions get a note, and independent work gets none."""
 
-import pathlib
 import random
 import re
 from unittest import mock
 
 from class_results import Results, one_lab, one_test
-from classroom.reports import copies, shipped
+from classroom.reports import copies, near_copies, shipped
 from paths import ROOT
 
-BY_RECIPE = pathlib.Path(__file__).with_name("by-recipe")
 KEYWORDS = ("break case const continue default do else enum for goto if "
             "inline return sizeof static struct switch union while").split()
 
@@ -42,16 +40,21 @@ class Copies(Results):
         self.assertEqual(copies.find("5-kv", [code]).files, ("state.c",))
 
     def test_starter_code_and_independent_work_are_no_copies(self):
-        code = (BY_RECIPE / "2-election/election.c").read_text()
-        self.assertIsNone(copies.find("2-election", [code]))
         self.assertIsNone(
             copies.find("5-kv", shipped.all_starter_code("5-kv")))
-        name, others = "variant-independent-kv", dict(
-            copies._solutions("5-kv"))
-        del others[name]
-        with mock.patch.object(copies, "_solutions", lambda _: others):
-            self.assertIsNone(
-                copies.find("5-kv", shipped.solutions("5-kv")[name].values()))
+        for stage, name in (("2-election", "selftest-by-recipe"),
+                            ("5-kv", "variant-independent-kv")):
+            others = dict(copies._solutions(stage))
+            del others[name]
+            with mock.patch.object(copies, "_solutions", lambda _: others):
+                self.assertIsNone(copies.find(
+                    stage, shipped.solutions(stage)[name].values()))
+
+    def test_every_election_in_the_repository_counts_as_shipped(self):
+        for top in "grader", "solution", "docs":
+            for path in (ROOT / top).rglob("election.c"):
+                match = copies.find("2-election", [path.read_text()])
+                self.assertGreater(match.found, 0.95 * match.total, path)
 
     def submit_copy(self):
         top = self.put("ann", [one_lab("election", [
@@ -80,3 +83,63 @@ class Copies(Results):
         for name in "reference", "kit-1.0", "variant-rewritten-election":
             self.assertTrue((out / f"2-election/submissions/shipped-{name}"
                              / "election.c").is_file())
+
+
+def invented(rng, count):
+    """Functions that no one else has written."""
+    return ["int f(int a) {\n    return a"
+            + "".join(f" {sign} a" for sign in rng.choices("+-*/&|^", k=40))
+            + ";\n}\n" for _ in range(count)]
+
+
+class AmongStudents(Results):
+    def notes(self, sources):
+        for name, code in sources.items():
+            top = self.put(name, [one_lab("election", [
+                one_test("election/a", 4, 4)])]) / "submission/2-election"
+            top.mkdir()
+            (top / "election.c").write_text(code)
+        return re.findall(r"(?m)^note: (.*)", self.report())
+
+    def test_planted_groups_are_found_with_a_few_comparisons_each(self):
+        rng = random.Random(1)
+        common, works, groups = invented(rng, 3), {}, []
+        names = [f"s{number}" for number in rng.sample(range(1000), 110)]
+        for size in [1] * 60 + [2] * 5 + [10, 30]:
+            own, group = invented(rng, 9), [names.pop() for _ in range(size)]
+            groups += [tuple(sorted(group))] if size > 1 else []
+            for name in group:
+                code = "".join(common + rng.sample(own, 8) + invented(rng, 1))
+                works[name] = near_copies.Work.of(
+                    "2-election", {name: disguised(code, rng)}, False)
+        with mock.patch.object(copies, "matches",
+                               wraps=copies.matches) as compare:
+            found = near_copies.clusters(works)
+        self.assertEqual([group.members for group in found], sorted(groups))
+        self.assertLess(compare.call_count, 10 * len(works))
+
+    def test_a_group_gets_one_note_and_partners_get_none(self):
+        rng = random.Random(1)
+        code, other = ("".join(invented(rng, 9)) for _ in range(2))
+        course = self.write("course.ini", "[course]\npartners = dan, eve\n")
+        with mock.patch.dict("os.environ", CONCLAVE_COURSE=str(course)):
+            note, = self.notes({
+                "ann": code, "bob": code, "cem": disguised(code, rng),
+                "dan": other, "eve": disguised(other, rng)})
+        self.assertIn("ann; bob; cem have nearly", note)
+
+    def test_copies_of_a_solution_and_of_each_other_get_both_notes(self):
+        code = shipped.solutions("2-election")["reference"]["election.c"]
+        among, solution = self.notes({
+            name: disguised(code, random.Random(name))
+            for name in ("ann", "bob")})
+        self.assertIn("ann; bob have nearly", among)
+        self.assertIn("ann and bob resembles", solution)
+
+    def test_starter_code_and_the_first_recipes_get_no_note(self):
+        solved = shipped.solutions("2-election")["reference"]["election.c"]
+        code = shipped.starter("2-election")["election.c"] + \
+            solved[:solved.index("\n}\n", len(solved) // 2) + 3]
+        self.assertEqual(self.notes({
+            name: disguised(code, random.Random(name))
+            for name in ("ann", "bob")}), [])

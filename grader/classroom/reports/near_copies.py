@@ -1,0 +1,111 @@
+"""Finds groups of students whose code is nearly the same.
+
+Two submissions are compared as copies.py compares one with a shipped solution.
+To keep the cost linear, each is compared only with the few others that share
+most of a sample of its rare sequences.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections import Counter, defaultdict
+from typing import Dict, FrozenSet, List, Mapping, NamedTuple, Optional, Tuple
+
+from . import copies
+
+_SAMPLE = 16     # one in this many sequences is indexed
+_MAX_OWNERS = 8  # students who are candidates because of one sequence
+_CANDIDATES = 4  # per student
+# A class has many more pairs than the kit has solutions, so more of them have
+# a few equal functions by chance.
+_LEAST_COUNT = 200
+
+
+class Work(NamedTuple):
+    """One lab of one submission. A class's sequences would fill the memory,
+    so they are computed when they are needed."""
+
+    functions: Mapping[str, Tuple[str, ...]]  # by file
+    ignored: FrozenSet[str]
+
+    @classmethod
+    def of(cls, stage: str, sources: Mapping[str, str], is_shipped: bool
+           ) -> Work:
+        """The steps dictate parts of the reference solution, so its sequences
+        count only in work that is a copy of a shipped solution."""
+        return cls(
+            {name: copies.functions(code) for name, code in sources.items()},
+            copies.given(stage) if is_shipped else copies.dictated(stage))
+
+    def files(self) -> Dict[str, FrozenSet[str]]:
+        return {name: copies.cut(*functions) - self.ignored
+                for name, functions in self.functions.items()}
+
+
+class Cluster(NamedTuple):
+    members: Tuple[str, ...]
+    percent: int  # each member shares at least this much with another
+
+
+def clusters(works: Mapping[str, Work]) -> List[Cluster]:
+    """`works` has one entry per team."""
+    links: Dict[str, Dict[str, int]] = defaultdict(dict)
+    for name, candidates in _candidates(works).items():
+        files = works[name].files() if candidates else {}
+        for other in candidates:
+            percent = links[name].get(other) or _overlap(
+                files, works[other].files())
+            if percent:
+                links[name][other] = links[other][name] = percent
+    found = []
+    seen = set()
+    for name in sorted(works):
+        if name in seen or not links[name]:
+            continue
+        seen.add(name)
+        members = [name]
+        for member in members:  # The list grows as links are followed.
+            members += [other for other in links[member] if other not in seen]
+            seen.update(links[member])
+        found.append(Cluster(tuple(sorted(members)), min(
+            max(links[member].values()) for member in members)))
+    return found
+
+
+def _candidates(works: Mapping[str, Work]) -> Dict[str, List[str]]:
+    samples = {name: _sample(works[name]) for name in sorted(works)}
+    owners: Dict[int, List[str]] = defaultdict(list)
+    for name, sample in samples.items():
+        for code in sample:
+            owners[code].append(name)
+    found = {}
+    for name, sample in samples.items():
+        votes: Counter[str] = Counter()
+        for code in sample:
+            # Only earlier names are candidates. Otherwise a few very close
+            # copies would choose each other, and miss the rest of their group.
+            for other in owners[code][:_MAX_OWNERS]:
+                if other < name:
+                    votes[other] += len(works) // len(owners[code])
+        found[name] = [other for other, _ in votes.most_common(_CANDIDATES)]
+    return found
+
+
+def _sample(work: Work) -> List[int]:
+    sequences = frozenset().union(*work.files().values())
+    if len(sequences) < _LEAST_COUNT:
+        return []
+    codes = (zlib.crc32(sequence.encode()) for sequence in sequences)
+    return sorted(code for code in codes if code % _SAMPLE == 0)
+
+
+def _overlap(first: Mapping[str, FrozenSet[str]],
+             second: Mapping[str, FrozenSet[str]]) -> Optional[int]:
+    """The percentage of equal sequences, if one is a copy of the other."""
+    percents = []
+    for original, copy in (first, second), (second, first):
+        written = frozenset().union(*copy.values())
+        percents += [100 * match.found // match.total
+                     for match in copies.matches({"": original}, written)
+                     if match.found >= _LEAST_COUNT]
+    return max(percents, default=None)
