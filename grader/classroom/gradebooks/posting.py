@@ -136,8 +136,7 @@ def fill(roster: Roster, column: int, most: Optional[float], told: Class,
                  "excused-in-moodle", "{} is excused; exclude the grade in "
                  "Moodle's gradebook", label(one)))
         else:
-            factor = most / mark.max_score \
-                if request.scale and most and mark.max_score else 1.0
+            factor = mark.factor_to(most) if request.scale and most else 1.0
             old = posted.old_grade(one.student)
             if old is not None and person.row.value(column):
                 values.setdefault(person.number, []).extend(

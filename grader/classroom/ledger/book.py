@@ -16,6 +16,7 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from ..common import cells, sheet
 from ..common.trouble import Trouble
+from ..reports.running_sum import Gradebooks
 from ..reports.standing import Class
 from ..results import store
 from . import falls, rows
@@ -184,7 +185,23 @@ class Ledger:
                 "joined it without a submission; check that they are "
                 "different students"] if left and joined else []
 
+    def gradebooks(self) -> Gradebooks:
+        """What the platforms have once this command's files are uploaded."""
+        maxima, posted = dict(self._postings.maxima), {}
+        if not self.is_withheld:
+            maxima.update((platform, posting.maximum)
+                          for platform, posting in self._proposed.items())
+            posted = self._posted
+        earlier = {after["student"]: before.get("posted", "")
+                   for before, after in self._reported
+                   if before.get("grade") == after["grade"]}
+        return Gradebooks(
+            {platform: most for platform, most in maxima.items() if most},
+            {**earlier, **posted})
+
     def record(self) -> None:
+        gradebooks = self.gradebooks()
+        self._postings.maxima = dict(gradebooks.maxima)
         if self.is_withheld:
             self._posted = {}
         elif self._is_accepting or self._accepted:
@@ -193,10 +210,7 @@ class Ledger:
         histories = []
         for before, after in self._reported:
             history = self._history.get(before.get("student", ""), [])
-            after["posted"] = self._posted.get(
-                after["student"],
-                before.get("posted", "")
-                if before.get("grade") == after["grade"] else "")
+            after["posted"] = gradebooks.cells.get(after["student"], "")
             kept = history if rows.is_changed(before, after) else history[:-1]
             histories.append([*kept, after][-MAX_HISTORY:])
         if self._is_accepting or self._accepted and self._posted:

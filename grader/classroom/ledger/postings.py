@@ -34,9 +34,13 @@ class Postings:
         self.request = Request(*data.get("request", ()))
         self.platforms = {name: Posting(*values) for name, values
                           in data.get("platforms", {}).items()}
+        # Posting.maximum of each platform's last file, accepted or not.
+        self.maxima: Dict[str, Optional[float]] = data.get("maxima") or {
+            name: posting.maximum for name, posting in self.platforms.items()}
 
     def as_json(self) -> Dict[str, Any]:
-        return {"request": self.request, "platforms": self.platforms}
+        return {"request": self.request, "platforms": self.platforms,
+                "maxima": self.maxima}
 
     def differences(self, platform: str, new: Posting, request: Request,
                     is_strict: bool) -> List[str]:

@@ -15,7 +15,7 @@ from typing import List
 
 from adapters.shown import NOT_BUILT, NOT_RUN, PASSED
 from conclave.course.scoring import deduction_of
-from . import store
+from . import real_only, store
 from .store import Graded
 
 NAME = "lost.txt"
@@ -56,7 +56,9 @@ def text(one: Graded) -> str:
         if test["status"] in (NOT_BUILT, NOT_RUN) or not line:
             said = str(test["observed"] or test["status"])
             line = f"({said.splitlines()[0]})"
-        lines += ["", f"{less:g} points: {test['name']}, {test['title']}",
+        remark = f" ({real_only.REMARK})" if real_only.applies(test) else ""
+        lines += ["",
+                  f"{less:g} points: {test['name']}, {test['title']}{remark}",
                   f"  {guard(line, str(one.meta.get('sandbox', '')))}"]
     for safety in map(deduction_of, one.labs):
         if safety.withheld:

@@ -12,7 +12,7 @@ from typing import Any, Dict, List, Optional, Tuple
 
 from adapters import shown
 
-from . import for_student, store
+from . import for_student, real_only, store
 from .store import Graded
 
 Test = Dict[str, Any]
@@ -40,6 +40,7 @@ def read_all(results: pathlib.Path) -> List[Graded]:
         found.append(Graded(one.student, one.folder, one.meta, {
             "score": one.score, "max_score": one.max_score,
             "failure": first and as_shown(one.result, first["name"]),
+            "real_only": real_only.sentence(one.result),
             "labs": [{**{name: lab[name] for name in _OF_A_LAB if name in lab},
                       **{runs: list(map(short, lab.get(runs, ())))
                          for runs in ("tests", "other_tests")}}
