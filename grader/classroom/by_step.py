@@ -32,7 +32,7 @@ def directory(options: argparse.Namespace, plan: CourseFile) -> pathlib.Path:
     home = plan.path.parent if plan.path else pathlib.Path()
     name = "-".join(options.lab) or "class"
     out: pathlib.Path = options.out or home / f"{name}-steps"
-    official = [lab.results.resolve() for lab in plan.labs.values()]
+    official = [lab.results.resolve() for lab in plan.sections.values()]
     for path in (out.resolve(), *out.resolve().parents):
         is_graded = (path / store.STUDENTS).is_dir() and any(
             (path / file).exists()

@@ -65,16 +65,27 @@ class Settings:
     folders: Tuple[str, ...] = ()  # of all labs: "1-rpc", ...
     points: Mapping[str, int] = field(default_factory=dict)  # of each lab graded
     minutes: float = 30          # then the system ends us
-    visibility: str = "visible"  # of hidden tests, on Gradescope
+    visibility: str = "visible"  # of hidden tests; see shown.Shown
     show_seeds: bool = False
     world: str = "both"
     seeds: str = ""              # of each exploration: "10%"; "": all
     words: Tuple[str, ...] = ()  # more for grader/grade
+    all_safety_seeds: bool = False  # `seeds` does not apply to safety tests
+
+    def options(self) -> List[str]:
+        """The options of grader/grade that make it fit into the time."""
+        options = ["--world", self.world]
+        if self.seeds:
+            options += ["--seeds", self.seeds]
+            if self.all_safety_seeds:
+                options.append("--all-safety-seeds")
+        return options
 
     def left_out(self) -> List[str]:
         """What does not fit into the time, in a sentence; or []."""
+        others = " other than safety tests" if self.all_safety_seeds else ""
         lacks = ["no test runs as real processes"] * (self.world == "sim") \
-            + [f"randomized tests use {self.seeds} of their seeds"] \
+            + [f"randomized tests{others} use {self.seeds} of their seeds"] \
             * bool(self.seeds)
         return [f"To fit the time limit of {self.minutes:g} minutes, "
                 f"{' and '.join(lacks)}."] if lacks else []
@@ -210,11 +221,9 @@ def _command(top: pathlib.Path, path: pathlib.Path, labs: Sequence[str],
     secret = root / SECRET
     kind = ["--official", "--secret", str(secret), "--allow-weak-sandbox"] \
         if secret.is_file() else ["--processes", "--sandbox", "auto"]
-    if settings.seeds:
-        kind += ["--seeds", settings.seeds]
     return [sys.executable, "-B", str(root / "grader" / "grade"),
-            *labs, "--submission", str(top), "--world",
-            settings.world, *kind, *settings.words, "--json", str(path)]
+            *labs, "--submission", str(top), *settings.options(),
+            *kind, *settings.words, "--json", str(path)]
 
 
 def _grade(command: Sequence[str], root: pathlib.Path, limit: _Time) -> str:

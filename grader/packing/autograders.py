@@ -22,7 +22,7 @@ from conclave.course.course_file import CourseFile
 from conclave.course.discover import Course
 from conclave.course.spec import HUNTING
 
-from . import forks, hunting
+from . import forks, hunting, time_limit
 from .archive import Entry, Files, tar_bytes, tar_gz_bytes
 from .course import files as course_files
 from .course import graded
@@ -36,8 +36,6 @@ _DRIVER = tuple(f"grader/classroom/{name}" for name in (
 _FOR_STAFF = (*kit.GRADING, "grader/packing/instructor.mk")
 _OURS = re.compile(r"solution/(\d+-[^/]+/[^/]+\.[ch]|hidden/.+\.py)")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-_FOR_PROCESSES = 5  # minutes a lab, on two processors
-_FOR_ALL = 12        # the same, with all schedules
 _SPACE = uuid.UUID("6d6dd0fc-8d2c-5a58-9c55-0b2e3a7f1c11")  # of our names
 
 
@@ -118,32 +116,30 @@ def _settings(asked: Asked, minutes: float) -> Entry:
     courses = asked.graded(asked.secret is not None)
     return Entry((json.dumps({
         "labs": list(asked.labs), "minutes": minutes,
-        **_what_fits(minutes, len(courses)),
+        **_extent(asked, minutes)._asdict(),
         "points": {one.lab.name: sum(test.points for test in one.tests)
                    for one in courses},
         "folders": [one.lab.folder for one in asked.courses],
-        "visibility": "visible", "show_seeds": False}, indent=1)
+        "visibility": asked.plan.hidden_results, "show_seeds": False}, indent=1)
         + "\n").encode())
 
 
-def _what_fits(minutes: float, labs: int) -> Dict[str, str]:
-    """Which worlds, and which share of each exploration's schedules. Every test
-    runs in the simulated world, so none is left out."""
-    return {"world": "both" if minutes >= _FOR_PROCESSES * labs else "sim",
-            "seeds": "" if minutes >= _FOR_ALL * labs else "10%"}
+def _extent(asked: Asked, minutes: float) -> time_limit.Extent:
+    hidden = asked.secret is not None
+    return time_limit.extent(minutes, asked.graded(hidden),
+                             graded(ROOT, CourseFile(), asked.courses, hidden))
 
 
 def options(asked: Asked, minutes: float) -> List[str]:
     """The options with which a package calls grader/grade."""
-    return [arg for name, value in _what_fits(minutes, len(asked.graded())).items()
-            if value for arg in (f"--{name}", value)]
+    return Settings(**_extent(asked, minutes)._asdict()).options()
 
 
 def left_out(asked: Asked, minutes: float) -> List[str]:
     """What an instructor should know of a package, in a sentence; or []."""
-    fits = _what_fits(minutes, len(asked.graded()))
-    return [f'{one} To run more, pass ARGS="--minutes N" or fewer LABS.' for one in
-            Settings(minutes=minutes, **fits).left_out()]
+    settings = Settings(minutes=minutes, **_extent(asked, minutes)._asdict())
+    return [f"{text} Scores can therefore differ from those of class grading. To run more, "
+            'pass ARGS="--minutes N" or fewer LABS.' for text in settings.left_out()]
 
 
 def _read(root: pathlib.Path, wanted: Callable[[str], bool]) -> Dict[str, Entry]:

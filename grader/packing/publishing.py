@@ -16,23 +16,23 @@ from classroom.reports import standing
 from classroom.reports.inputs import Inputs
 from classroom.results import store
 from conclave.common import times
-from conclave.course.course_file import CourseFile
+from conclave.course.course_file import Assignment, CourseFile
 
 from .tracked import Trouble
 
 _NEVER_DAYS = 3650  # A policy that allows more late days never closes a lab.
 
 
-def _last_deadline(plan: CourseFile, lab: str
+def _last_deadline(plan: CourseFile, section: Assignment
                    ) -> Optional[Tuple[datetime.datetime, lateness.Late]]:
-    """A lab's deadline for its last student, and its late policy. Raises
+    """A deadline for its last student, and its late policy. Raises
     trouble.Trouble for an invalid input file."""
-    policy = plan.late_policy(lab)
+    policy = plan.policy_of(section)
     if policy is None:
         return None
-    late = lateness.parse_late(policy, f"{plan.path}: [lab {lab}]")
+    late = lateness.parse_late(policy, f"{plan.path}: [lab {section.title}]")
     deadlines = [late.due, *late.extensions.values()]
-    results = plan.labs[lab].results
+    results = section.results
     if (results / store.STUDENTS).is_dir():  # Its input files add extensions.
         grades = standing.read(results, Inputs(results, plan).read())
         late = grades.policy.late or late
@@ -46,7 +46,13 @@ def _last_deadline(plan: CourseFile, lab: str
 def closes(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
     """When the lab closes for its last student; None if it never does.
     Raises trouble.Trouble for an invalid input file."""
-    found = _last_deadline(plan, lab)
+    ends = [_closes(plan, section) for section in plan.sections_of(lab)]
+    return max(filter(None, ends), default=None) if all(ends) else None
+
+
+def _closes(plan: CourseFile, section: Assignment
+            ) -> Optional[datetime.datetime]:
+    found = _last_deadline(plan, section)
     if found is None:
         return None
     last, late = found
@@ -92,15 +98,16 @@ def past_labs(plan: CourseFile) -> List[str]:
     """The closed labs. A lab that never closes counts after its last deadline,
     because course files need not set closed_after_days. Raises Trouble if
     there is none."""
-    def is_past(lab: str) -> bool:
+    def is_past(section: Assignment) -> bool:
         try:
-            found = _last_deadline(plan, lab)
+            found = _last_deadline(plan, section)
         except trouble.Trouble:
             return False
-        return found is not None and (closes(plan, lab) or found[0]) < \
+        return found is not None and (_closes(plan, section) or found[0]) < \
             datetime.datetime.now(found[0].tzinfo)
 
-    labs = list(filter(is_past, plan.labs))
+    labs = [lab for lab in plan.labs
+            if all(map(is_past, plan.sections_of(lab)))]
     if not labs:
         raise Trouble("\n  ".join([
             "no lab is closed for all students, so no seeds were written. To "

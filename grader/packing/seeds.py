@@ -30,9 +30,10 @@ def publish(root: pathlib.Path, plan: CourseFile, courses: Sequence[Course],
     number = (plan.kit or kit.number(root)).partition("+")[0]
     kits: Counter[str] = collections.Counter()
     notes = []
-    for lab in labs:
-        results = plan.labs[lab].results if lab in plan.labs else \
-            root / f"{lab}-results"
+    planned = [section.results for section in plan.sections.values()
+               if section.name in labs]
+    others = [root / f"{lab}-results" for lab in labs if lab not in plan.labs]
+    for results in planned + others:
         rows = [one for one in store.each(results) if one.labs] \
             if (results / store.STUDENTS).is_dir() else []
         same = [one for one in rows if _used_secret(one, secret)]
@@ -45,7 +46,7 @@ def publish(root: pathlib.Path, plan: CourseFile, courses: Sequence[Course],
         if len(same) < len(rows):
             notes.append(f"warning: {len(rows) - len(same)} of {len(rows)} "
                          f"grades in {results} did not use this secret")
-        if not rows and lab in plan.labs:
+        if not rows and results in planned:
             notes.append(f"note: {results} has no grades, so check yourself "
                          "that this secret graded the class")
         kits.update(_kit_of(one) or number for one in same)

@@ -50,7 +50,8 @@ def position(top: pathlib.Path, result: Result, options: Options
             for task in tasks.of_lab(steps.directory_of(lab["name"]))
             for name, _ in task.tests):
         return None
-    plan = dataclasses.replace(course_file.find(ROOT), kit=options.kit)
+    plan, _ = course_file.find(ROOT).select(options.deadlines)
+    plan = dataclasses.replace(plan, kit=options.kit)
     route: List[tuple[str, str]] = []
     untouched = []
     for lab in result["labs"]:

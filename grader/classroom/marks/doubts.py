@@ -84,9 +84,9 @@ def _about_numbers(late: Late) -> Iterator[str]:
 def _policies(plan: CourseFile) -> Dict[str, Late]:
     """The valid policies. A lab's own report gives the error of any other."""
     found = {}
-    for name in plan.labs:
+    for name, section in plan.sections.items():
         with contextlib.suppress(Trouble):
-            found[name] = lateness.parse_late(plan.late_policy(name),
+            found[name] = lateness.parse_late(plan.policy_of(section),
                                               _where(plan, name))
     return found
 
@@ -96,6 +96,7 @@ def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
     """Other labs' extensions for students who are late in `lab`, if the date
     suits this lab better."""
     policies, directory = _policies(plan), identity.Directory(late_rows)
+    lab = plan.labs[lab].title if lab in plan.labs else lab
     own = policies.pop(lab, None)
     for other in policies.values():
         for name, when in other.extensions.items():
@@ -109,9 +110,10 @@ def misplaced_extensions(plan: CourseFile, lab: str, late_rows: List[Graded]
                             directory.find(name, ""))), when, other.where, lab)
 
 
-def about_labs(plan: CourseFile, labs: Collection[str]) -> List[str]:
-    """How these labs of a course file fit together with the others."""
-    chosen = {name: lab for name, lab in plan.labs.items() if name in labs}
+def about_sections(plan: CourseFile, titles: Collection[str]) -> List[str]:
+    """How these sections of a course file fit together with the others."""
+    chosen = {name: lab for name, lab in plan.sections.items()
+              if name in titles}
     found: List[str] = [
         notice(
             "no-due-date", "{}: the late policy does not apply, because the "
@@ -122,8 +124,8 @@ def about_labs(plan: CourseFile, labs: Collection[str]) -> List[str]:
         "section-order", "{} is due before the lab above it, but slip days "
         "are used in the order of the sections", late.where)
         for (_, before), (name, late) in zip(policies, policies[1:])
-        if name in labs and late.free_days and late.due < before.due]
-    directories = [lab.results.resolve() for lab in plan.labs.values()]
+        if name in titles and late.free_days and late.due < before.due]
+    directories = [lab.results.resolve() for lab in plan.sections.values()]
     return found + [
         notice(
             "shared-results", "{}: another lab has the same results "
@@ -136,7 +138,7 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
                  former: Iterable[people.Person] = ()) -> List[str]:
     """Everything that can be checked before there are results. table_format
     is --encoding and --dates, and former are the students who dropped."""
-    found = about_labs(plan, plan.labs)
+    found = [*about_sections(plan, plan.sections), *_about_deadlines(plan)]
     directory = None
     if plan.roster and plan.roster.is_file():
         try:
@@ -154,13 +156,24 @@ def about_course(plan: CourseFile, table_format: Tuple[str, str] = ("", ""),
         found += [f"{late.where}: {student}: {text}"
                   for student, when in late.extensions.items() for text in
                   lateness.odd_extension(times.latest(when, late.zone), late)]
-    for name, lab in plan.labs.items():
+    for name, lab in plan.sections.items():
         if directory is not None:
             found += _unknown(directory, lab.extensions,
                               f"{_where(plan, name)}: extensions")
-            found += _unknown(directory, itertools.chain(*plan.teams(name)),
+            found += _unknown(directory, itertools.chain(*lab.partners),
                               f"{_where(plan, '')}: partners")
     return list(dict.fromkeys(found))
+
+
+def _about_deadlines(plan: CourseFile) -> Iterator[str]:
+    for name in plan.labs:
+        for first, second in itertools.combinations(plan.sections_of(name), 2):
+            both = f"{_where(plan, first.title)} and [lab {second.title}]"
+            if first.column and first.column == second.column:
+                yield f"{both} have the same column; give each its own"
+            if first.guidance not in (second.guidance, plan.guidance):
+                yield (f"{both} differ in guidance, but the package has only "
+                       "the level of the last deadline")
 
 
 def _unknown(directory: identity.Directory, names: Iterable[str], where: str

@@ -11,7 +11,7 @@ from conclave.course.course_file import CourseFile
 
 from ..common.notice import notice
 from ..common.trouble import Trouble
-from ..results import owner, pending, store
+from ..results import owner, pending, sections, store
 from ..results.sources import INDEX, MANUAL, ROSTER, Source, Sources
 
 
@@ -19,7 +19,7 @@ def related(results: pathlib.Path, plan: CourseFile) -> List[pathlib.Path]:
     """The course's other labs, and the labs that count this one's days."""
     home = results.resolve()
     return [one for one in dict.fromkeys(path.resolve() for path in (
-        *(lab.results for lab in plan.labs.values()),
+        *(lab.results for lab in plan.sections.values()),
         *(results / name
           for name in store.read_json(results / store.LATER) or ())))
         if one != home]
@@ -29,7 +29,7 @@ def with_other_deadline(results: pathlib.Path, plan: CourseFile,
                         labs: Sequence[str]) -> List[pathlib.Path]:
     """The results of the labs that cannot share an assignment with these."""
     dues = {plan.labs[name].due for name in labs if name in plan.labs}
-    return [lab.results for lab in plan.labs.values()
+    return [lab.results for lab in plan.sections.values()
             if dues and lab.due not in dues and lab.results.is_dir()
             and lab.results.resolve() != results.resolve()]
 
@@ -102,6 +102,13 @@ def release(sources: Sources, others: Sequence[Sources]) -> List[str]:
     return warnings
 
 
+def _graded_for(results: pathlib.Path, plan: CourseFile) -> List[str]:
+    """The labs of a directory, each with the label of its deadline."""
+    plan, _ = sections.plan_for(results, plan)
+    return [plan.labs[lab].title if lab in plan.labs else lab
+            for lab in owner.labs_of(results)]
+
+
 def used_twice(sources: Sources, others: Sequence[Sources], plan: CourseFile
                ) -> List[str]:
     """A warning for a table of points or times, or a Canvas column, that this
@@ -116,8 +123,8 @@ def used_twice(sources: Sources, others: Sequence[Sources], plan: CourseFile
                    or one.kind == ROSTER and one.digest == theirs.digest
                    and not one.options.get("shared")
                    for theirs in other.files) and \
-                    owner.labs_of(other.results) != \
-                    owner.labs_of(sources.results):
+                    _graded_for(other.results, plan) != \
+                    _graded_for(sources.results, plan):
                 what = notice("column", "the Canvas column '{}'", column) \
                     if column else one.name
                 warnings.append(notice(

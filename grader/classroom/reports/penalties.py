@@ -174,7 +174,8 @@ def _late(results: pathlib.Path, inputs: Inputs, labs: Sequence[str],
                 "its late penalties were removed", plan.path.name, labs[0]))
         course = inputs.course_late = policies[0] \
             if policies and len(labs) == 1 else {}
-        where = f"{plan.path.name}: [lab {labs[0]}]"
+        title = plan.labs[labs[0]].title if labs[0] in plan.labs else labs[0]
+        where = f"{plan.path.name}: [lab {title}]"
         if policies and not course and not inputs.late:
             warnings.append(notice(
                 "several-deadlines", "no late penalty was applied, because "

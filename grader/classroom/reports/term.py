@@ -133,7 +133,7 @@ def _table(labs: Sequence[Lab], rows: Sequence[_Row], drop: int
 
 
 def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
-    done = [one for one in plan.labs.values()
+    done = [one for one in plan.sections.values()
             if (one.results / store.STUDENTS).is_dir()]
     if not done:
         raise Trouble("--term needs results directories; name them, or grade "
@@ -141,7 +141,7 @@ def _planned(plan: CourseFile) -> Tuple[List[Lab], List[str]]:
     weighted = [one for one in done if one.weight is not None]
     if weighted and len(weighted) < len(done):
         raise Trouble(f"{plan.path}: give every lab a weight, or none")
-    left = [name for name, one in plan.labs.items() if one not in done]
+    left = [name for name, one in plan.sections.items() if one not in done]
     labs = [(one.results.resolve(), one.weight or 1.0) for one in done
             if one.weight != 0]
     return labs, [notice("labs-left-out",

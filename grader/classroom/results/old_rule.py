@@ -22,12 +22,18 @@ def applies(results: pathlib.Path) -> bool:
     return (results / _MARKER).exists()
 
 
+def is_old(results: pathlib.Path) -> bool:
+    """Whether a regrade into this directory would have no deduction."""
+    metas = map(store.read_json,
+                results.glob(f"{store.STUDENTS}/*/{store.META}"))
+    return applies(results) or any(
+        meta and not safety.is_in_kit(meta.get("kit")) for meta in metas)
+
+
 def record(results: pathlib.Path) -> None:
     """Marks an older kit's directory, before a regrade replaces its
     results."""
-    metas = map(store.read_json,
-                results.glob(f"{store.STUDENTS}/*/{store.META}"))
-    if any(meta and not safety.is_in_kit(meta.get("kit")) for meta in metas):
+    if is_old(results):
         store.write_text(results / _MARKER, f"This directory {_REASON}.\n")
 
 

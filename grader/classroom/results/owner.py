@@ -9,13 +9,13 @@ from __future__ import annotations
 import pathlib
 from typing import Iterator, List, Optional, Sequence
 
-from conclave.course.course_file import CourseFile
+from conclave.course.course_file import Assignment, CourseFile
 
 from ..common.trouble import Trouble
 from . import pending, store
 
 
-def _latest(results: pathlib.Path) -> Optional[store.Graded]:
+def latest(results: pathlib.Path) -> Optional[store.Graded]:
     """The newest result in which tests ran."""
     paths = sorted(results.glob(f"{store.STUDENTS}/*/{store.RESULT}"),
                    key=_written, reverse=True)
@@ -34,7 +34,7 @@ def _written(path: pathlib.Path) -> float:
 
 
 def labs_of(results: pathlib.Path) -> List[str]:
-    one = _latest(results)
+    one = latest(results)
     return [lab["name"] for lab in one.labs] if one else []
 
 
@@ -45,11 +45,15 @@ def is_of_course(results: pathlib.Path, plan: CourseFile) -> bool:
         not course and bool(labs_planned(results, plan))
 
 
-def labs_planned(results: pathlib.Path, plan: CourseFile) -> List[str]:
-    """The labs for which the course file names this directory."""
+def planned(results: pathlib.Path, plan: CourseFile) -> List[Assignment]:
+    """The sections of the course file that name this directory."""
     home = results.resolve()
-    return [name for name, lab in plan.labs.items()
-            if lab.results.resolve() == home]
+    return [section for section in plan.sections.values()
+            if section.results.resolve() == home]
+
+
+def labs_planned(results: pathlib.Path, plan: CourseFile) -> List[str]:
+    return [section.name for section in planned(results, plan)]
 
 
 def set_course(results: pathlib.Path, plan: CourseFile) -> None:
@@ -81,7 +85,7 @@ def check_grading(results: pathlib.Path, plan: CourseFile, labs: Sequence[str],
 def _contradictions(results: pathlib.Path, plan: CourseFile,
                     labs: Sequence[str], options: Sequence[str]
                     ) -> Iterator[str]:
-    one = _latest(results)
+    one = latest(results)
     if one is None:
         planned = labs_planned(results, plan)
         if planned and labs and not set(planned) & set(labs):

@@ -102,6 +102,11 @@ class CourseKeys(SharedKeys):
         PATH, None, STUDENTS, "The directory of your public tests")
     hidden: Optional[pathlib.Path] = key(
         PATH, None, AUTOGRADERS, "The directory of your hidden tests")
+    hidden_results: str = key(
+        choice("time", "visible", "after_due_date", "after_published"),
+        "visible", STAFF,
+        "When [autograders](handing-out.md#platforms) show what depends on "
+        "hidden tests: `visible`, `after_due_date` or `after_published`")
     kit: Optional[str] = key(
         TEXT, None, STUDENTS,
         "An earlier kit, such as `1.2`, whose tests and seeds all grades use")

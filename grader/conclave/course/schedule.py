@@ -13,26 +13,15 @@ from typing import Dict, List, Optional, Union
 from basics import lab_names
 
 from . import discover
-from .course_file import BadCourse, CourseFile
+from .course_file import CourseFile
 
 
 def deadline(plan: CourseFile, lab: str) -> Optional[datetime.datetime]:
-    """A lab's deadline without extensions, if it has one. Raises BadCourse."""
-    if lab not in plan.labs or not plan.labs[lab].due:
+    """A lab's first or selected deadline, without extensions, if it has one.
+    Raises BadCourse."""
+    if lab not in plan.labs:
         return None
-    # These load slowly, and most local grades have no deadline to read.
-    import zoneinfo
-
-    from ..common import times
-    try:
-        zone: datetime.tzinfo = zoneinfo.ZoneInfo(plan.zone)
-    except (LookupError, ValueError, OSError):
-        # A student may lack tzdata. The staff's commands check the zone.
-        zone = datetime.timezone.utc
-    try:
-        return times.latest(times.read(plan.labs[lab].due), zone)
-    except times.BadTime as error:
-        raise BadCourse(f"{plan.path}: [lab {lab}]: due: {error}") from None
+    return plan.deadline(plan.labs[lab].in_effect[0])
 
 
 def assigned(plan: CourseFile) -> List[str]:

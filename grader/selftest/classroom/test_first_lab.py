@@ -9,7 +9,7 @@ from class_results import Results
 from paths import ROOT
 
 SLOW = 15
-TEXT = (ROOT / "docs/instructor.md").read_text().split("\n## ")[1]
+TEXT = (ROOT / "docs/first-lab.md").read_text()
 
 
 def blocks(kind):

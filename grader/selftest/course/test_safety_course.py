@@ -103,7 +103,8 @@ class OwnTests(Results):
                 .safety_percent_of("rpc"), percent)
             page = assignments.with_safety(page, graded)
             self.assertEqual(page.count("`own_marked`"), 1 if percent else 0)
-            for text in (page, str(course.describe(plan, [graded])),
+            for text in (page, str(course.describe(plan, [graded],
+                                                   {graded.lab.name: graded})),
                          str(compare.differences(
                              ROOT, [graded], "1.8", "1.9"))):
                 self.assertEqual(f" {percent}% of the points" in text,

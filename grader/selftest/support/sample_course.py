@@ -31,7 +31,7 @@ STUDENTS = {101: "Alder, Ada", 102: "Birch, Boris", 103: "Cedar, Carla",
 
 
 def _work(name: str) -> Entry:
-    """A correct warm-up. One more line keeps it from being noted as a copy."""
+    """A correct warm-up. One more line makes it only a near copy."""
     warmup = pathlib.Path(__file__).with_name("sample_warmup.c").read_bytes()
     files = {f"1-rpc/{path.name}": Entry(path.read_bytes())
              for path in ROOT.glob("labs/1-rpc/*.c")}

@@ -1,0 +1,99 @@
+"""Finds the section of the course file to which a results directory belongs.
+
+A lab has one section per deadline. Results keep their deadline when the course
+file gets a later one, even if their section is renamed or overwritten.
+"""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import replace
+from typing import List, Set, Tuple
+
+from conclave.common.failure import GraderError
+from conclave.course import discover, syllabus
+from conclave.course.course_file import Assignment, BadCourse, CourseFile
+
+from ..common.notice import notice
+from ..common.trouble import Trouble
+from . import owner, pending, store
+
+_LABS = pathlib.Path(__file__).resolve().parents[3] / "labs"
+
+
+def plan_for(results: pathlib.Path, plan: CourseFile
+             ) -> Tuple[CourseFile, List[str]]:
+    """The plan with the section of these results in effect, and warnings."""
+    graded = owner.latest(results) if plan.labs else None
+    warnings: List[str] = []
+    if graded is None:
+        return plan.selecting(*owner.planned(results, plan)), warnings
+    for lab in graded.labs:
+        if lab["name"] in plan.labs:
+            section = _named(results, plan, lab["name"])
+            if len(graded.labs) == 1:
+                section = _as_graded(results, graded, plan, section, warnings)
+            plan = plan.selecting(section)
+    return plan, warnings
+
+
+def check(results: pathlib.Path, plan: CourseFile) -> None:
+    """Trouble if the directory is that of another deadline of the lab."""
+    own, _ = plan_for(results, plan)
+    for name, lab in plan.labs.items():
+        theirs = own.labs[name]
+        if lab.title in plan.selected and theirs.title != lab.title:
+            raise Trouble(
+                f"{results} belongs to [lab {theirs.title}], but this command "
+                f"is for [lab {lab.title}]. Nothing was changed. Give each "
+                "deadline its own results directory, or add --reassign")
+
+
+def _named(results: pathlib.Path, plan: CourseFile, lab: str) -> Assignment:
+    """The section that names the directory, or that it was graded for."""
+    sections = {section.title: section for section in plan.sections_of(lab)}
+    titles = [*(section.title for section in owner.planned(results, plan)),
+              *pending.listed(results).get("sections", ()), lab, *sections]
+    return next(sections[title] for title in titles if title in sections)
+
+
+def _as_graded(results: pathlib.Path, graded: store.Graded, plan: CourseFile,
+               named: Assignment, warnings: List[str]) -> Assignment:
+    """`named`, unless that section now describes another deadline."""
+    applied = store.read_json(results / store.COURSE_LATE)
+    if not applied or applied.get("due") == named.due:
+        return named
+    for section in plan.sections_of(named.name):
+        if section.due == applied.get("due") \
+                and not (section.results / store.STUDENTS).is_dir() \
+                and not _ungraded_parts(graded, plan, section):
+            warnings.append(notice(
+                "renamed-section", "{} has the grades of [lab {}]; move it to "
+                "{}, where --term and slip days look for them", results.name,
+                section.title, section.results))
+            return section
+    if not _ungraded_parts(graded, plan, named):
+        return named
+    warnings.append(notice(
+        "overwritten-section", "[lab {}] now has more parts and another "
+        "deadline, so these grades keep their deadline, {}. Give them their "
+        "own section, such as [lab {}.first], or grade the class again",
+        named.title, applied["due"], named.name))
+    return replace(named, due=applied["due"],
+                   extensions=applied.get("extensions", {}))
+
+
+def _ungraded_parts(graded: store.Graded, plan: CourseFile, section: Assignment
+                    ) -> Set[str]:
+    """The kit's parts that the section has gained since grading."""
+    plan = plan.selecting(section)
+    digest = syllabus.digest(plan, [section.name])[:8]
+    parts = {test["part"] for _, test in graded.tests() if "part" in test}
+    if not parts or str(graded.meta.get("options")).endswith(digest):
+        return set()
+    try:
+        courses = syllabus.apply(plan, discover.load_all(_LABS))
+    except (BadCourse, GraderError):  # Grading reports these errors.
+        return set()
+    wanted = {course.lab.name: set(course.points()) for course in courses}
+    return wanted.get(section.name, set()) - parts - {discover.COURSE_PART}

@@ -1,0 +1,51 @@
+"""Decides how much of official grading fits into a platform's time limit.
+
+The choice is made once per package, from measured times, so that no score
+depends on the speed of the machine that happens to grade a submission.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple, Sequence
+
+from conclave.course.discover import Course
+
+# The CPU seconds of `grader/grade LAB --solution --official` in a built kit,
+# on an AMD EPYC.
+_SECONDS = {"rpc": 7, "election": 13, "replication": 25, "persistence": 42,
+            "kv": 19, "lease": 5, "register": 16, "failover": 18,
+            "membership": 17}
+_UNMEASURED_S = 100  # assumed for any other lab
+_RESERVED_S = 60     # for building the kit, and for writing the result
+
+
+class Extent(NamedTuple):
+    """These fields go into conclave.json; see classroom/drive.py."""
+
+    world: str = "both"
+    seeds: str = ""
+    all_safety_seeds: bool = True
+
+
+# Each extent with the multiple of the measured time that it needs. A factor of
+# 4 allows for a second run on the reference solution's earlier labs, and for a
+# single core of half the speed.
+_EXTENTS = ((4.0, Extent()), (2.5, Extent("sim")), (2.0, Extent("sim", "50%")),
+            (1.0, Extent("sim", "10%")))
+_LEAST = Extent("sim", "10%", all_safety_seeds=False)
+
+
+def extent(minutes: float, graded: Sequence[Course], shipped: Sequence[Course]
+           ) -> Extent:
+    """`shipped` has the same labs without the course's changes."""
+    usual = {course.lab.name: _runs(course) for course in shipped}
+    seconds = 0.0
+    for course in graded:
+        growth = max(1.0, _runs(course) / usual[course.lab.name])
+        seconds += growth * _SECONDS.get(course.lab.name, _UNMEASURED_S)
+    return next((found for factor, found in _EXTENTS
+                 if factor * seconds <= 60 * minutes - _RESERVED_S), _LEAST)
+
+
+def _runs(course: Course) -> int:
+    return sum(test.seeds for test in course.tests)

@@ -1,0 +1,151 @@
+"""A lab with several deadlines: each has its own tests, lateness and column,
+and a later one never changes an earlier one's grades."""
+
+import itertools
+import os
+import shutil
+
+from conclave.course import course_file, discover, syllabus
+from classroom.results import store
+from instant_class import InstantClass
+from packing import course, publishing
+from packing.archive import Entry
+from paths import ROOT
+
+HEAD = ("[course]\nzone = UTC\n[late]\npercent_a_day = 10\nfree_days = 1\n"
+        "closed_after_days = 5\n")
+FIRST = ("due = 2025-03-01\nparts = A\ncolumn = 2a\n"
+         "extensions = bob: 2025-03-05\n")
+LAST = "due = 2025-03-10\ncolumn = 2b\n"
+BOTH = f"[lab election.a]\n{FIRST}[lab election]\n{LAST}"
+
+
+class WithDeadlines(InstantClass):
+    def course(self, text):
+        path = self.write("course.ini", HEAD + text).absolute()
+        os.environ["CONCLAVE_COURSE"] = str(path)
+        return course_file.read(path, ROOT)
+
+    def put(self, student, labs, *args, **meta):
+        labs[0]["tests"][0]["part"] = "A"
+        return super().put(student, labs, *args, **meta)
+
+    def grade(self, title, day, *args, status=None):
+        """Ann and Bob submit on that day of March."""
+        os.makedirs(f"class{day}", exist_ok=True)
+        times = "name,submitted\n"
+        for name in "ann", "bob":
+            self.write(f"class{day}/{name}.c", f"10 {name} {day}")
+            times += f"{name},2025-03-{day:02} 09:00\n"
+        return self.command(
+            f"class{day}", "--lab", title, "--roster",
+            self.write(f"times{day}.csv", times), *args, status=status)
+
+    def finals_in(self, results):
+        self.command("--report", results)
+        rows = self.table(f"{results}/marks.csv", "student")
+        return [row["final"] for row in rows.values()]
+
+
+class Grading(WithDeadlines):
+    def test_adding_the_later_one_in_any_way_keeps_the_earlier_grades(self):
+        for (old, first, last), order, has_out in itertools.product(
+                ((".a", ".a", ""), ("", "", ".b"), ("", ".a", ""),
+                 (".a", ".a", ".b")), (1, -1), (False, True)):
+            with self.subTest(titles=(old, first, last), order=order):
+                for results in self.folder.glob("*-results"):
+                    shutil.rmtree(results)
+                out = "my-results" if has_out else f"election{old}-results"
+                self.course(f"[lab election{old}]\n{FIRST}")
+                self.grade(f"election{old}", 4, "--out", out)
+                self.assertEqual(self.finals_in(out), ["8", "10"])
+                self.course("".join([f"[lab election{first}]\n{FIRST}",
+                                     f"[lab election{last}]\n{LAST}"][::order]
+                                    ))
+                is_taken = out == f"election{last}-results"
+                self.grade(f"election{last}", 11,
+                           status=2 if is_taken else None)
+                self.assertEqual(self.finals_in(out), ["8", "10"])
+
+    def test_each_has_its_column_and_both_share_the_slip_days(self):
+        self.course(BOTH)
+        book = self.write("book.csv", "Student,ID,Section,2a (1),2b (2)\n"
+                                      "ann,1,A,,\nbob,2,A,,\n")
+        for title, day, column, grade in (("2.a", 4, "2a (1)", "8"),
+                                          ("2", 11, "2b (2)", "9")):
+            self.grade(title, day, "--canvas", book, status=0)
+            rows = self.table(f"election{title[1:]}-results/canvas.csv", "ID")
+            self.assertEqual([row[column] for row in rows.values()],
+                             [grade, "10"])
+        self.command("--term", "--out", "term.csv", status=0)
+        self.assertEqual(self.table("term.csv", "name")["ann"]["total, %"],
+                         "85")
+
+    def test_a_moved_deadline_applies_but_an_overwritten_section_does_not(
+            self):
+        self.course(f"[lab election]\n{FIRST}")
+        self.grade("election", 4)
+        self.course(f"[lab election]\n{FIRST}".replace("03-01", "03-02"))
+        self.assertEqual(self.finals_in("election-results"), ["9", "10"])
+        self.course(f"[lab election]\n{LAST}")
+        for _ in range(2):
+            self.assertEqual(self.finals_in("election-results"), ["9", "10"])
+        self.grade("election", 4)
+        self.assertEqual(self.finals_in("election-results"), ["10", "10"])
+
+    def test_a_command_must_name_one_deadline(self):
+        self.course(f"[lab 2.a]\n{FIRST}[lab 2.b]\n{LAST}")
+        for title in "election", "election.c":
+            self.assertIn("election.a, election.b",
+                          self.grade(title, 4, status=2))
+        self.grade("2.a", 4, "--lab", "2.b", status=2)
+        self.command("class4", "--out", "all", status=2)
+        self.grade("2.a", 4, "--out", "election.b-results", status=2)
+
+
+class Planning(WithDeadlines):
+    @classmethod
+    def setUpClass(cls):
+        cls.courses = discover.load_all(ROOT / "labs", ["election"])
+
+    def test_errors_say_how_to_write_it(self):
+        for text, message in (
+                ("[lab election]\n[lab election]", "election.part-a"),
+                ("[lab election: A]", "election.part-a"),
+                (BOTH + "[lab election.c]", "needs a due date"),
+                (BOTH + "results = election.a-results", "also uses")):
+            with self.assertRaisesRegex(course_file.BadCourse, message):
+                self.course(text)
+
+    def test_students_get_every_part_and_every_date(self):
+        plan = self.course(BOTH + "parts = B\n")
+        packed = course.files(plan, self.courses)["course.ini"].content
+        self.assertNotIn(b"bob", packed)
+        plan = course_file.read(self.write("copy.ini", packed.decode()), ROOT)
+        whole = syllabus.apply(plan, self.courses)[-1]
+        sections = course.by_deadline(ROOT, plan, self.courses, hidden=False)
+        self.assertEqual(
+            [list(lab.points()) for lab in (*sections.values(), whole)],
+            [["A"], ["B"], ["A", "B"]])
+        page = course.with_notice(Entry(b"# Lab\n"), plan, self.courses[-1],
+                                  whole, sections).content.decode()
+        for text in (page, course.due(plan, whole),
+                     "".join(course.describe(plan, [whole], sections))):
+            self.assertRegex(text, "(?s)A.*2025-03-01.*B.*2025-03-10")
+
+    def test_the_lab_closes_with_its_last_extension(self):
+        plan = self.course(BOTH.replace("03-05", "03-20"))
+        self.assertEqual(publishing.closes(plan, "election").day, 25)
+
+    def test_results_with_another_safety_rule_get_a_warning(self):
+        self.course(BOTH)
+        self.grade("election", 4)
+        for used, announced in itertools.product((0, 15, 20), repeat=2):
+            for path in self.folder.glob("*-results/students/*/result.json"):
+                result = store.read_json(path)
+                result["labs"][0]["safety"] = {"percent": used}
+                store.write_json(path, result)
+            plan = self.course(f"{BOTH}safety_percent = {announced}\n")
+            warnings = course.other_rules(
+                plan, course.by_deadline(ROOT, plan, self.courses, False))
+            self.assertEqual(len(warnings), used != announced)
