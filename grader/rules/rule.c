@@ -72,8 +72,8 @@ static const struct rule elections[] = {
      "a leader answers a read only after a majority has acknowledged its "
      "leadership since the read arrived",
      "Raft paper, section 8, and labs/3-replication/replication.h",
-     "Count only replies to requests sent after the read arrived, and do not "
-     "count errors."},
+     "Return PROPOSED_OK only after enough replies to requests that were sent "
+     "after the read arrived. An error or a cancelled wait is no reply."},
     {"leased",
      "a leader answers a read only while it holds a lease, or after a majority "
      "has acknowledged its leadership since the read arrived",

@@ -31,7 +31,7 @@ def _lab_frame(error: BaseException) -> Optional[Tuple[FrameType, int]]:
     """The innermost frame in a lab's or a course's file, and its line."""
     return next((one for one in reversed([
         *traceback.walk_tb(error.__traceback__)])
-        if one[0].f_globals.get("__name__", "").startswith(_LAB_PACKAGES)),
+        if _module(one[0]).startswith(_LAB_PACKAGES)),
         None)
 
 
@@ -46,18 +46,24 @@ def location(error: BaseException) -> str:
 def is_from_helper(error: BaseException, test: Callable[..., Any]) -> bool:
     """Whether a shared helper, and not the test, chose what to expect.
 
-    A test's own checks are in its file, or in a lab's function that this file
-    calls directly, such as says(c, 1, b"OK", "SET", "a", 1).
+    A test's own checks are in its file, or in a lab's function that checks for
+    its caller, such as says(c, 1, b"OK", "SET", "a", 1). Such a function calls
+    no other helper, or it takes the rule or the hint as a parameter.
     """
-    below: List[str] = []
+    below: List[FrameType] = []
     for frame, _ in traceback.walk_tb(error.__traceback__):
-        module = frame.f_globals.get("__name__", "")
-        if module == test.__module__:
+        if _module(frame) == test.__module__:
             below.clear()
         elif frame.f_code.co_name not in _CHECKS:
-            below.append(module)
-    return len(below) > 1 or any(
-        not module.startswith(_LAB_PACKAGES) for module in below)
+            below.append(frame)
+    if not all(_module(frame).startswith(_LAB_PACKAGES) for frame in below):
+        return True
+    return len(below) > 1 and {"rule", "hint"}.isdisjoint(
+        inspect.getargs(below[0].f_code).args)
+
+
+def _module(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__", ""))
 
 
 def is_mistake_in_test(error: BaseException) -> bool:

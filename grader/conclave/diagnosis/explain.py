@@ -44,8 +44,8 @@ def explain(test: TestResult, sources: Sources) -> None:
     test.diagnosis = [*([bug.title] if recurses else []), *loops,
                       *bug.lines(MAX_DIAGNOSIS_ROWS - len(loops),
                                  stacks.loop_heads(looping, sources))]
-    if "node_fatal(" in "".join(test.diagnosis[:2]):
-        # The call has only noticed a problem.
+    if test.headline.status != CRASHED and not test.headline.defect:
+        # A call of node_fatal, also in the kit, has only noticed a problem.
         test.evidence.diagnosis_label = "exited"
     if test.headline.status == CRASHED:  # The student words other ends.
         test.hint = test.verdict.defect.hint or bug.hint or test.hint

@@ -70,7 +70,8 @@ def in_words(how: str) -> str:
     text, *lines = lines_of(how)
     places = []
     for did in _DID:
-        found = [line for line in lines if line.startswith(did)]
+        found = [line for line in lines if line.startswith(did)
+                 and not line.endswith("(node_fatal)")]
         if found:
             places.append(next(filter(_STUDENTS.search, found), found[0]))
     return text + (f" ({'; '.join(places)})" if places else "")

@@ -71,7 +71,7 @@ struct shard_part get_shard_part(struct wire_in *in)
     }
     if (part.shards != 0)
         part.shard = __builtin_ctz(part.shards);
-    part.bytes = bytes_of(begin, (size_t)(in->at - begin));
+    part.bytes = bytes_of(begin, in->bad ? 0 : (size_t)(in->at - begin));
     return part;
 }
 
@@ -79,6 +79,9 @@ void shard_execute(const struct shard_part *part, struct buf *answers)
 {
     struct buf entry = {0};
 
+    if (part->bytes.len == 0)
+        node_fatal("shard_execute needs whole commands, but get_shard_part "
+                   "could not decode these; check where they were written");
     if (part->op == KV_OPEN) { /* the shard has a table for it: lab 5 has not */
         struct kv_answer given = {.kind = KV_NUMBER};
         given.number = (int64_t)++last_version;

@@ -137,9 +137,8 @@ async def same_operation(c):
     reply = await seat.answers(order, third_time_lucky)
     with c.aside(unless=len(attempts) < 3):
         check_answer(c, reply, b"third time lucky", "reply to the third attempt",
-                     hint="Retry after RPC_REFUSED and RPC_TIMEOUT. Remove a "
-                          "failed attempt's error text from reply before the "
-                          "next attempt.")
+                     hint="Retry after RPC_REFUSED and RPC_TIMEOUT." if len(attempts) < 3
+                     else "Remove a failed attempt's error text from reply.")
     first.update(operation(c, one) for one in attempts)
     c.check(len(first) == 1 and min(first)[1] > 0,
             expected="all attempts of a call carry the same client and the "
@@ -375,8 +374,6 @@ async def pauses_differ(c):
 
 @peer_test("Retries stop at the overall deadline", part="B", points=2,
            ids=[1, 2], peers=[2], rule=RETRIES,
-           hint="Open one cancel scope with the overall deadline around all "
-                "attempts and pauses, so that no attempt can outlast the call.",
            about="requests_have_a_head")
 async def retry_deadline(c):
     """Node 2 never replies. A call with a timeout of 400 ms makes attempts of
@@ -391,7 +388,8 @@ async def retry_deadline(c):
     c.check(all(1 <= one <= 120 for one in budgets) and sum(budgets) <= 401,
             expected="each attempt has a budget of at most 120 ms, and the "
                      "budgets total at most 400 ms",
-            observed=f"budgets of {budgets} ms")
+            observed=f"budgets of {budgets} ms",
+            hint="Open one cancel scope with the overall deadline around all attempts.")
     await timed_out(c, 1, seat, "x", "TIMEOUT", 200, "ATTEMPT", 5000)
     await c.sleep(50)
     await c.settle()

@@ -76,10 +76,7 @@ class Seat(conclave.Seat):
                       "it needs",
                       f"node {self.node} sent node {self.id} 60 requests, but "
                       "no heartbeat in a new term",
-                      rule=CANDIDATES + " 2",
-                      hint="The candidate's own vote counts toward its "
-                           "majority. The winner sets its role and calls "
-                           "replication_lead.")
+                      rule=CANDIDATES + " 2")
 
 
 async def sit(c: Any, *seats: int, node: int = 1) -> List[Seat]:
@@ -236,5 +233,5 @@ async def rounds_of_campaigns(c: Any, nodes: Sequence[int], count: int,
         >= count, what=f"nodes {list(nodes)} start elections in {count} "
                        "different terms",
         rule=CANDIDATES + " 4",
-        hint="A candidate must start a new election when its timeout expires "
-             "without a result. Keep the timer running for candidates.")
+        observed=lambda: "the terms of their RequestVotes were "
+        f"{[sorted(campaigns(c, node)) for node in nodes]}")

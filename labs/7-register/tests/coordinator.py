@@ -137,10 +137,7 @@ async def writes_back(c):
             or reply == two.cells["x"].value == four.cells["x"].value,
             expected="GET returns 'new', 'later', or the value that the majority of "
             "nodes 1, 2 and 4 has",
-            observed=repr(reply), node=1,
-            hint="The newest value may be on only one node, written by an "
-                 "unfinished or failed Set. Write that value back, because the "
-                 "next Get may hear from other nodes.")
+            observed=repr(reply), node=1)
     reply = await second.reply()
     c.check(reply in (b"later", b"newest"), node=1, observed=repr(reply),
             expected="the last GET returns 'later', which a majority had "

@@ -1,0 +1,170 @@
+"""Which failure a report explains, and whose advice it shows."""
+
+import asyncio
+import random
+import unittest
+from dataclasses import replace
+from unittest import mock
+
+from conclave import Cluster, Failure, test as scenario
+from conclave.course import causes, tasks
+from conclave.course.results import LabResult, Run, TestResult
+from conclave.course.rule import Rule
+from conclave.engine import verdict
+from conclave.language.client import pairs_in
+from conclave.observed import commands, exchanges, own_log
+from conclave.observed.frames import Method, encode_reply, encode_request
+from conclave.observed.record import Record
+from conclave.reports import hints, telling
+from paths import ROOT
+
+LAB = ROOT / "labs" / "2-election"
+
+
+def result(name, status="failed", stack="own", points=2, **more):
+    return TestResult(f"election/{name}", f"{name} holds", "A", "peer", stack,
+                      points, 1, "", "sim", status=status, **more)
+
+
+def lab_of(*runs, **more):
+    return LabResult("election", "", {}, list(runs), folder=LAB.name,
+                     safety_percent=15, **more)
+
+
+class Choice(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        """Takes one test of each step, in order."""
+        cls.steps = {}
+        for at, step in enumerate(tasks.of_lab(LAB)):
+            own = [name for name, label in step.tests if label == step.label]
+            if own:
+                cls.steps[own[0]] = at
+
+    def test_safety_comes_first_and_then_the_earliest_check(self):
+        kinds = {"passed": {"status": "passed"}, "failed": {},
+                 "safety test": {"safety": True},
+                 "violation": {"violated": "vote-once"}}
+        rng = random.Random(1)
+        for _ in range(200):
+            drawn = {name: rng.choices(list(kinds), (12, 4, 1, 1))[0]
+                     for name in self.steps}
+            check = rng.choice(list(drawn))
+            drawn[check] = "failed"
+            tests = [result(name, **kinds[kind])
+                     for name, kind in drawn.items() if name != check]
+            rng.shuffle(tests)
+            lab = lab_of(Run("own", tests,
+                             failed_check=result(check, points=0)))
+            failed = [name for name in drawn if drawn[name] != "passed"]
+            unsafe = [name for name in failed if drawn[name] != "failed"]
+            self.assertEqual(telling.most_telling(lab).name,
+                             f"election/{(unsafe or failed)[0]}")
+
+    def test_a_safety_test_of_an_unwritten_step_waits(self):
+        first, _, later, *_ = self.steps
+        run = Run("own", [result(first), result(later, safety=True)])
+        for stub in first, later:
+            lab = lab_of(run, stub_steps=[self.steps[stub]])
+            self.assertIs(telling.most_telling(lab), run.tests[0])
+
+    def test_a_skipped_safety_test_stands_for_its_prerequisite(self):
+        first, needed, skipped, *_ = self.steps
+        tests = [result(first), result(needed), result(
+            skipped, safety=True, was_run=False, needs=f"election/{needed}")]
+        self.assertIs(telling.most_telling(lab_of(Run("own", tests))),
+                      tests[1])
+
+    def test_a_stopped_grade_shows_the_stack_that_failed(self):
+        for failed in "own", "reference":
+            lab = lab_of(*(Run(stack, [
+                result("a", "not_run" if stack == failed else "passed", stack),
+                result("b", "failed" if stack == failed else "not_run", stack)
+            ]) for stack in ("own", "reference")))
+            lab.show_failed_stack()
+            self.assertEqual((lab.score, lab.max_score), (0, 2))
+            self.assertEqual(lab.as_json()["counted"], failed)
+            self.assertEqual(telling.most_telling(lab).stack, failed)
+
+    def test_a_group_is_named_for_its_check(self):
+        lab = lab_of(Run("own", [result(name, expected="no early election")
+                                 for name in "ab"]))
+        cause, = causes.of({"labs": [lab.as_json()]})
+        self.assertEqual(cause.claim, "no early election")
+        self.assertNotIn("holds", cause.title)
+
+
+@scenario("A claim", points=1, rule="its rule", hint="its hint")
+async def fails(c):
+    """It fails in the way that c.how names."""
+    if c.how == "helper":
+        pairs_in(None, 1)
+    if c.how == "crash":
+        raise Failure("", "", status="crashed")
+    with Cluster.aside(c, unless=c.how == "own"):
+        Cluster.check(c, False, "", "", rule="its rule")
+
+
+class Advice(unittest.TestCase):
+    def shown(self, how, **changes):
+        failures = []
+        try:
+            asyncio.run(fails(mock.Mock(how=how, _on_aside=failures.append)))
+        except Failure as failure:
+            failures.append(failure)
+        judged = result("a")
+        verdict.judge(replace(fails.conclave_test, **changes), judged,
+                      *failures)
+        return judged.rule, judged.hint, judged.evidence.is_off_topic
+
+    def test_only_a_tests_own_check_gets_its_rule_hint_and_title(self):
+        self.assertEqual(self.shown("own"), ("its rule", "its hint", False))
+        for how in "helper", "crash", "aside":
+            self.assertEqual(self.shown(how), ("", "", True), how)
+
+    def test_a_generated_test_has_no_general_hint(self):
+        self.assertEqual(self.shown("own", seeds=4), ("its rule", "", False))
+
+    def test_a_rules_hint_stays_in_its_lab(self):
+        rule = Rule("vote-once", "", "", "Compare.")
+        self.assertEqual(hints.of_rule(rule, "election/a"), "Compare.")
+        self.assertEqual(hints.of_rule(rule, "persistence/a"), "")
+
+    def test_the_rules_with_a_lab_exist(self):
+        source = (ROOT / "grader/rules/rule.c").read_text()
+        for rules in hints._RULES_OF_LABS.values():
+            self.assertEqual(
+                [name for name in rules if f'"{name}"' not in source], [])
+
+
+class Evidence(unittest.TestCase):
+    def vote(self, arrival_us, is_after_failure=False):
+        """The line about a vote whose call has a timeout of 100 ms."""
+        method, record = Method.REQUEST_VOTE, Record(print)
+        for number, (nodes, kind, payload) in enumerate((
+                ("1 2", "REQUEST", encode_request(method, budget_ms=100)),
+                ("2 1", "REPLY", encode_reply(method, granted=True))), 1):
+            record.feed(f"F 0 {number} {nodes} 1 1 {kind} {int(method)} 7 "
+                        f"{len(payload)} {payload.hex()}")
+        record.feed("D 0 1")
+        before = record.moment(arrival_us)
+        record.feed(f"D {arrival_us} 2")
+        moment = before if is_after_failure else record.moment(arrival_us)
+        line, = exchanges.lines(record.frames_as_of(moment), [2], [2], (), [2])
+        return line
+
+    def test_a_cited_reply_is_shown_as_the_caller_saw_it(self):
+        self.assertIn("granted [frames 1, 2]", self.vote(5))
+        self.assertIn("granted (reply in flight)", self.vote(5, True))
+        self.assertIn("granted (too late", self.vote(100_001))
+
+    def test_start_up_lines_do_not_displace_the_labs_own(self):
+        topics = own_log.topics_in([b'LOG(\n"move", "wal");'])
+        logs = [(at, 1, f"0.1  n1  t0  {topic}  text") for at, topic
+                in enumerate(["move", "stdout", *["wal"] * 20, "move"])]
+        self.assertEqual(own_log.last_lines(logs, topics, 21),
+                         [logs[0][2], logs[1][2]])
+
+    def test_inline_commands_of_a_pipeline_are_told_apart(self):
+        self.assertEqual(commands.pipelined(b"SET a 1\r\nGET a\r\n"),
+                         [(b"SET", b"a", b"1"), (b"GET", b"a")])

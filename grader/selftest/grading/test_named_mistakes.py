@@ -1,0 +1,65 @@
+"""If the kit notices a mistake, the report says what the lab's code did."""
+
+import os
+import re
+import shutil
+import subprocess
+import unittest
+
+from paths import ROOT
+
+SLOW = 15
+WORK = ROOT / (os.environ.get("BUILD") or "build") / "named-mistakes"
+
+
+@unittest.skipUnless((ROOT / "solution").is_dir(), "needs solution/")
+class Mistakes(unittest.TestCase):
+    def report(self, test, file, function, code):
+        """Grades the solution with `code` at the start of a function."""
+        shutil.rmtree(WORK, ignore_errors=True)
+        path = WORK / file
+        shutil.copytree(ROOT / "solution" / path.parent.name, path.parent)
+        text, count = re.subn(rf"(?m)^\w.*\b{function}\([^;{{]*\{{\n",
+                              lambda head: f"{head[0]}{{{code}}}",
+                              path.read_text())
+        self.assertEqual(count, 1)
+        path.write_text('#include "node.h"\n' + text)
+        done = subprocess.run(
+            ["grader/grade", test, "--submission", WORK, "--world", "sim",
+             "--no-memory-checks"], cwd=ROOT, text=True, capture_output=True)
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        return " ".join(done.stdout.split())
+
+    def test_a_frame_that_is_not_removed_whole(self):
+        self.assertIn("it left 4 bytes of one", self.report(
+            "rpc/frames_decoded", "1-rpc/frame.c", "frame_next", """
+            struct wire_in head = wire_in(*in);
+            uint32_t size = get_u32(&head);
+            frame->payload = bytes_of(in->data + 16, size - 12);
+            *in = bytes_of(in->data + size, in->len - size);
+            return 1;"""))
+
+    def test_a_missing_file_is_no_broken_disk(self):
+        self.assertIn("await_snapshot_open returned DISK_NOT_", self.report(
+            "persistence/any_damage", "4-persistence/snapshot.c",
+            "await_snapshot_open", "return DISK_NOT_FOUND;"))
+
+    def test_a_batch_that_is_split(self):
+        report = self.report("sharding/only_here", "10-sharding/shard.c",
+                             "await_shard_kv", "count = 1;")
+        self.assertIn("a batch was split", report)
+        self.assertNotIn(" location ", report)
+
+    def test_snapshots_that_differ(self):
+        report = self.report(
+            "kv/replicas_equal", "5-kv/state_image.c", "state_snapshot", """
+            if (is_first) {
+                put_u64(piece, pairs_time_ms());
+                put_u64(piece, last_version | (uint64_t)node_id() << 56);
+                session_snapshot(piece);
+                pairs_freeze();
+                return;
+            }""")
+        self.assertRegex(report, r"of node (\d) actual node (\d) took a "
+                         r"different one: both have \d+ bytes; at offset 15, "
+                         r'after \S+ it has "\\x0\2\S*" instead of "\\x0\1')
