@@ -1,8 +1,8 @@
 """The first round in a self-study workspace, on the model's code: its checks,
 its milestones on real processes, and the way to and from a model answer.
 
-CI checks the steps that end each lab's round. The full run checks every step
-on exactly the code that a learner has by then.
+CI runs the checks together, at each milestone and at the end of each lab's
+round. The full run checks every step on the code that a learner has by then.
 """
 
 import json
@@ -20,7 +20,7 @@ from learner import Screen, Workspace
 from paths import ROOT
 from shared_objects import share_objects
 
-SLOW = 45
+SLOW = 65
 REPLIES = {
     "election": r"node (\d) leads in term.*node (?!\1)\d leads in term",
     "replication": r"applied at index.*applied at index.*commands applied: 2",
@@ -48,16 +48,18 @@ class FirstRound(unittest.TestCase):
         steps = [step for step in progress.steps
                  if step.round == route.FIRST_ROUND]
         ends = {step.lab: step for step in steps}.values()
-        reached = []
+        reached, unchecked = [], []
         for step in steps:
+            unchecked.append(step.id)
             milestone = milestones.of(progress, step)
             if not (IS_FULL or milestone or step in ends):
                 continue
             work.run("grader/learn", step.id, "--use-model", "--yes")
             with self.subTest(step.id):
-                work.run("grader/grade", step.id, "--world=sim",
+                work.run("grader/grade", *unchecked, "--world=sim",
                          "--no-memory-checks",
                          *([] if IS_FULL else ["--seeds=2"]))
+            unchecked.clear()
             if milestone:
                 reached.append(step.lab)
                 typed = re.findall("`(.*?)`", "".join(milestone.things_to_try))
