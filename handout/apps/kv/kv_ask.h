@@ -200,6 +200,10 @@ bool kv_lacks_room(void);
 /* Begins to look for that. */
 void kv_store_start(void);
 
+/* How many calls of await_kv appended replies although they failed. The kit
+ * discards those replies, and INFO shows the count. */
+uint64_t kv_stray_replies(void);
+
 /* How long the answers to an ask's reads will be, as far as can be known. */
 size_t kv_answer_bytes(const struct kv_ask *ask, const struct kv_list *list);
 

@@ -86,6 +86,8 @@ static void put_memory(struct buf *out)
         sample.count > 0 ? sample.bytes / sample.count * pairs_count() : 0);
     client_put_line(out, "pair_changes:%llu\r\n",
                     (unsigned long long)pairs_changes());
+    client_put_line(out, "stray_replies:%llu\r\n",
+                    (unsigned long long)kv_stray_replies());
 }
 
 static void put_keyspace(struct buf *out)

@@ -13,7 +13,7 @@ from conclave.language.client import describe_reply
 from ._steps import _LOCK_MS, _no_asks, _step
 from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, STALLED, stalled
-from .words import ALONE, BRISK, leader, says
+from .words import ALONE, BRISK, leader, others, says
 
 
 @_step("7", "C", "A read waits for the state machine and for its tick",
@@ -85,6 +85,31 @@ async def reads_while_keys_expire(c: Cluster) -> None:
             f"a read took {slowest_ms / 1000:.1f} s while keys kept expiring. "
             "This costs no points, but one KV_TICK per read is enough: the "
             "read may show keys that expire while it waits")
+
+
+@_step("7", "C", "A key is gone in the millisecond of its expiry")
+async def gone_at_expiry(c: Cluster) -> None:
+    """A client polls a key's TTL, several times per millisecond. A key may
+    expire during one read, but has then expired before the next begins."""
+    await leader(c)
+    await says(c, 1, b"OK", "SET", "a", 1, "PX", 10)
+    for _ in range(500):
+        left_ms = await c.cmd(1, "PTTL", "a")
+        if left_ms in (0, -2):
+            with c.hint("A key has expired when its expiry equals kv_now_ms()."):
+                await says(c, 1, None, "GET", "a", rule=c.spec.rule)
+            return
+
+
+@_step("7", "C", "A refused read appends no replies", nodes=3, config=BRISK)
+async def refused_without_replies(c: Cluster) -> None:
+    """A follower refuses a read. INFO counts the replies that the kit discards."""
+    follower = others(c, await leader(c))[0]
+    await c.cmd(follower, "GET", "x")
+    c.check(b"stray_replies:0" in await c.cmd(follower, "INFO", "Memory"),
+            expected="await_kv appends replies only if it returns PROPOSED_OK",
+            observed="it refused GET x, but appended a reply", node=follower,
+            hint="Call state_read only after every wait has succeeded.")
 
 
 async def _write_soon(c: Cluster) -> None:

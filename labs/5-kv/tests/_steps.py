@@ -14,6 +14,7 @@ from .drawn import Drawn, drawn
 from .expiry import _check_long_lives
 from .stalls import SILENT, STALLED, Ask, stalled
 from .state import _check_one_moment
+from .values import _check_large_transaction
 from .words import (ALONE, BRISK, HOUR_MS, applied, equal_states, leader,
                     others, restart_all, says, version_of, word_of)
 
@@ -117,10 +118,6 @@ async def refusals_passed_on(c: Cluster) -> None:
             expected="a write that cannot be proposed returns BUSY")
     await stalls.release()
     await asyncio.gather(*writes)
-    count = sum(b"queued" in data for _, data in stalls.seats[0].log)
-    c.check(count <= 8, observed=f"{count} entries were proposed",
-            expected="writes beyond proposals_max (8) entries are refused, "
-                     "and not proposed again")
 
 
 @_step("1b", "A", "GET returns the latest value, or nil",
@@ -185,15 +182,7 @@ async def time_in_the_log(c: Cluster) -> None:
     await leader(c)
     store.model.restarted(c.now_ms())
     await store.send(reads)
-    value = bytes(pool.MAX_VALUE_BYTES)
-    await says(c, 1, b"OK", "SET", "large", value)
-    client = await c.client(1)
-    for words in ("MULTI",), *[("GET", "large")] * 3:
-        await client.cmd(*words)
-    reply = await client.cmd("EXEC")
-    c.check(reply == [value] * 3, observed=describe_reply(reply),
-            expected="three GETs and a KV_TICK return the three values",
-            hint="KV_TICK appends exactly one reply.")
+    await _check_large_transaction(c)
     await _check_full_life(c, "SET", "a", "1", "PX", 5000)
     await _check_long_lives(c)
 

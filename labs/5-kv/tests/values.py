@@ -6,6 +6,7 @@ import itertools
 from typing import List
 
 from conclave import Cluster, test
+from conclave.language.client import describe_reply
 
 from . import pool
 from ._stored import check_stored_values
@@ -41,6 +42,19 @@ async def at_limits(store: Drawn) -> None:
                       ("DEL", *keys, "long"), ("DBSIZE",)])
 
 
+async def _check_large_transaction(c: Cluster) -> None:
+    """The kit adds a KV_TICK to a transaction whose replies are large."""
+    value = bytes(pool.MAX_VALUE_BYTES)
+    await says(c, 1, b"OK", "SET", "large", value)
+    client = await c.client(1)
+    for words in ("MULTI",), *[("GET", "large")] * 3:
+        await client.cmd(*words)
+    reply = await client.cmd("EXEC")
+    c.check(reply == [value] * 3, observed=describe_reply(reply),
+            expected="three GETs and a KV_TICK return the three values",
+            hint="KV_TICK appends exactly one reply.")
+
+
 # The model's expiry times need the simulator.
 @test("Every command handles empty, binary, almost numeric and extreme "
       "arguments", part="A", points=1, nodes=1, config=ALONE, worlds=("sim",),
@@ -49,8 +63,8 @@ async def at_limits(store: Drawn) -> None:
 async def any_values(c: Cluster) -> None:
     """Each string of a pool is a key and a value of every command. INCRBY adds
     pairs of extreme numbers, a value grows to its limit, and commands name
-    1,023 keys. Finally, the node restarts from a snapshot. Every reply is
-    compared with the reply from the grader's model of the store."""
+    1,023 keys. The node restarts from a snapshot, and a transaction reads
+    1.5 MB. Replies are compared with the grader's model of the store."""
     if c.kit_at_least("1.10"):
         await check_stored_values(c, await leader(c))
     store = await drawn(c)
@@ -68,3 +82,5 @@ async def any_values(c: Cluster) -> None:
     await says(c, store.node, b"OK", "SNAPSHOT", rule=STATE)
     await store.reboot()
     await store.send([("DBSIZE",), *itertools.product(("GETM", "PTTL"), keys)])
+    if c.kit_at_least("1.10"):
+        await _check_large_transaction(c)
