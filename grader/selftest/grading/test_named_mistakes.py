@@ -55,7 +55,8 @@ class Mistakes(unittest.TestCase):
             "kv/replicas_equal", "5-kv/state_image.c", "state_snapshot", """
             if (is_first) {
                 put_u64(piece, pairs_time_ms());
-                put_u64(piece, last_version | (uint64_t)node_id() << 56);
+                put_u32(piece, (uint32_t)last_version);
+                put_u32(piece, (uint32_t)node_id() << 24);
                 session_snapshot(piece);
                 pairs_freeze();
                 return;

@@ -151,17 +151,20 @@ static void check_chunk(struct leader *l, const struct snapshot_request *m,
     if (!l->c.has_snapshots)
         return;
     log_snapshot(&state, log, (uint32_t)last, l->c.command_bytes);
-    if (m->offset > state.len || m->length > state.len - m->offset ||
-        memcmp(data, state.data + m->offset, m->length) != 0 ||
+    uint32_t equal = 0;
+    while (equal < m->length && m->offset < state.len - equal &&
+           data[equal] == state.data[m->offset + equal])
+        equal++;
+    if (m->offset > state.len || equal < m->length ||
         m->done != (m->offset + m->length == state.len))
         FAIL(
             &l->c, "snapshot-equal",
             "a chunk holds the state's bytes at its offset, and has `done` "
             "only if it ends the state",
             "the state after entry %llu has %zu bytes; node 1 sent %u bytes at "
-            "offset %llu, %s `done`, that do not fit this state",
+            "offset %llu, %s `done`, of which the first %u match the state",
             ULL(last), state.len, m->length, ULL(m->offset),
-            m->done ? "with" : "without");
+            m->done ? "with" : "without", equal);
 }
 
 static void note_leadership(struct leader *l, uint64_t term)
