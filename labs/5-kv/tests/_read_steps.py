@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from conclave import Cluster
+from conclave import Cluster, follow, leads
 from conclave.common.failure import shows_harm
 from conclave.common.resp import encode_command
 from conclave.language.client import describe_reply
@@ -13,7 +13,7 @@ from conclave.language.client import describe_reply
 from ._steps import _LOCK_MS, _no_asks, _step
 from .reads import any_reads
 from .stalls import EXPIRED, RESTARTED, STALLED, stalled
-from .words import ALONE, BRISK, leader, others, says
+from .words import ALONE, BRISK, SLOW, leader, others, says
 
 
 @_step("7", "C", "A read waits for the state machine and for its tick",
@@ -72,12 +72,7 @@ async def reads_while_keys_expire(c: Cluster) -> None:
             c.check(value is None, observed=describe_reply(value), node=node,
                     expected=f"'key {gone}' is gone, because it expired "
                              "before the read began")
-            c.check(isinstance(left_ms, int) and left_ms <= _LOCK_MS,
-                    expected=f"a key that is set with PX {_LOCK_MS} has at "
-                             f"most {_LOCK_MS} ms left",
-                    observed=describe_reply(left_ms), node=node,
-                    hint="Writes are applied while a read waits. Do not pass "
-                         "a now_ms that is before the state's time.")
+            _check_lock(c, node, left_ms)
     finally:
         renewing.cancel()
     if slowest_ms > 1000:
@@ -101,6 +96,30 @@ async def gone_at_expiry(c: Cluster) -> None:
             return
 
 
+@_step("7", "C", "A read's moment is not before the state's time", nodes=3,
+       peers=[2, 3], config=SLOW)
+async def moment_after_tick(c: Cluster) -> None:
+    """A read's tick commits together with a later write, which sets a lock."""
+    seats = await follow(c, 2, 3)
+    await leads(c, *seats, limit_s=10)
+    await leader(c)
+    await says(c, 1, b"OK", "SET", "brief", 1, "PX", 50)
+    await c.sleep(100)
+    for seat in seats:
+        seat.stop_at(len(seat.log))
+    reader = await c.client(1)
+    await reader.send(encode_command("GET", "brief") + encode_command("PTTL", "lock"))
+    c.note("the followers store nothing, and GET brief and PTTL lock arrive together")
+    await c.sleep(200)
+    write = asyncio.ensure_future(c.cmd(1, "SET", "lock", 1, "PX", _LOCK_MS))
+    await c.sleep(200)
+    for seat in seats:
+        seat.most = None
+    await write
+    await reader.reply()
+    _check_lock(c, 1, await reader.reply())
+
+
 @_step("7", "C", "A refused read appends no replies", nodes=3, config=BRISK)
 async def refused_without_replies(c: Cluster) -> None:
     """A follower refuses a read. INFO counts the replies that the kit discards."""
@@ -110,6 +129,15 @@ async def refused_without_replies(c: Cluster) -> None:
             expected="await_kv appends replies only if it returns PROPOSED_OK",
             observed="it refused GET x, but appended a reply", node=follower,
             hint="Call state_read only after every wait has succeeded.")
+
+
+def _check_lock(c: Cluster, node: int, left_ms: object) -> None:
+    c.check(isinstance(left_ms, int) and left_ms <= _LOCK_MS,
+            expected=f"a key that is set with PX {_LOCK_MS} has at "
+                     f"most {_LOCK_MS} ms left",
+            observed=describe_reply(left_ms), node=node,
+            hint="Writes are applied while a read waits. Do not pass "
+                 "a now_ms that is before the state's time.")
 
 
 async def _write_soon(c: Cluster) -> None:
