@@ -159,6 +159,9 @@ struct node {
     uint64_t heard_term;       /* the highest that has come in this life */
     uint64_t issued_term;      /* heard_term when it last issued a sync */
     uint64_t synced_term;      /* issued_term when a sync last ended well */
+    uint32_t may_hold_vote;    /* a bit for the place of its last known vote,
+                                  and for each sender of a request since */
+    uint64_t opened_candidacy; /* the term of a recovered vote for itself */
 
     uint64_t stood_term;    /* the latest in which it asked for votes; */
     uint64_t stood_issued;  /* syncs issued before it did, */
