@@ -73,6 +73,15 @@ class OlderTests:
                                     if name not in merged)))
         return older
 
+    def newer_checks(self, lab: Lab) -> List[Test]:
+        """The lab's checks that the chosen kit did not have."""
+        number = self._first_with(lab, self._tested)
+        if number == self._today:
+            return []
+        known = self._lines(number, "checks").get(lab.name, {})
+        return [check for check in lab.checks
+                if not (check.name in known or check.from_course)]
+
     def ordered(self, lab: Lab, tests: Sequence[Test]) -> List[Test]:
         """asked(), in the order that the kit had within each part. That order
         breaks ties when a course divides a part's points."""
