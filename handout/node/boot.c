@@ -38,10 +38,13 @@ static void require_opened(const char *function, int outcome)
                    function, outcome_name(outcome));
 }
 
+extern uint64_t (*conclave_log_base)(void); /* in machine.c */
+
 /* Everything that has to wait for the disk. */
 static void boot(void *arg)
 {
     require_opened("await_store_open", await_store_open());
+    conclave_log_base = store_base_index;
     raft_init(store_term(), store_voted_for());
     require_opened("await_snapshot_open", await_snapshot_open());
     if (node_task() != NODE_TASK_SERVE) {
