@@ -213,10 +213,13 @@ async def all_shards_saved(c: Cluster) -> None:
        groups=FIVE)
 async def map_is_finished(c: Cluster) -> None:
     """Two shards move, and the same move is requested again. Then one of them
-    is requested together with a third shard. Replies take 50 ms."""
+    is requested together with a third shard. Replies take 50 ms. A client
+    writes a key of the map's group before each move."""
     await c.link("*", 4, delay_ms=50)
     number = 1
     for shards, is_new in (((3, 15), True), ((3, 15), False), ((3, 9), True)):
+        if c.kit_at_least("1.10"):
+            await says(c, 1, b"OK", "SET", key_in(0), "x")
         await move(c, 4, 2, *shards)
         await all_is_done(c)
         all_have_left(c)

@@ -123,13 +123,19 @@ async def rejected_chunk(c: Cluster) -> None:
 @_step("4a", "A leader makes one change at a time, and reports its outcome",
        ids=[1, 2, 4, 15], peers=[2, 15], spares=[4])
 async def one_change(c: Cluster) -> None:
-    """A second request arrives before the first is committed. The cluster then
-    shrinks to one voter and grows again. Finally, the leader is deposed during
-    a change, and gets further requests."""
+    """A change arrives while a write is pending, and a second one before the
+    first is committed. The cluster then shrinks to one voter and grows again.
+    Finally, the leader is deposed during a change, and gets further
+    requests."""
     two, last = await led(c, 2, 15)
     hold(two, last)
+    if c.kit_at_least("1.10"):
+        asyncio.ensure_future(c.cmd(1, "SET", "x", "2", timeout_s=50))
+        await c.sleep(50)
+        c.note("a SET waits, because no follower has stored it")
     first = Change(c, "REMOVE", 2)
-    await first.waits("no follower has stored the change", ANSWERS)
+    await first.waits("no other change is in progress, and no follower has "
+                      "stored this one", ANSWERS)
     await Change(c, "REMOVE", 15).says("-BUSY", why="a change is in progress")
     two.most = last.most = None
     await first.says(b"OK")
