@@ -33,15 +33,39 @@ static void compact(struct client_request *request)
     resp_int(request->reply, (int64_t)store_base_index());
 }
 
+/* TOUCHSTORE: gives the next sync something to write, as a compaction does in lab 4.
+ * The log stays the same. */
+static void touch_store(struct client_request *request)
+{
+    store_append(raft.current_term, (struct bytes){0});
+    store_truncate_after(store_last_index() - 1);
+    resp_simple(request->reply, "OK");
+}
+
 #define LATE_MS 5
 
-static bool reports_late;
+/* Where an installation waits, as a lab 4 does for its disk. */
+static enum {
+    PAUSE_NEVER,
+    PAUSE_AFTER_BOTH, /* the machine is restored, and the base has moved */
+    PAUSE_AFTER_BASE, /* only the base has moved */
+    PAUSE_IN_MACHINE, /* the machine is being restored */
+} late;
 
-/* RESTORELATE: from now on, a snapshot moves the log's base LATE_MS before
- * replication_restored is called, as a lab 4 that syncs in between does. */
+/* RESTORELATE [base|during]: from now on, a snapshot waits for LATE_MS
+ * before replication_restored is called. */
 static void restore_late(struct client_request *request)
 {
-    reports_late = true;
+    if (request->argc == 1) {
+        late = PAUSE_AFTER_BOTH;
+    } else if (bytes_equal(request->argv[1], bytes_text("base"))) {
+        late = PAUSE_AFTER_BASE;
+    } else if (bytes_equal(request->argv[1], bytes_text("during"))) {
+        late = PAUSE_IN_MACHINE;
+    } else {
+        resp_error(request->reply, "ERR expected base or during");
+        return;
+    }
     resp_simple(request->reply, "OK");
 }
 
@@ -50,6 +74,8 @@ static int await_state(void *arg, struct buf *out)
 {
     struct bytes *state = arg;
 
+    if (late == PAUSE_IN_MACHINE)
+        await_sleep(LATE_MS);
     put_bytes(out, *state);
     state->len = 0;
     return OK;
@@ -82,11 +108,15 @@ static int await_install(void *arg, const struct rpc_request *request,
     /* The entries are committed, so they stay in the log from here on. */
     uint64_t index = args.last_included_index;
     struct bytes state = args.data;
+    if (late == PAUSE_AFTER_BASE) {
+        store_compact(index, args.last_included_term);
+        await_sleep(LATE_MS);
+    }
     int outcome = await_machine_restore(
         index, args.last_included_term,
         &(struct machine_source){await_state, &state});
 
-    if (outcome == OK && reports_late) {
+    if (outcome == OK && late == PAUSE_AFTER_BOTH) {
         store_compact(index, args.last_included_term);
         await_sleep(LATE_MS);
     }
@@ -109,7 +139,8 @@ int await_snapshot_open(void)
 void snapshot_start(void)
 {
     client_command("COMPACT", 1, 1, compact);
-    client_command("RESTORELATE", 1, 1, restore_late);
+    client_command("RESTORELATE", 1, 2, restore_late);
+    client_command("TOUCHSTORE", 1, 1, touch_store);
     rpc_handle(METHOD_INSTALL_SNAPSHOT, await_install, NULL);
 }
 

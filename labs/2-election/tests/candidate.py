@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Dict, Set
+from typing import Any, Dict, Sequence, Set
 
-from conclave import Cluster, Frame, Method
+from conclave import Cluster, Failure, Frame, Method
 
 from .causes import test
+from .voter import _or_refusal
 from .words import (ALL, BRISK, CALM, CANDIDATES, DURABLE, FOLLOWERS,
                     LEADER_OF, OF_FIVE, PATIENT, RESTLESS, SAFETY, SOON_S,
                     Seat, VOTE_2, campaigns, check_vote, heartbeats,
@@ -72,7 +73,7 @@ async def half_is_not_enough(c):
     """One of three peers grants its vote, and sends each reply twice. With the
     candidate's own vote, that is two of four. Then a second peer grants its
     vote."""
-    two, three, _ = await sit(c, 2, 3, 4)
+    two, three, four = await sit(c, 2, 3, 4)
     terms: Set[int] = set()
     while len(terms) < 3:
         request = await two.asked_for_vote()
@@ -80,11 +81,29 @@ async def half_is_not_enough(c):
         await two.grant(request)
         await two.grant(request)
     c.note("now node 3 grants its vote too")
-    helper = asyncio.ensure_future(three.elect())
+    await _elect(c, [two, three], spare=four)
+
+
+async def _elect(c: Cluster, voters: Sequence[Seat], spare: Seat) -> None:
+    """The voters complete a majority. A candidate that also needs the spare
+    vote is wrong but safe."""
+    async def grant_all(seat: Seat) -> None:
+        while True:
+            await seat.grant(await seat.asked_for_vote())
+
+    first, *others = voters
+    tasks = [asyncio.ensure_future(grant_all(seat)) for seat in others]
     try:
-        await two.elect()
+        await first.elect()
+    except Failure:
+        tasks += [asyncio.ensure_future(grant_all(seat)) for seat in (first, spare)]
+        c.note(f"now node {spare.id} grants its vote too")
+        await c.sleep(4 * c.config["election_max_ms"])
+        with c.aside(unless=not heartbeats(c, 0)):
+            raise
     finally:
-        helper.cancel()
+        for task in tasks:
+            task.cancel()
 
 
 @test("A candidate adopts a higher term from a RequestVote reply",
@@ -131,7 +150,7 @@ async def late_vote_not_counted(c):
     and only then grants the old request. The voter never grants a vote in the
     current term. Later, slow syncs delay some requests, so that their calls are
     still open when the next election starts."""
-    two, _ = await sit(c, 2, 3)
+    two, three = await sit(c, 2, 3)
     held = await two.asked_for_vote()
     for _ in range(8):
         held = await _grant_when_over(c, two, held)
@@ -144,7 +163,7 @@ async def late_vote_not_counted(c):
             delayed_term = term_of(held) + 1
             while term_of(held) <= delayed_term:
                 held = await _grant_when_over(c, two, held)
-    await two.elect()
+    await _elect(c, [two], spare=three)
 
 
 async def _grant_when_over(c: Cluster, voter: Seat, held: Frame) -> Frame:
@@ -335,7 +354,7 @@ async def own_vote_survives_crash(c):
     disk.cancel()
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
-    await two.ask_vote(term)
+    await _or_refusal(c, two.ask_vote(term), term)
 
 
 @test("A leader that learns of a higher term steps down", part="B", points=2,

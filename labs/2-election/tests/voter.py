@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Sequence, Tuple
+from typing import Any, Awaitable, Dict, Optional, Sequence, Tuple
 
-from conclave import Method
+from conclave import Cluster, Method
+from conclave.language.seat import ErrorReply
 
 from .causes import test
 from .words import (ALL, CALM, DURABLE, LOG_CHECK, VOTE_1, VOTE_2,
@@ -54,10 +55,26 @@ async def grants_a_vote(c):
     vote in a new term."""
     two, _ = await sit(c, 2, 3)
     check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term", VOTE_2,
-               hint="A node that has not voted grants the vote if the "
-                    "candidate's log is at least as up-to-date, which includes "
-                    "an equal log.")
+               "node 1 has not voted in this term", VOTE_2)
+
+
+async def _or_refusal(c: Cluster, reply: Awaitable[Dict[str, Any]], term: int
+                      ) -> Dict[str, Any]:
+    """An error gives a candidate no vote, so it is incidental to a safety test."""
+    try:
+        return await reply
+    except ErrorReply:
+        with c.aside(unless=not c.spec.safety):
+            raise
+    return {"granted": False, "term": term}
+
+
+async def _ask(c: Cluster, seat: Seat, granted: bool, term: int, why: str,
+               rule: str = VOTE_2, hint: Optional[str] = None) -> bool:
+    """Requests a vote, checks the reply, and returns whether it is a grant."""
+    reply = await _or_refusal(c, seat.ask_vote(term), term)
+    check_vote(c, reply, granted, term, why, rule, hint)
+    return bool(reply["granted"])
 
 
 @test("A node votes once per term, and repeats that vote if asked again",
@@ -68,18 +85,13 @@ async def one_vote_a_term(c):
     """Two candidates request a vote in the same term. The first candidate asks
     twice, as it would after a lost reply."""
     two, three = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term", VOTE_2)
-    check_vote(c, await three.ask_vote(5), False, 5,
-               "node 1 already voted for node 2", VOTE_2,
+    await _ask(c, two, True, 5, "node 1 has not voted in this term")
+    await _ask(c, three, False, 5, "node 1 already voted for node 2",
                hint="Keep votedFor until the term increases.")
-    check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 already voted for this candidate",
-               VOTE_2, hint="Figure 2 says \"votedFor is null or "
-                            "candidateId\". The first reply may have been "
-                            "lost, so grant the vote again.")
-    check_vote(c, await three.ask_vote(5), False, 5,
-               "node 1's vote for node 2 still holds", VOTE_2)
+    await _ask(c, two, True, 5, "node 1 already voted for this candidate",
+               hint="Figure 2 says \"votedFor is null or candidateId\". The first "
+                    "reply may have been lost, so grant the vote again.")
+    await _ask(c, three, False, 5, "node 1's vote for node 2 still holds")
 
 
 @test("Two concurrent requests do not both get the vote", part="A", points=1,
@@ -90,10 +102,12 @@ async def two_ask_at_once(c):
     """Two candidates request a vote in the same term while a sync takes 300
     ms."""
     two, three = await sit(c, 2, 3)
-    answers = await asyncio.gather(two.ask_vote(5), three.ask_vote(5))
-    c.check(any(answer["granted"] for answer in answers),
-            expected="one of the two candidates gets the vote",
-            observed="both requests were refused")
+    answers = await asyncio.gather(*(_or_refusal(c, seat.ask_vote(5), 5)
+                                     for seat in (two, three)))
+    with c.aside():
+        c.check(any(answer["granted"] for answer in answers),
+                expected="one of the two candidates gets the vote",
+                observed="both requests were refused")
     # The later term only makes the candidate step down, which harms nobody.
     if c.kit_at_least("1.6") and not c.kit_at_least("1.7"):
         await _check_term_of_vote(c, two, three)
@@ -120,14 +134,12 @@ async def vote_for_node_zero(c):
     """The node votes for the candidate with id 0, and must then refuse another
     candidate."""
     zero, two = await sit(c, 0, 2)
-    check_vote(c, await zero.ask_vote(5), True, 5,
-               "node 1 has not voted in this term", VOTE_2)
-    check_vote(c, await two.ask_vote(5), False, 5,
-               "node 1 already voted for node 0", VOTE_2,
+    if not await _ask(c, zero, True, 5, "node 1 has not voted in this term"):
+        return
+    await _ask(c, two, False, 5, "node 1 already voted for node 0",
                hint="Compare voted_for with NO_NODE (-1), not with 0. 0 is a "
                     "valid node id.")
-    check_vote(c, await zero.ask_vote(5), True, 5,
-               "node 1 already voted for this candidate", VOTE_2)
+    await _ask(c, zero, True, 5, "node 1 already voted for this candidate")
 
 
 @test("A request from an older term is refused with the current term", part="A",
@@ -177,8 +189,8 @@ async def ask_with_logs(c: Any, cases: Sequence[Tuple[int, int, str]],
     """Asks once for each (last index, last term, why), in ever new terms."""
     two, = await sit(c, 2)
     for term, (index, last_term, why) in enumerate(cases, 10):
-        check_vote(c, await two.ask_vote(term, index, last_term), granted,
-                   term,
+        reply = await _or_refusal(c, two.ask_vote(term, index, last_term), term)
+        check_vote(c, reply, granted, term,
                    "the voter's last entry is index 3, term 2, and the "
                    f"candidate's last entry is index {index}, term "
                    f"{last_term} ({why})",
@@ -229,32 +241,45 @@ async def vote_survives_crash(c):
     """The voter is killed and restarted as soon as its reply arrives. A sync
     takes 300 ms, so a reply that was sent before the sync finished is detected.
     The test also sends repeated requests, and requests whose deadline is
-    shorter than a sync."""
+    shorter than a sync. The last vote is in a term that the node has already
+    synced."""
     two, _ = await sit(c, 2, 3)
+    c.may_give_up(1)
     for budget_ms in (5000, 100):
         await two.send(Method.REQUEST_VOTE, budget_ms=budget_ms, term=4,
                        candidate=2)
     await c.sleep(200)
+    has_exited = not c.alive(1)
+    with c.aside():
+        c.check(not has_exited, rule="labs/2-election/README.md, Task 2",
+                expected="node 1 keeps running when a request's deadline passes in a sync",
+                observed=f"it exited: {c.last_words(1)}",
+                hint="Return RPC_FAILED if await_store_sync does not return OK.")
     await c.restart(1)
     two, _ = await sit(c, 2, 3)
-    check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 has not voted in this term", VOTE_2)
+    is_granted = await _ask(c, two, True, 5, "node 1 has not voted in this term")
     await c.restart(1)
     two, three = await sit(c, 2, 3)
-    check_vote(c, await three.ask_vote(5), False, 5,
-               "node 1 voted for node 2 before the crash", DURABLE,
-               hint="After store_set_vote, call await_store_sync before you "
-                    "reply.")
-    check_vote(c, await two.ask_vote(5), True, 5,
-               "node 1 already voted for this candidate", VOTE_2)
+    if is_granted:
+        await _ask(c, three, False, 5, "node 1 voted for node 2 before the crash",
+                   DURABLE, hint="After store_set_vote, call await_store_sync "
+                                 "before you reply.")
+        await _ask(c, two, True, 5, "node 1 already voted for this candidate")
+    budgets_ms = (60_000,) if has_exited else (60_000, 100)
     calls = [await two.send(Method.REQUEST_VOTE, budget_ms=budget_ms, term=6,
-                            candidate=2) for budget_ms in (60_000, 100)]
-    check_vote(c, await two.answer_to(calls[0]), True, 6,
-               "node 1 has not voted in this term", VOTE_2)
-    check_vote(c, await three.ask_vote(6), False, 6,
-               "node 1 already voted for node 2", VOTE_2,
-               hint="Never undo a vote, even if a request that was waiting for "
-                    "its sync times out.")
+                            candidate=2) for budget_ms in budgets_ms]
+    reply = await _or_refusal(c, two.answer_to(calls[0]), 6)
+    check_vote(c, reply, True, 6, "node 1 has not voted in this term", VOTE_2)
+    if reply["granted"]:
+        await _ask(c, three, False, 6, "node 1 already voted for node 2",
+                   hint="Never undo a vote, even if a request that was waiting "
+                        "for its sync times out.")
+    if c.kit_at_least("1.10") and c.proxy.name == "sim":
+        c.note("node 2 has won term 7, and its heartbeat overtakes its RequestVote")
+        await two.append(7)
+        await _or_refusal(c, two.ask_vote(7), 7)
+        await c.restart(1)  # The rule vote-kept checks what the node recovers.
+        await sit(c, 2)
 
 
 async def ask_during_syncs(c: Any, seats: Sequence[Seat]) -> None:

@@ -14,6 +14,7 @@ from conclave import Cluster, Follower, Frame, follow, leads
 from conclave.language._handover import hand_back
 
 from ._incidental import _supply_no_op
+from ._retries import _give
 from .causes import test
 from .commit import check_not_committed
 from .leader import OLD
@@ -54,7 +55,7 @@ async def lead_twice(c: Cluster, acknowledges: bool = True
     await next_appends(c, two, 1)
     request = two.held.pop()
     three.log, five.log = entries(term + 1, ""), entries(term + 1, "")
-    await five.give(term + 1, entries=five.log)
+    await _give(five, term + 1, entries=five.log)
     c.note(f"node 4's delayed replies of term {term} arrive")
     four.stop_at(0)
     await four.release()
@@ -97,7 +98,7 @@ async def _check_confirmation(c: Cluster, seats: Sequence[Follower],
     await c.sleep(_SETTLE_MS)
     requests = [(seat, seat.held.pop()) for seat in (two, three)]
     four.term = term = four.term + 1
-    await four.give(term, len(four.log), four.log[-1][0], entries(term, ""))
+    await _give(four, term, len(four.log), four.log[-1][0], entries(term, ""))
     four.log += entries(term, "")
     five.log, five.term, five.failing = list(four.log), term, False
     await hand_back(four, term, len(four.log))

@@ -7,6 +7,7 @@ so the figures hardly depend on the seed.
 from __future__ import annotations
 
 import asyncio
+import itertools
 import random
 from statistics import mean
 from typing import List, NamedTuple, Sequence
@@ -32,11 +33,12 @@ class _Network(NamedTuple):
 
 
 async def _prepare(c: Cluster, near_ms: int, far_ms: int) -> _Network:
+    """Node 3 is the far one. If that matters, its log must keep it from
+    leading."""
+    for one, other in itertools.permutations(c.ids, 2):
+        await c.link(one, other,
+                     delay_ms=far_ms if 3 in (one, other) else near_ms)
     leader = (await c.log.commit(b"first")).node
-    followers = [node for node in c.ids if node != leader]
-    for node, delay_ms in zip(followers, (near_ms, far_ms)):
-        await c.link(leader, node, delay_ms=delay_ms)
-        await c.link(node, leader, delay_ms=delay_ms)
     for node in c.ids:  # A sync then takes store_sync_ms.
         await c.disk.set(node, sync_us=1, op_us=1)
     # A leader that measures its links gets some heartbeats to do so.
@@ -133,7 +135,7 @@ async def busy_writes(c: Cluster) -> Measurement:
 
 
 @test("The latency of writes across regions", part="C", points=0,
-      graded=False, config=_REGIONS, rule=_STEP + "10f")
+      graded=False, config=_REGIONS, logs={1: [1], 2: [1]}, rule=_STEP + "10f")
 async def distant_writes(c: Cluster) -> Measurement:
     """1,000 writes arrive per second. The followers are 35 and 75 ms away."""
     network = await _prepare(c, 35, 75)

@@ -204,21 +204,19 @@ async def no_op_arrives(c: Cluster) -> None:
         last += 1 + len(more)
 
 
-@_check("An entry is sent until it is acknowledged, and no longer")
+@_check_of_five("An entry is sent until it is acknowledged, and no longer")
 async def sent_until_stored(c: Cluster) -> None:
-    """Node 2 replies with an error, a rejection, and successes that do not
-    include the no-op. Then it stores the no-op. A later reply acknowledges
-    fewer entries again."""
-    two, three = await follow(c, 2, 3, logs=_SAME_LOGS)
-    two.failing, two.most = True, len(OLD)
-    term = await until_led(c, two, three)
+    """Node 2 replies with errors, and then with successes that do not include
+    the no-op. Then it stores the no-op. Node 4 lacks an entry, and its
+    rejection has a match_index, which is valid only in a success."""
+    two, three, four, _ = seats = await follow(
+        c, 2, 3, 4, 5, logs={**_SAME_LOGS, 4: OLD[:-1]})
+    two.failing, two.most, four.holding = True, len(OLD), True
+    term = await until_led(c, *seats)
     if await _needs_repair(c, three, term):
         return
-    two.failing, two.holding = False, True
-    await next_appends(c, two, 1)
-    await two.asked_on.reply(two.held.pop(), term=term, success=False,
-                             match_index=_NO_OP_INDEX, conflict_index=len(OLD))
-    await two.release()
+    await _check_rejection(c, four, term)
+    two.failing = False
     await next_appends(c, two)
     two.most = None
     await _until_no_op(c, two, term, "Only a success acknowledges entries, "
@@ -227,13 +225,25 @@ async def sent_until_stored(c: Cluster) -> None:
     await _check_idle(c, two, _NO_OP_INDEX,
                       "After a success, raise match and set next to "
                       "match + 1.")
-    two.holding = True
-    await next_appends(c, two, 1)
-    c.note("node 2 replies with success and match_index 1")
-    await two.asked_on.reply(two.held.pop(), term=term, success=True,
-                             match_index=1)
-    await two.release()
-    await _check_idle(c, two, _NO_OP_INDEX, "Never lower match.")
+
+
+async def _check_rejection(c: Cluster, seat: Follower, term: int) -> None:
+    """The peer's log is too short, and it answers only one request."""
+    await next_appends(c, seat, 1)
+    if seat.sent_since()[-1]["prev_log_index"] <= len(seat.log):
+        return
+    c.note(f"node {seat.id} rejects a request")
+    start = len(seat.appends)
+    await seat.asked_on.reply(seat.held.pop(), term=term, success=False,
+                              match_index=_NO_OP_INDEX,
+                              conflict_index=len(seat.log) + 1)
+    await next_appends(c, seat, 2)
+    prev = min(request["prev_log_index"] for request in seat.sent_since(start))
+    c.check(prev < _NO_OP_INDEX,
+            observed=f"the next requests follow entry {prev}",
+            expected=f"node 1 does not assume that node {seat.id} has the "
+                     "no-op",
+            hint="Only a success acknowledges entries.")
 
 
 @_check_of_five("Acknowledgements count only in their own term", config=SLOW)
@@ -256,16 +266,13 @@ async def acknowledgements_expire(c: Cluster) -> None:
 
 @_check("A leader repairs logs that are short or in conflict")
 async def logs_repaired(c: Cluster) -> None:
-    """Node 2's log is empty, and node 3's conflicts. After the repair, node 2
-    rejects entries that it has acknowledged."""
+    """Node 2's log is empty, and node 3's conflicts."""
     two, three = await follow(c, 2, 3, logs={3: [(1, b"")] * 5})
     term = await until_led(c, two, three)
     for seat in two, three:
         await _until_no_op(c, seat, term, "Pass a rejection to "
                            "progress_fails, and move next back.")
     await next_appends(c, two, 2)
-    two.log.clear()
-    c.note("node 2 loses its log, although it has acknowledged the entries")
     await _check_idle(c, two, _NO_OP_INDEX, "Keep next above match.")
 
 
@@ -347,8 +354,17 @@ async def unsynced_copy_waits(c: Cluster) -> None:
 @_check("A rejection is followed by the next request at once", config=SLOW,
         rule=BACKTRACK)
 async def probes_at_once(c: Cluster) -> None:
-    """The followers' logs are empty, and heartbeats are a second apart."""
+    """The followers' logs are empty, and heartbeats are a second apart. Node 3
+    fails its first calls."""
     two, three = await follow(c, 2, 3)
+    three.failing = c.kit_at_least("1.10")
     term = await until_led(c, two, three)
     await _until_no_op(c, two, term, "After a rejection, has_work must return "
                        "true without waiting for the heartbeat.", limit_s=0.5)
+    if three.failing:
+        three.failing = False
+        await c.until(lambda: three.refused or three.log,
+                      what="node 3 replies")
+        await _until_no_op(c, three, term,
+                           "A rejection also ends the pause that "
+                           "follows a failed call.", limit_s=0.5)

@@ -13,9 +13,10 @@ from conclave.common.tolerance import TOLERANCE_MS
 from ._client_steps import _check, _commits_at_once, _idle_leader
 from ._latency_frames import calls_of, check_in_flight
 from ._leader_steps import _until_no_op
+from .answers import under_way
 from .traffic import BUDGET, propose_all
-from .words import (BACKTRACK, LEADERS, READS, SLOW, next_appends, requests,
-                    sent_entries, until_led)
+from .words import (BACKTRACK, LEADERS, READS, REPLY, SLOW, next_appends,
+                    requests, sent_entries, stored, until_applied, until_led)
 
 _TASK = "labs/3-replication/README.md, Task "
 
@@ -90,29 +91,38 @@ async def sent_after_heartbeat(c: Cluster) -> None:
 @_check("A repair does not resend the entries that a peer has", nodes=5,
         peers=[2, 3, 4, 5], logs={1: [1] * 20 + [2] * 5}, rule=BACKTRACK)
 async def common_entries_kept(c: Cluster) -> None:
-    """The leader has 20 entries of term 1, and node 2 has 30."""
-    two, *others = await follow(c, 2, 3, 4, 5, logs={2: [(1, b"")] * 30})
-    hint = ("If the leader has entries of conflict_term too, the logs match "
-            "up to the last of them.")
-    await _until_no_op(c, two, await until_led(c, two, *others), hint)
-    first, _ = min(sent_entries(two))
-    c.check(first > 20, observed=f"it was sent entry {first}", hint=hint,
-            expected="node 2 is sent only the entries after entry 20")
+    """The leader has 20 entries of term 1. Node 2 has 30, and node 3 ten."""
+    two, three, *others = await follow(
+        c, 2, 3, 4, 5, logs={2: [(1, b"")] * 30, 3: [(1, b"")] * 10})
+    term = await until_led(c, two, three, *others)
+    cases = [(two, 20,
+              "If the leader has entries of conflict_term too, the logs "
+              "match up to the last of them.")]
+    if c.kit_at_least("1.10"):
+        cases.append((three, 10,
+                      "If conflict_term is 0, continue at conflict_index."))
+    for seat, common, hint in cases:
+        await _until_no_op(c, seat, term, hint)
+        first, _ = min(sent_entries(seat))
+        c.check(first > common, observed=f"it was sent entry {first}",
+                hint=hint,
+                expected=f"node {seat.id} is sent only the entries after "
+                         f"entry {common}")
 
 
-@_check("The search ends whatever a rejection suggests",
+@_check("The search ends although no rejection has a hint",
         logs={1: [1, 1, 2, 2]}, rule=_TASK + "9b")
 async def wrong_hints(c: Cluster) -> None:
-    """The followers' logs are empty. Node 2 always suggests the index that it
-    has just rejected, and node 3 an index beyond the leader's log."""
-    two, three = await follow(c, 2, 3)
+    """Node 2's log is short, and node 3's conflicts. Both implement only
+    Figure 2, so they send 0 as conflict_index and conflict_term."""
+    two, three = await follow(c, 2, 3, logs={2: [(1, b"")], 3: [(1, b"")] * 5})
     await c.link("*", 1, delay_ms=5)
-    two._conflict = lambda prev: (prev + 1, 0)
-    three._conflict = lambda prev: (1000, 0)
+    two._conflict = three._conflict = lambda prev: (0, 0)
     term = await until_led(c, two, three)
     for seat in two, three:
-        await _until_no_op(c, seat, term, "A rejection must move nextIndex "
-                           "back, whatever conflict_index says.", limit_s=2)
+        await _until_no_op(c, seat, term,
+                           "A rejection without a hint must move "
+                           "nextIndex back too, but not below 1.", limit_s=2)
 
 
 async def _confirms_at_once(c: Cluster, asked: asyncio.Future[str], hint: str
@@ -147,17 +157,26 @@ async def confirmed_at_once(c: Cluster) -> None:
                             "caller is waiting for another request.")
 
 
-@_check("A rejection confirms the leadership too", rule=READS)
+@_check("A rejection confirms the leadership too", config=SLOW,
+        logs={1: [1, 1]}, rule=READS)
 async def rejections_confirm(c: Cluster) -> None:
-    """Node 2 has lost its log, and node 3 is silent."""
-    two, three = await _idle_leader(c)
-    two.log.clear()
-    three.holding = True
-    c.note("node 2 now rejects every request, in the leader's term")
-    reply = await c.log.confirm(1, within_ms=1000)
-    c.check(reply == "OK", expected="CONFIRM returns OK within a second",
-            observed=f"it returned {reply}",
-            hint="A peer whose log does not match still follows this leader.")
+    """Node 3 lets the leader commit, and falls silent. Node 2, whose log is
+    empty, answers only the first requests that follow a CONFIRM."""
+    two, three = await follow(c, 2, 3)
+    two.holding = True
+    await until_led(c, two, three)
+    await until_applied(c, 1, 3)
+    await next_appends(c, two, 1)
+    await c.sleep(100)
+    three.holding, start = True, len(two.appends)
+    asked = asyncio.ensure_future(c.log.confirm(1))
+    await next_appends(c, two, 1)
+    await c.sleep(100)
+    for request in two.appends[start:]:
+        await two.answer(request)
+    c.note("node 2 replies in the leader's term")
+    await _confirms_at_once(c, asked, "A peer whose log does not match still "
+                            "follows this leader.")
 
 
 @_check("A request carries as many entries as fit",
@@ -228,6 +247,53 @@ async def window_counts_all(c: Cluster) -> None:
                 "window holds back heartbeats too."):
         check_in_flight(c, calls_of(c, 1))
     await asyncio.gather(*proposals)
+
+
+@_check("A late success moves nextIndex forward again", config=SLOW,
+        needs="pipelines", rule=_TASK + "10c")
+async def success_after_rejection(c: Cluster) -> None:
+    """The second of two requests arrives first, and is rejected. The first
+    then succeeds."""
+    two, _ = await _idle_leader(c)
+    two.holding = True
+    proposals, (first, second, *_) = await under_way(c, two, [b"a", b"b"])
+    await two.answer(second)
+    await c.sleep(100)
+    c.note("node 2 has rejected 'b', and now acknowledges 'a'")
+    start = len(two.appends)
+    await two.answer(first)
+    two.held = [request for request in two.held
+                if request not in (first, second)]
+    await two.release()
+    await stored(c, two, b"b")
+    c.check(two.index_of(b"a") not in dict(sent_entries(two, start)),
+            expected="'a' is not sent after node 2 has acknowledged it",
+            observed="it was sent again",
+            hint="After a success, raise nextIndex above matchIndex.")
+    await asyncio.gather(*proposals)
+
+
+@_check("A leader continues after a partial acknowledgement", config=SLOW,
+        logs={1: [1] * 6}, rule=REPLY)
+async def rest_is_resent(c: Cluster) -> None:
+    """Node 2 lacks seven entries, and stores only one entry of each
+    request."""
+    two, three = await follow(c, 2, 3)
+    two.holding = True
+    term = await until_led(c, two, three)
+
+    async def is_level() -> bool:
+        while two.held:
+            two.most = len(two.log) + 1
+            await two.answer(two.held.pop(0))
+        return (term, b"") in two.log
+
+    await c.until(is_level, limit_s=3,
+                  observed=lambda: f"it has {len(two.log)}",
+                  what="node 2 receives seven entries within three heartbeat "
+                       "intervals",
+                  hint="After a success for only some entries, set nextIndex "
+                       "back to match_index + 1.")
 
 
 @_check("A snapshot brings a peer only as far as that snapshot", config=SLOW,

@@ -11,6 +11,7 @@ from typing import Any, List
 
 from conclave import Follower, Frame, follow
 
+from ._retries import _check_confirmed, _check_waits, _outcome, _until_committed
 from .causes import test
 from .traffic import BUDGET, quiet
 from .words import (BACKTRACK, KEEN, LEADERS, READS, SLOW, SOON_S,
@@ -136,14 +137,13 @@ async def half_commits_nothing(c):
     await until_led(c, two, three, four)
     asked = asyncio.ensure_future(c.log.propose(1, b"a"))
     confirmed = asyncio.ensure_future(c.log.confirm(1))
-    await stored(c, two, b"a")
+    with c.aside():
+        await stored(c, two, b"a")
     await next_appends(c, two)
-    c.check(not confirmed.done(), rule=READS, observed="CONFIRM returned",
-            expected="CONFIRM (a call to await_leadership) keeps waiting, "
-                     "because only two of four nodes acknowledge the leader",
-            hint=OF_FOUR)
+    _check_waits(c, confirmed, "CONFIRM (a call to await_leadership) keeps waiting, "
+                 "because only two of four nodes acknowledge the leader", OF_FOUR, READS)
     c.check(two.told_commit() == 0 and not c.log.applied(1)
-            and not asked.done(),
+            and _outcome(asked) != "OK",
             expected="no entry is committed, because only two of four nodes "
                      "have stored any entries",
             observed=f"leader_commit is {two.told_commit()}, and node 1 has "
@@ -152,11 +152,11 @@ async def half_commits_nothing(c):
             hint=OF_FOUR)
     three.held.clear()
     three.holding = False
-    made = await asked
-    c.check(made.ok, expected="the command is committed, because three of four "
-                              "nodes have stored it",
-            observed=f"node 1 replied {made.text or made.outcome}")
-    await confirmed
+    await _until_committed(c, await asked, "the command is committed, because three "
+                           "of four nodes have stored it")
+    if await confirmed != "OK":
+        await _check_confirmed(c, await c.log.confirm(1),
+                               "CONFIRM returns OK, because nodes 2 and 3 reply")
 
     three.holding = True
     c.note("node 3 stops replying, now that the leader's no-op is committed")

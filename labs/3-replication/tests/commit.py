@@ -10,6 +10,8 @@ from conclave.common.failure import shows_harm
 from conclave.language._load import check_ends_under_load
 
 from ._incidental import _check_lost, _supply_no_op
+from ._retries import (_check_confirmed, _check_waits, _give, _until_committed,
+                       _until_follower_applies)
 from .causes import test
 from .traffic import propose_all
 from .words import (COMPLETE, DURABLE, KEEN, LEADERS, OLD_TERMS, READS,
@@ -104,7 +106,8 @@ async def figure_8(c):
     """(a) Node 1 is leader, and entry 2 reaches node 2. (b) Node 5 becomes
     leader. (c) Node 1 becomes leader again. Nodes 2 and 3 store entry 2, so
     three of five nodes have it, but nodes 2 and 3 do not store the no-op that
-    follows entry 2. (d) Node 5 becomes leader again and overwrites entry 2."""
+    follows entry 2. Node 4 then does the same. (d) Node 5 becomes leader again
+    and overwrites entry 2."""
     seats, first, second, third = await old_entry_on_three(c)
     two, three, four, five = seats
     await next_appends(c, two)
@@ -115,11 +118,20 @@ async def figure_8(c):
         c, seats, 2, third,
         "it is on three of five nodes, but node 5 can still be elected without "
         "it and overwrite it", OLD_TERMS, OLD_HINT)
+    if c.kit_at_least("1.10"):
+        # A leader that keeps resending its no-op has had no reply from node 2.
+        four.stop_at(2)
+        await stored(c, four, b"x")
+        await next_appends(c, four)
+        check_not_committed(
+            c, seats, 2, third,
+            "it is on four of five nodes, but node 5 can still be elected "
+            "without it and overwrite it", OLD_TERMS, OLD_HINT)
     for seat in (two, three, four):
         seat.votes = False
-    await take_over(c, five, 1, first, [(second, b"y")], 2)
+    term = await take_over(c, five, 1, first, [(second, b"y")], 2)
     c.note("(d) node 5 is elected again, overwrites entry 2 and commits it")
-    await until_applied(c, 1, 2)
+    await _until_follower_applies(five, term, 2, second)
     check_applied_are(c, 1, [(first, b""), (second, b"y")], rule=OLD_TERMS)
     if c.kit_at_least("1.9") and any(len(request["entries"]) > 1
                                      for request in three.sent_since(0, third)):
@@ -132,6 +144,8 @@ async def _repeat_with_many_entries(c: Cluster, seats: Sequence[Follower],
     no-op. It may still limit the number of entries in a request."""
     two, three, _, five = seats
     term = await take_over(c, five, 2, old_term, [(old_term, b"old")] * 1000)
+    if c.kit_at_least("1.10"):  # Together, they exceed MAX_APPEND_ENTRIES.
+        term = await take_over(c, five, 1002, old_term, [(old_term, b"old")] * 30)
     await c.until(lambda: two.vote_requests[-1].msg["term"] > term,
                   what="node 1 starts another election")
     for seat in two, three:
@@ -177,7 +191,8 @@ async def match_starts_anew(c):
     two, three, four, five = seats
     asked = [asyncio.ensure_future(c.log.propose(1, name))
              for name in (b"a", b"b")]
-    await c.until(lambda: len(two.log) == 3, what="node 2 stores entry 3")
+    with c.aside():
+        await c.until(lambda: len(two.log) == 3, what="node 2 stores entry 3")
     await next_appends(c, two, 2)
     for seat in seats:
         seat.votes = False
@@ -228,9 +243,8 @@ async def own_disk_counts(c):
                 load="another command arrives", rule=LEADERS + " 4",
                 hint="A sync makes the entries durable that were appended "
                      "before it began, even if the log has grown since.")
-    made = await c.log.propose(1, b"a")
-    c.check(made.ok, expected="'a' is committed, because node 2 has stored it",
-            observed=f"node 1 replied {made.text or made.outcome}")
+    made = await _until_committed(c, await c.log.propose(1, b"a"),
+                                  "'a' is committed, because node 2 has stored it")
     await disk_has(c, two, made)
 
 
@@ -246,21 +260,21 @@ async def own_disk_counts_again(c):
     two, three = await follow(c, 2, 3)
     three.holding = True
     term = await until_led(c, two, three)
-    first = await c.log.propose(1, b"a")
+    first = await _until_committed(c, await c.log.propose(1, b"a"),
+                                   "'a' is committed, because node 2 has stored it")
     two.holding = True
     lost = propose_all(c, [b"lost %d" % one for one in range(5)])
     await c.sleep(4 * c.config["store_sync_ms"])
     two.held.clear()
     two.term, other = term + 1, (term + 1, b"")
-    await two.give(two.term, first.index, first.term, [other])
+    await _give(two, two.term, first.index, first.term, [other])
     two.log[first.index:] = [other]
     with c.aside():
         await lost
     two.holding = False
     await leads(c, two, three, above_term=two.term)
-    made = await c.log.propose(1, b"b")
-    c.check(made.ok, expected="'b' is committed, because node 2 has stored it",
-            observed=f"node 1 replied {made.text or made.outcome}")
+    made = await _until_committed(c, await c.log.propose(1, b"b"),
+                                  "'b' is committed, because node 2 has stored it")
     await disk_has(c, two, made)
 
 
@@ -286,6 +300,9 @@ async def disk_has(c: Any, two: Follower, made: Any) -> None:
 
 # Leadership, confirmed
 
+_CONFIRMED_LATER = "CONFIRM returns OK after the peers answer later requests"
+
+
 @test("await_leadership succeeds only with replies from a majority", part="B",
       points=1, ids=[1, 2, 3, 4, 5], peers=[2, 3, 4, 5], config=KEEN,
       needs="commits", rule=READS,
@@ -299,19 +316,14 @@ async def confirmed_by_majority(c):
     two, three, four, five = seats = await follow(c, 2, 3, 4, 5)
     await until_led(c, *seats)
     four.holding = five.failing = True
-    reply = await c.log.confirm(1)
-    c.check(reply == "OK", expected="CONFIRM returns OK, because nodes 2 and 3 "
-                                    "reply",
-            observed=f"CONFIRM returned {reply}")
+    await _check_confirmed(c, await c.log.confirm(1),
+                           "CONFIRM returns OK, because nodes 2 and 3 reply")
     three.holding = True
     asked = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two, 4)
-    c.check(not asked.done(), expected="CONFIRM keeps waiting, because two of "
-                                       "five nodes are not a majority",
-            observed="CONFIRM returned "
-                     + (asked.result() if asked.done() else ""),
-            hint="Wait until a majority has replied in this term. An error is "
-                 "not a reply.")
+    _check_waits(c, asked,
+                 "CONFIRM keeps waiting, because two of five nodes are not a majority",
+                 "Wait until a majority has replied in this term. An error is not a reply.")
     for seat in seats:
         seat.votes = False
     term = await take_over(c, three)
@@ -328,15 +340,13 @@ async def confirmed_by_majority(c):
         seat.holding = True
     asked = asyncio.ensure_future(c.log.confirm(1))
     await next_appends(c, two)
-    c.check(not asked.done(), expected="CONFIRM keeps waiting in the new "
-                                       "term, because no peer has replied "
-                                       "since the CONFIRM was sent",
-            observed="CONFIRM returned",
-            hint="After each election, forget which requests the peers have "
-                 "answered.")
+    _check_waits(c, asked, "CONFIRM keeps waiting in the new term, because no peer "
+                 "has replied since the CONFIRM was sent",
+                 "After each election, forget which requests the peers have answered.")
     for seat in seats:
         await seat.release()
-    await asked
+    with c.aside():
+        await asked
 
 
 @test("A single node confirms its own leadership", part="B",
@@ -379,22 +389,16 @@ async def later_asker_waits(c):
         c.note("a second await_leadership starts, and then the peers' delayed "
                "replies arrive")
         await c.sleep(20)
-        c.check(not later.done(),
-                expected="the second await_leadership keeps waiting, because "
-                         "another node may have become leader just before "
-                         "that call",
-                observed="it returned "
-                         + (later.result() if later.done() else ""),
-                hint="Replies to requests that were sent before "
+        _check_waits(c, later, "the second await_leadership keeps waiting, because "
+                     "another node may have become leader just before that call",
+                     "Replies to requests that were sent before "
                      "await_leadership was called do not prove that the node "
                      "was still leader at the time of that call. Make a new "
                      "caller wait for replies to later requests.")
         await two.release()
         await three.release()
         for reply in await asyncio.gather(first, later):
-            c.check(reply == "OK", expected="CONFIRM returns OK after the "
-                                            "peers answer later requests",
-                    observed=f"CONFIRM returned {reply}")
+            await _check_confirmed(c, reply, _CONFIRMED_LATER)
 
 
 @test("A leader that may have been deposed is not confirmed", part="B",
@@ -421,17 +425,11 @@ async def not_by_old_answers(c):
         c.note("await_leadership starts, and then the peers' delayed replies "
                "to heartbeats arrive")
         await c.sleep(20)
-        c.check(not asked.done(),
-                expected="await_leadership keeps waiting, because another "
-                         "node may have become leader just before that call",
-                observed="it returned "
-                         + (asked.result() if asked.done() else ""),
-                hint="Count only replies to requests that were sent after "
+        _check_waits(c, asked, "await_leadership keeps waiting, because another "
+                     "node may have become leader just before that call",
+                     "Count only replies to requests that were sent after "
                      "await_leadership was called. Let each request remember "
                      "when it was sent.")
         await two.release()
         await three.release()
-        reply = await asked
-        c.check(reply == "OK", expected="CONFIRM returns OK after the peers "
-                                        "answer later requests",
-                observed=f"CONFIRM returned {reply}")
+        await _check_confirmed(c, await asked, _CONFIRMED_LATER)

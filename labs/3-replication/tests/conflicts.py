@@ -6,6 +6,7 @@ from typing import Any
 
 from conclave import Method, sit, test
 
+from ._retries import _give, _offer, _until_follower_applies
 from .words import (APPEND_2, APPEND_3, BACKTRACK, CALM, CONFLICT, KEEN,
                     MATCHING, REPLY, check_applied_are, entries, until_applied)
 
@@ -58,7 +59,7 @@ async def heartbeat_checked(c):
     for prev, term, why in ((5, 2, "node 1's log ends at index 2"),
                             (2, 2, "node 1's entry 2 has term 1"),
                             (3, 2, "node 1's log ends at index 2")):
-        msg = await two.append(2, prev, term, commit=5)
+        msg = await _offer(two, 2, prev, term, commit=5)
         c.check(not msg["success"],
                 expected=f"the heartbeat with prev_log_index {prev} is "
                          f"rejected, because {why}",
@@ -74,8 +75,8 @@ async def heartbeat_checked(c):
                                                         "applies only to a "
                                                         "log that matches "
                                                         "the leader's log.")
-    await two.give(2, 1, 1, entries(2, "b"), commit=2)
-    await until_applied(c, 1, 2)
+    await _give(two, 2, 1, 1, entries(2, "b"), commit=2)
+    await _until_follower_applies(two, 2, 2)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b"), rule=APPEND_2)
 
 
@@ -93,7 +94,7 @@ async def prev_compared(c):
             (3, 9, 2, 3, "node 1 has no entry 9"),
             (4, 3, 2, 2, "node 1's entry 3 has term 1"),
             (5, 1, 2, 0, "node 1's entry 1 has term 1")):
-        msg = await two.append(now, prev, term, entries(now, "x", "y"))
+        msg = await _offer(two, now, prev, term, entries(now, "x", "y"))
         with c.aside(unless=msg["success"]):
             c.check(not msg["success"] and msg["term"] == now,
                     expected=f"a rejection with term {now}, because {why}",
@@ -108,7 +109,7 @@ async def prev_compared(c):
                 expected=f"entries up to index {kept} are unchanged",
                 observed="the rejected request changed those "
                          "entries", rule=MATCHING)
-    await two.give(7, 0, 0, entries(7, "z"))
+    await _give(two, 7, 0, 0, entries(7, "z"))
     c.check(await two.has(7, 1, 7) and not await three.has(8, 2, 1),
             expected="the log has only one entry, of term 7, because entries "
                      "after a conflict are deleted",
@@ -123,7 +124,7 @@ async def conflict_replaced(c):
     """The follower has four entries of term 1. The leader of term 2 sends two
     new entries that follow entry 1."""
     two, _ = await sit(c, 2, 3)
-    await two.give(2, 1, 1, entries(2, "b", "c"))
+    await _give(two, 2, 1, 1, entries(2, "b", "c"))
     for index, term, there in ((2, 2, True), (3, 2, True), (4, 1, False)):
         has = await two.has(2, index, term)
         c.check(has == there,
@@ -132,8 +133,8 @@ async def conflict_replaced(c):
                 observed="the log contains it" if has else "the log does not "
                                                            "contain it",
                 hint=CONFLICT)
-    await two.append(2, 3, 2, commit=3)
-    await until_applied(c, 1, 3)
+    await _offer(two, 2, 3, 2, commit=3)
+    await _until_follower_applies(two, 2, 3)
     check_applied_are(c, 1, [(1, b"")] + entries(2, "b", "c"))
 
 
@@ -146,10 +147,10 @@ async def late_requests(c):
     five."""
     two, _ = await sit(c, 2, 3)
     log = [(1, b"")] + entries(2, "b", "c", "d", "e")
-    await two.give(2, 1, 1, log[1:])
+    await _give(two, 2, 1, 1, log[1:])
     for prev, count in ((1, 1), (0, 2), (2, 0), (0, 0), (1, 3), (2, 2)):
-        msg = await two.append(2, prev, log[prev - 1][0] if prev else 0,
-                               log[prev:prev + count])
+        msg = await _offer(two, 2, prev, log[prev - 1][0] if prev else 0,
+                           log[prev:prev + count])
         with c.aside():
             c.check(msg["success"] and prev + count <= msg["match_index"] <= 5,
                     expected="success, because the log already contains "
@@ -163,8 +164,8 @@ async def late_requests(c):
                 hint="Truncate the log only at an entry that conflicts with "
                      "the leader's entry at the same index, not after the last "
                      "entry of every request.")
-    await two.append(2, 5, 2, commit=5)
-    await until_applied(c, 1, 5)
+    await _offer(two, 2, 5, 2, commit=5)
+    await _until_follower_applies(two, 2, 5)
     check_applied_are(c, 1, log)
 
 

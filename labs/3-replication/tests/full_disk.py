@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from conclave import Cluster, sit, test
 
+from ._retries import _give
 from .words import CALM, DURABLE
 
 TERM = 2
@@ -15,7 +16,7 @@ PLENTY = 1 << 30
 async def append_to_full_disk(c: Cluster) -> None:
     """Each round fills the disk, and sends one entry and two heartbeats."""
     two, _ = await sit(c, 2, 3)
-    await two.give(TERM, entries=[(TERM, b"first")])
+    await _give(two, TERM, entries=[(TERM, b"first")])
     for last in range(1, ROUNDS + 1):
         entry = [(TERM, (b"entry %d" % (last + 1)).ljust(ENTRY_BYTES))]
         await c.disk.set(1, room=0, op_us=3000)
@@ -43,7 +44,7 @@ async def append_to_full_disk(c: Cluster) -> None:
                     expected=f"the log has entry {last + 1}, because node 1 "
                              f"acknowledged it in frame {replies[0].n}",
                     observed="the entry is missing after a power failure")
-        await two.give(TERM, last, TERM, entry)
+        await _give(two, TERM, last, TERM, entry)
 
 
 # In the simulator only: a machine's disk does not fill up on demand.

@@ -9,12 +9,12 @@ from __future__ import annotations
 import asyncio
 from typing import Any, List
 
-from conclave import Follower, follow
+from conclave import Cluster, Follower, follow
 from conclave.language._durations import WIDTH_HINT, long_durations_ms, suspend
 from conclave.language._load import check_ends_under_load
 
 from .causes import test
-from .words import (LEADERS, READS, SLOW, guesses, sent_entries,
+from .words import (LEADERS, READS, SLOW, guesses, sent_entries, stored,
                     until_led)
 
 BUDGET = "labs/3-replication/README.md, The message budget"
@@ -123,9 +123,9 @@ async def slowest_of_five(c: Any, lead: int, why: str) -> float:
       peers=[2, 3], config=SLOW, needs="pipelines", worlds=("sim",),
       rule="Raft paper, Figure 2, State: matchIndex[] increases monotonically")
 async def late_rejection(c):
-    """Two requests are in flight, and the follower ends up with the entries of
-    both. The leader first receives a success for the second request, and then a
-    delayed rejection that points to entry 1."""
+    """The second of two requests arrives first, and its rejection is delayed.
+    The follower then stores the first request, a duplicate of the second, and a
+    third. The rejection reaches the leader last."""
     two, three = await follow(c, 2, 3)
     term = await until_led(c, two, three)
     await c.log.propose(1, b"first")
@@ -140,13 +140,22 @@ async def late_rejection(c):
                       what=f"node 1 sends '{name.decode()}' to node 2")
     early = next(one for one in two.held if one.msg["entries"])
     late, two.held = two.held[-1], []
-    two.log += [(term, b"a"), (term, b"b")]
-    await two.asked_on.reply(late, term=term, success=True,
-                             match_index=len(two.log))
-    await two.asked_on.reply(early, term=term, success=False,
-                             conflict_index=1, conflict_term=0)
+    if c.kit_at_least("1.10"):
+        rejected, conflict_index = late, len(two.log) + 1
+        await two.answer(early)
+        two.log.append((term, b"b"))
+        two.holding = False
+        asked.append(propose_all(c, [b"third"]))
+        await stored(c, two, b"third")
+    else:
+        rejected, conflict_index = early, 1
+        two.log += [(term, b"a"), (term, b"b")]
+        await two.asked_on.reply(late, term=term, success=True,
+                                 match_index=len(two.log))
+    await two.asked_on.reply(rejected, term=term, success=False,
+                             conflict_index=conflict_index, conflict_term=0)
     c.note(f"node 2 acknowledges all entries up to {len(two.log)}; then an "
-           "older rejection with conflict_index 1 arrives")
+           f"older rejection with conflict_index {conflict_index} arrives")
     two.holding = False
     start, last = len(two.appends), len(two.log)
     await propose_all(c, [b"c"])
@@ -223,16 +232,23 @@ async def _check_window_and_release(c: Any, two: Follower, three: Follower
       needs="commits", worlds=("sim",), rule=BUDGET)
 async def requests_are_bounded(c):
     """Twenty commands of 1500 bytes and one of 9000 bytes are proposed at once.
-    The leader must first send its peers eight 1500-byte entries from an earlier
-    term. Then a peer misses hundreds of tiny commands, and catches up."""
+    The leader must first send its peers many 1500-byte entries from an earlier
+    term, without waiting for heartbeats. Then a peer misses hundreds of tiny
+    commands, and catches up."""
     two, three = await follow(c, 2, 3)
+    count = 24 if c.kit_at_least("1.10") else 8
     await two.give(1, entries=[(1, b"old %d " % one + bytes(1500))
-                               for one in range(8)])
+                               for one in range(count)])
     await until_led(c, two, three)
+    repairs = 0
+    if c.kit_at_least("1.10"):
+        with c.aside():
+            await _check_catch_up(c, three, count)
+        repairs = len(two.appends + three.appends)
     names = [b"command %d " % one + bytes(1500) for one in range(20)]
     names.insert(10, b"large " + bytes(9000))
     asked = propose_all(c, names)
-    most = 10 * len(names)
+    most = 10 * len(names) + repairs
     while not asked.done() and len(two.appends + three.appends) <= most:
         await asyncio.sleep(0.001)
     two.holding = three.holding = not asked.done()  # no answers to a flood
@@ -265,6 +281,20 @@ async def requests_are_bounded(c):
                     hint="The limit applies to every request, including one "
                          "with entries of earlier terms. Count "
                          "ENTRY_HEAD_BYTES with each entry.")
+
+
+async def _check_catch_up(c: Cluster, seat: Follower, count: int) -> None:
+    """An idle leader sends `count` entries to a peer whose log is empty."""
+    interval_s = c.config["heartbeat_ms"] / 1000
+    await c.until(lambda: seat.log, what=f"node {seat.id} receives entry 1",
+                  limit_s=2 * count * interval_s)
+    await c.until(lambda: len(seat.log) >= count, limit_s=2 * interval_s,
+                  what=f"node {seat.id} receives all {count} entries within two "
+                       "heartbeat intervals of the first",
+                  observed=lambda: f"it has {len(seat.log)}",
+                  rule="labs/3-replication/README.md, Task 10b",
+                  hint="After a success, continue at once with the entries that "
+                       "did not fit into the request.")
 
 
 async def _catch_up_on_tiny_commands(c: Any, two: Follower, three: Follower

@@ -169,6 +169,8 @@ async def take_over(c: Any, seat: Follower, prev: int = 0, prev_term: int = 0,
     while True:
         term += 1
         msg = await seat.append(term, prev, prev_term, fresh, commit)
+        if fresh and msg["term"] == term and not msg["success"]:  # A leader retries.
+            msg = await seat.append(term, prev, prev_term, fresh, commit)
         seat.term = max(seat.term, term)
         if msg["term"] <= term:
             return term
