@@ -23,7 +23,7 @@ MALFORMED = {
     "replication/garbage_refused", "lease/lease_ends",
     "lease/ends_without_drift", "register/asks_again", "register/get_retries",
     "rpc/expired_not_intercepted", "election/malformed_request_fails",
-    "replication/malformed_request_fails", "replication/wrong_hints",
+    "replication/malformed_request_fails",
     "failover/heartbeats_flow", "failover/admits_a_server",
     "failover/update_answered", "failover/view_calls_wait",
     "rpc/expired_outcome", "rpc/other_frames_ignored",
