@@ -73,9 +73,10 @@ class FirstRound(unittest.TestCase):
 
         work.save("labs/5-kv/state.c",
                   (ROOT / "labs/5-kv/state.c").read_text())
-        report = work.run("grader/grade", "kv/1a", "--world=sim",
-                          "--no-memory-checks", status=1)
-        self.assertNotIn("once.c", report)
+        for test, is_deferred in ("sets_and_gets", False), ("keys", True):
+            report = work.run("grader/grade", f"kv/{test}", "--world=sim",
+                              "--no-memory-checks", status=1)
+            self.assertEqual("once.c" in report, is_deferred, report)
 
     def test_a_stuck_learner_continues_and_returns_in_a_low_panel(self):
         work = Workspace(self.addCleanup)
@@ -132,7 +133,9 @@ class Link(unittest.TestCase):
         self.assertIn("belongs to a course", in_kit(taught, "CONNECT=1"))
         self.assertFalse((taught.home / self_study.LINK).parent.exists())
         taught.save(self_study.LINK, good.decode())
+        (taught.home / "compile_commands.json").unlink()
         self.assertNotRegex(taught.run("grader/learn", "--recipe"),
                             "model|round")
+        self.assertTrue((taught.home / "compile_commands.json").exists())
         self.assertIn("Only a self-study",
                       taught.run("grader/learn", "--model", status=2))

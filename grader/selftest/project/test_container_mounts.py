@@ -59,6 +59,9 @@ class Mounts(unittest.TestCase):
         source.write_text(source.read_text() + "#error edited on the host\n")
         self.assertIn("edited on the host", self.start(
             work / "grader/container", "learn").read())
+        self.assertIn("Model answer: ", self.start(
+            work / "grader/container", "learn", "TASK=election/1",
+            "ARGS=--model").read())
         shutil.copy(ROOT / "solution/2-election/election.c", source)
         with ports.claim(1) as block:
             self.assertIn("<html", served_page(self.start(

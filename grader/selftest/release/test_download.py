@@ -46,6 +46,7 @@ class Download(unittest.TestCase):
         for kit in ROOT, self.kit:
             work = Workspace(self.addCleanup, "FROM=2", kit=kit)
             trees.append(set(work.run("git", "ls-files", "-s").splitlines()))
+        self.assertIn("+     if (term", work.run("grader/learn", "--model"))
         self.assertIn("reference/1-rpc/rpc.c", "".join(trees[0]))
         self.assertEqual(*trees)
 
