@@ -1,4 +1,4 @@
-"""Lab 5: which unexpected replies show harm, and which a client just retries."""
+"""Lab 5: which unexpected replies show harm, and which a client retries."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def retry_pauses_ms(c: Cluster) -> Iterator[int]:
 
 
 def can_retry(words: Sequence[Any], reply: Any) -> bool:
-    """Whether a command was refused, and a second copy gets the same result."""
+    """Whether a command was refused, and a retry gets the same result."""
     if kind_of(reply) == "LOST":
         return words[0] in _REPEATABLE and not {"NX", "XX"} & set(words[3:])
     return kind_of(reply) in TRY_AGAIN
@@ -61,7 +61,8 @@ def is_wrong_value(wanted: Any, found: Any) -> bool:
 
 def check_value(c: Cluster, key: str, wanted: bytes, found: Any) -> None:
     """Checks the reply to a GET."""
-    c.check(found == wanted, violates=unsafe_if(c, is_wrong_value(wanted, found)),
+    c.check(found == wanted,
+            violates=unsafe_if(c, is_wrong_value(wanted, found)),
             expected=f"GET {key} returns {describe_reply(wanted)}, the last "
                      "value written",
             observed=f"it returned {describe_reply(found)}")

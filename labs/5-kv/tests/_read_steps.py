@@ -91,7 +91,7 @@ async def gone_at_expiry(c: Cluster) -> None:
     for _ in range(500):
         left_ms = await c.cmd(1, "PTTL", "a")
         if left_ms in (0, -2):
-            with c.hint("A key has expired when its expiry equals kv_now_ms()."):
+            with c.hint("A key is gone once kv_now_ms() reaches its expiry."):
                 await says(c, 1, None, "GET", "a", rule=c.spec.rule)
             return
 
@@ -108,8 +108,9 @@ async def moment_after_tick(c: Cluster) -> None:
     for seat in seats:
         seat.stop_at(len(seat.log))
     reader = await c.client(1)
-    await reader.send(encode_command("GET", "brief") + encode_command("PTTL", "lock"))
-    c.note("the followers store nothing, and GET brief and PTTL lock arrive together")
+    await reader.send(encode_command("GET", "brief")
+                      + encode_command("PTTL", "lock"))
+    c.note("the followers store nothing; GET brief and PTTL lock arrive")
     await c.sleep(200)
     write = asyncio.ensure_future(c.cmd(1, "SET", "lock", 1, "PX", _LOCK_MS))
     await c.sleep(200)
@@ -122,7 +123,7 @@ async def moment_after_tick(c: Cluster) -> None:
 
 @_step("7", "C", "A refused read appends no replies", nodes=3, config=BRISK)
 async def refused_without_replies(c: Cluster) -> None:
-    """A follower refuses a read. INFO counts the replies that the kit discards."""
+    """A follower refuses a read. INFO counts the discarded replies."""
     follower = others(c, await leader(c))[0]
     await c.cmd(follower, "GET", "x")
     c.check(b"stray_replies:0" in await c.cmd(follower, "INFO", "Memory"),

@@ -47,7 +47,7 @@ def _cases() -> Iterator[_Case]:
 
 
 def _lenient_sum(value: bytes, amount: int) -> Optional[bytes]:
-    """The true sum for a parser like strtoll, or None if there is no number."""
+    """The true sum for a parser like strtoll, or None for no number."""
     digits = re.match(rb"\s*[-+]?\d+", value.partition(b"\0")[0] or b"0")
     return b"%d" % (int(digits[0]) + amount) if digits else None
 
@@ -67,7 +67,8 @@ def _check(c: Cluster, node: int, before: Optional[bytes],
         return
     for words, answer in zip(commands, replies):
         c.note(f"pipelined: {describe(words)} -> {describe_reply(answer)}")
-    c.check(False, node=node, violates=unsafe_if(c, True), subject=subject_of(read),
+    c.check(False, node=node, violates=unsafe_if(c, True),
+            subject=subject_of(read),
             expected=f"after {' and '.join(map(describe, commands[:-1]))}, "
                      f"{describe(read)} returns {describe_reply(wanted)}",
             observed=f"node {node} returned {describe_reply(found)}")
@@ -80,10 +81,13 @@ async def check_stored_values(c: Cluster, node: int) -> None:
     for number, case in enumerate(_cases()):
         key = f"k{number}"
         keys.append(key)
-        commands: List[Words] = [] if case.before is None else [("SET", key, case.before)]
-        commands += [tuple(key if word is _KEY else word for word in case.write),
-                     ("GET", key)]
-        await client.send(b"".join(encode_command(*words) for words in commands))
-        _check(c, node, case.before, commands, [await client.reply() for _ in commands])
+        write = tuple(key if word is _KEY else word for word in case.write)
+        commands: List[Words] = [write, ("GET", key)]
+        if case.before is not None:
+            commands.insert(0, ("SET", key, case.before))
+        await client.send(b"".join(encode_command(*words)
+                                   for words in commands))
+        replies = [await client.reply() for _ in commands]
+        _check(c, node, case.before, commands, replies)
     client.close()
     await c.cmd(node, "DEL", *keys)
