@@ -154,7 +154,7 @@ def _describe_breach(result: TestResult) -> str:
     )
     return "\n".join(
         [
-            f"the node breaks the contract in {result.rule}",
+            f"the node breaks the contract in {result.rule or contract.PAGE}",
             *(f"  {name:<9} {text}" for name, text in fields if text),
         ]
     )

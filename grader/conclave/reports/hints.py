@@ -14,10 +14,9 @@ from ..course.spec import HUNTING
 from .telling import ROOT
 
 POSSIBLY = "One possibility: "
-NOTHING_LOST = ("No crash undid a write, so check that the data is written "
-                "before the reply, and is read back at startup.")
+NOTHING_LOST = ("No crash undid a write, so any missing data was never "
+                "written or not read back.")
 BUFFERED = "A change may stay in memory until await_store_sync returns."
-_NOTHING_STORED = f"Check that this change reaches the store. {BUFFERED}"
 _AFTER_FAILURE = ("The test made a write or a sync fail (see `disk`). Check "
                   "what happens to the changes of that operation, and what "
                   "await_store_sync returns to each waiting caller.")
@@ -80,13 +79,17 @@ def of_rule(rule: Rule, test_name: str) -> str:
     return rule.hint
 
 
-def consistent(hint: str, result: TestResult) -> str:
-    """Replaces a rule's hint about syncs if the disks have recorded more."""
-    evidence = result.evidence
-    if not hint or result.broken not in _ABOUT_SYNCS:
-        return hint
-    if evidence.disk_failed:
+def consistent(hint: str, result: TestResult, is_own_rule: bool = False
+               ) -> str:
+    """If no crash undid a write, a sync of a file would have changed nothing.
+    A check that cites another rule than its test is not about the crash."""
+    evidence, is_about_syncs = result.evidence, result.broken in _ABOUT_SYNCS
+    if hint and is_about_syncs and evidence.disk_failed:
         return _AFTER_FAILURE
-    if evidence.lost_nothing:
-        return NOTHING_LOST if evidence.has_own_files else _NOTHING_STORED
-    return hint
+    if not (hint and evidence.lost_nothing):
+        return hint
+    facts = NOTHING_LOST if evidence.has_own_files \
+        else f"{NOTHING_LOST} {BUFFERED}"
+    if is_about_syncs:
+        return facts
+    return f"{hint} {facts}" if is_own_rule else hint

@@ -34,7 +34,7 @@ def result(**more):
         kind="scenario", stack="own", max_score=4, seed=1,
         replay="grader/grade --replay election/one_vote_a_term:1",
         status="failed", rule="one vote in a term", expected="one vote",
-        observed=f"two votes {NASTY}", hint="Look again.")
+        observed=f"two votes {NASTY}", hint="Look again.", broken="vote-once")
     return TestResult(**{**values, **more})
 
 
