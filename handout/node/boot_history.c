@@ -13,7 +13,8 @@
 #include "store.h"
 
 #define ADVICE                                                              \
-    "Its data directory is probably an old copy, or other nodes were "      \
+    "Unless the lab code has a bug, "                                       \
+    "its data directory is probably an old copy, or other nodes were "      \
     "started on old copies. Start this node on an empty data directory "    \
     "while the other nodes are running. To keep this node's data instead, " \
     "stop all nodes and use --restore; see docs/running.md"

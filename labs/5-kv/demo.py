@@ -29,9 +29,8 @@ _REQUIREMENTS = [
     Requirement("kv/4b", "KV_EXPIRE", "p?expire(at)?|persist|getex"),
     Requirement("kv/2c", "KV_INCRBY", "(in|de)cr(by)?"),
     Requirement("kv/2d", "KV_APPEND", "append"),
-    Requirement("kv/3a", "KV_CAS", "cas"),
-    Requirement("kv/3b", "KV_CHECK", "m?setnx|rename(nx)?|copy|setrange|incrbyfloat|"
-                f"watch|{_SET_WITH}[nx]x"),
+    Requirement("kv/3a", "KV_CAS", f"cas|setnx|{_SET_WITH}[nx]x"),
+    Requirement("kv/3b", "KV_CHECK", "msetnx|rename(nx)?|copy|setrange|incrbyfloat|watch"),
     Requirement("kv/2e", "KV_OPEN", "session"),
     Requirement("kv/5b", "pairs_freeze", "snapshot"),
     Requirement("kv/10b", "KV_OLD_SEQUENCE", "req"),

@@ -3,15 +3,23 @@ suspicion costs. WITH='active=1' has every member execute every request."""
 
 from __future__ import annotations
 
-from conclave.demo.conditions import (later_term, printed, role, same_term,
-                                      serves)
+from conclave.demo.conditions import (State, later_term, printed, role,
+                                      same_term, serves)
 from conclave.demo.lab import Column, LabDemo, Step, Story
+
+
+def _all_have_joined(state: State) -> bool:
+    """Every server is in the primary's view, and has its latest update."""
+    servers = [node for node in state.nodes.values() if node.role != "monitor"]
+    return all(node.role in ("primary", "backup") for node in servers) and \
+        len({(node.term, node.columns["update"]) for node in servers}) == 1
+
 
 _EMPTY = Story("The primary crashes, and returns empty", [
     Step("set colour blue",
          "Node {leader} is the primary. It replies once every member of the "
          "group has the new value.",
-         [printed("OK"), role("leader", "primary")]),
+         [printed("OK"), role("leader", "primary"), _all_have_joined]),
     Step("kill {leader}",
          "The primary has crashed. A backup that no longer hears from it "
          "reports it to the monitor, node 1.",
@@ -30,7 +38,7 @@ _EMPTY = Story("The primary crashes, and returns empty", [
 
 _WRONG = Story("A false suspicion", [
     Step("set colour blue", "Node {leader} is the primary.",
-         [printed("OK"), role("leader", "primary")]),
+         [printed("OK"), role("leader", "primary"), _all_have_joined]),
     Step("pause {leader}",
          "Node {leader} is paused. The other nodes cannot tell that from a "
          "crash.", [role("leader", "paused")]),

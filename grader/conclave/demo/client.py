@@ -34,6 +34,10 @@ class Line:
         self._lock = asyncio.Lock()   # one asks at a time
         self._connection: Optional[Connection] = None
 
+    @property
+    def is_busy(self) -> bool:
+        return self._lock.locked()
+
     async def ask(self, limit_s: float, *words: Any) -> Any:
         """One command's reply; one of BROKEN if there is none."""
         (reply,) = await self.ask_all(limit_s, [words])
@@ -183,8 +187,7 @@ class Follower:
                 continue
             request.node = self._whom.node = node
             try:
-                reply = await self._lines[node].ask(self._attempt_s, *prefix,
-                                                    *request.words)
+                reply = await self._attempt(node, [*prefix, *request.words], over_s)
             except BadReply:
                 raise NoAnswer(f"the prompt cannot read node {node}'s reply; "
                                "try redis-cli") from None
@@ -205,6 +208,24 @@ class Follower:
                     return reply
             await asyncio.sleep(_PAUSE_S)
         raise NoAnswer(f"no answer within {self.limit_s:g} s ({last})")
+
+    async def _attempt(self, node: int, words: Sequence[str], over_s: float) -> Any:
+        """Waits for a Raft leader as long as it leads, and briefly for other nodes."""
+        shared = self._lines[node]
+        line = Line(shared.address) if shared.is_busy else shared
+        left_s = over_s - asyncio.get_running_loop().time()
+        asking = asyncio.ensure_future(
+            line.ask(left_s if self._lab.is_elected else self._attempt_s, *words))
+        try:
+            while not asking.done():
+                if self._server_for(node) != node:
+                    raise asyncio.TimeoutError()
+                await asyncio.wait({asking}, timeout=_ATTEMPT_S)
+            return asking.result()
+        finally:
+            asking.cancel()
+            if line is not shared:
+                line.close()
 
     def close(self) -> None:
         for line in self._lines.values():

@@ -15,7 +15,11 @@ from basics.lab_names import name_of
 
 from ..common.c_source import without_comments
 from ..diagnosis.sources import Place, Sources
+from ..language.node import GAVE_UP
 from .lab import Requirement
+
+_FATAL_CALL = re.compile(r'\bnode_fatal\(\s*"([^"\\%][^"\\]*)')
+_CONVERSION = re.compile(r"%[-.*\dlhz]*[a-z]?")
 
 # By a lab's directory name: where its files are, and their contents.
 Stages = Mapping[str, Tuple[pathlib.Path, Mapping[str, bytes]]]
@@ -24,7 +28,7 @@ Stages = Mapping[str, Tuple[pathlib.Path, Mapping[str, bytes]]]
 class Code:
     def __init__(self, requirements: Sequence[Requirement], authors: Sequence[Stages]):
         """The nodes run the authors' code in turn."""
-        self._sources = [Sources(stages) for stages in authors]
+        self._authors = authors
         self.unwritten: List[Requirement] = []
         for stages in authors:
             for folder, (_, files) in stages.items():
@@ -39,9 +43,26 @@ class Code:
         return None
 
     def place_in(self, node: int, text: str) -> Optional[Place]:
-        """The first line of the node's lab code that a text names."""
-        places = self._sources[(node - 1) % len(self._sources)].places(text)
+        """The first line of the node's lab code that a text names, or else the
+        only call of node_fatal that can have printed the text."""
+        stages = self._authors[(node - 1) % len(self._authors)]
+        calls = _fatal_calls(stages, text)
+        places = Sources(stages).places(f"{text} {calls[0]}" if len(calls) == 1 else text)
         return places[0] if places else None
+
+
+def _fatal_calls(stages: Stages, text: str) -> List[str]:
+    """Those whose format starts like the message, as "5-kv/state.c:12"."""
+    calls = []
+    for folder, (_, files) in stages.items():
+        for file, content in files.items():
+            source = without_comments(content.decode(errors="replace"))
+            for call in _FATAL_CALL.finditer(source):
+                pattern = ".*".join(map(re.escape, _CONVERSION.split(call[1])))
+                if re.search(f"{GAVE_UP}: {pattern}", text):
+                    line = source.count("\n", 0, call.start()) + 1
+                    calls.append(f"{folder}/{file}:{line}")
+    return calls
 
 
 def _unwritten(requirements: Sequence[Requirement], lab: str,

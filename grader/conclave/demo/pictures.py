@@ -73,17 +73,20 @@ class Pictures:
         tails = {tail["id"]: tail for tail in self._sight.said("tails") or ()}
         nodes = [self._node(scene, node, tails.get(node, {})) for node in ids]
         sides = (self._sight.said("sides") or [[0, []]])[-1][1]
+        messages = [message for message in self._traffic.messages(self._sight.now_us())
+                    if set(message["link"]) <= set(ids)]
+        # Without a leader, all links may be busy, and their labels would overlap.
+        shown = messages if self._watch.lab.leader else messages[-2 * len(ids):]
         return View(
             nodes=nodes, delivered=[], clients=[], leader=0, has_tables=True,
-            messages=[message for message in self._traffic.messages(self._sight.now_us())
-                      if set(message["link"]) <= set(ids)],
+            messages=shown, legend=self._legend(shown != messages),
             sides=sides if len(sides) > 1 else [], cuts=sorted(scene.faults.having("cut")),
             link_notes=_link_notes(scene, {node: [node] for node in ids}),
             panels=[[panel.header, *panel.rows] for panel in scene.overview.panels],
-            has_logs=bool(tails), log_notes=_log_notes(nodes), legend=self._legend())
+            has_logs=bool(tails), log_notes=_log_notes(nodes))
 
-    def _legend(self) -> str:
-        if self._sight.said("is_sample"):
+    def _legend(self, is_sample: bool) -> str:
+        if is_sample or self._sight.said("is_sample"):
             return "Many messages: only a sample is shown."
         if self._pace.link_ms:
             return f"Dashed: in flight. Clocks at 1/{self._pace.slow} speed, " \

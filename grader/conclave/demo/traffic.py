@@ -68,11 +68,14 @@ class Traffic:
             label = message.label
             if fate == "lost" and label in ROUTINE:
                 continue  # The link's fault is drawn instead.
+            if label in self._hidden:
+                continue
             view = MessageView(
                 link=message.link, name="", kind=message.kind, label=label, fields="",
                 late=False, routine=label in ROUTINE, fate=fate, mark="")
             if fate != "lost":
                 view["flight_us"] = self._flight_us(message)
+            latest.pop((message.link, label, fate), None)
             latest[message.link, label, fate] = view
         return sorted(latest.values(), key=lambda view: view["kind"] in kinds_of("RequestVote"))
 

@@ -68,6 +68,9 @@ class Message(NamedTuple):
     def label(self) -> str:
         """A word or two on what it says."""
         fields = self.frame.msg
+        if fields is None and self.frame.size > len(self.frame.payload):
+            # The record has only the start of a large message.
+            return "entries" if self.kind == "AppendEntries" else self.kind
         if fields is None:
             return "malformed"
         if fields.get("outcome"):

@@ -28,7 +28,7 @@ class UnwrittenSteps(unittest.TestCase):
                     [{"5-kv": (ROOT, {"state.c": b"KV_SET KV_GET /* KV_CHECK */"})}])
         self.assertIsNone(code.missing_for(["set", "ex", "a nx"]))
         self.assertEqual(code.missing_for(["SET", "a", "1", "EX", "5"]).step, "kv/4a")
-        self.assertEqual(code.missing_for(["set", "a", "1", "nx"]).step, "kv/3b")
+        self.assertEqual(code.missing_for(["set", "a", "1", "nx"]).step, "kv/3a")
 
 
 class LostWrites(unittest.TestCase):

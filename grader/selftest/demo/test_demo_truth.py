@@ -11,7 +11,7 @@ from demo_truth import WatchedDemo
 from full_run import IS_FULL
 from store_client import wait_until
 
-SLOW = 15
+SLOW = 10
 
 
 class Truth(unittest.TestCase):
@@ -68,7 +68,7 @@ class Truth(unittest.TestCase):
         demo.do(*["set b 1"] * 20, "cas a 99 y", "incr a", "set a z nx", "del b")
         wait_until(lambda: last_entries()[-1:] == ["del b"], "the last write is shown")
         self.assertEqual(last_entries()[:3], [
-            "cas a y (no effect)", "a += 1 (no effect)", "a = z (no effect)"])
+            "cas a y (no effect)", "a += 1 (no effect)", "cas a z (no effect)"])
         picture = demo.page["pictures"]["Cluster"]
         self.assertEqual(picture.count("small struck"), 3)
         self.assertIn(f"Snapshots: node 1 up to {index}.", picture)

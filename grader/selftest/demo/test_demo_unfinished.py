@@ -11,7 +11,7 @@ from demo_truth import WatchedDemo
 from paths import ROOT
 from store_client import wait_until
 
-SLOW = 30
+SLOW = 40
 _SPREAD = "shard move 1 11 12 13 14 15"
 # For each step that invites students to the demo: lines, and a pattern for the output.
 INVITATIONS = {
@@ -76,6 +76,18 @@ class Unfinished(unittest.TestCase):
         line = demo.until(r"^  at .*5-kv/(state\.c:\d+)")[1]
         demo.until(r"\*\(volatile int \*\)0 = 1;")
         wait_until(lambda: line in demo.page["pictures"]["Cluster"], "the crash is shown")
+
+    def test_giving_up_and_looping_are_reported_with_their_lines(self):
+        demo = self.start("kv/1b", "--nodes", "1", edit=(
+            "5-kv/execute.c", "    struct buf entry = {0};\n", """struct buf entry = {0};
+            if (commands->op == KV_GET)
+                node_fatal("op %d is unknown", commands->op);
+            for (volatile unsigned turn = 0; count > 0;) turn++;
+            """))
+        demo.type("wait", "@1 get a", "restart 1", "wait", "@1 set a 1")
+        for pattern in ("gave up: op 1 is unknown", r'node_fatal\("op',
+                        "node 1 is slow, or in a loop", "volatile unsigned turn"):
+            demo.until(pattern)
 
     def test_a_load_reports_a_loss_that_later_writes_cover(self):
         write = "write_pair(pair, command->value, command->expires_in_ms);"
